@@ -2,24 +2,46 @@
 // Fixed-size little- and big-endian numbers in byte strings, and a reader that cannot run past the end.
 #pragma once
 
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
 namespace quorate {
 
-/// Appends `value`, little-endian.
-template <class UInt>
-void put_little(std::string& out, UInt value) {
-  for (std::size_t i = 0; i < sizeof(UInt); ++i)
-    out.push_back(static_cast<char>(static_cast<std::uint8_t>(value >> (8 * i))));
+namespace detail {
+
+/// Converts between this machine's byte order and `Order`, either way.
+template <std::endian Order, class UInt>
+[[nodiscard]] constexpr UInt in_order(UInt value) {
+  static_assert(sizeof(UInt) <= sizeof(std::uint64_t));
+  if constexpr (Order == std::endian::native)
+    return value;
+  else
+    return static_cast<UInt>(__builtin_bswap64(static_cast<std::uint64_t>(value)) >> (64 - 8 * sizeof(UInt)));
+}
+
+template <class... UInts>
+inline void put_raw(std::string& out, UInts... values) {
+  char raw[(sizeof(UInts) + ...)];
+  auto* at = raw;
+  ((std::memcpy(at, &values, sizeof values), at += sizeof values), ...);
+  out.append(raw, sizeof raw);
+}
+
+}  // namespace detail
+
+/// Appends the values in turn, little-endian. Several cost as much as one.
+template <class... UInts>
+void put_little(std::string& out, UInts... values) {
+  detail::put_raw(out, detail::in_order<std::endian::little>(values)...);
 }
 
 /// Appends `value`, big-endian, so that byte order is number order: for keys.
 template <class UInt>
 void put_big(std::string& out, UInt value) {
-  for (std::size_t i = sizeof(UInt); i-- > 0;)
-    out.push_back(static_cast<char>(static_cast<std::uint8_t>(value >> (8 * i))));
+  detail::put_raw(out, detail::in_order<std::endian::big>(value));
 }
 
 /// The key of a number in an ordered store: eight bytes, big-endian.
@@ -41,21 +63,12 @@ public:
 
   template <class UInt>
   [[nodiscard]] UInt little() {
-    const auto raw = take(sizeof(UInt));
-    UInt value = 0;
-    for (std::size_t i = 0; i < raw.size(); ++i)
-      value = static_cast<UInt>(
-          value | static_cast<UInt>(static_cast<UInt>(static_cast<std::uint8_t>(raw[i])) << (8 * i)));
-    return value;
+    return detail::in_order<std::endian::little>(raw<UInt>());
   }
 
   template <class UInt>
   [[nodiscard]] UInt big() {
-    const auto raw = take(sizeof(UInt));
-    UInt value = 0;
-    for (const auto c : raw)
-      value = static_cast<UInt>(static_cast<UInt>(value << 8) | static_cast<std::uint8_t>(c));
-    return value;
+    return detail::in_order<std::endian::big>(raw<UInt>());
   }
 
   [[nodiscard]] std::string_view take(std::size_t n) {
@@ -69,6 +82,14 @@ public:
   }
 
 private:
+  template <class UInt>
+  [[nodiscard]] UInt raw() {
+    UInt value = 0;
+    if (const auto bytes = take(sizeof value); !bytes.empty())
+      std::memcpy(&value, bytes.data(), sizeof value);
+    return value;
+  }
+
   std::string_view rest_;
   bool ok_ = true;
 };

@@ -26,10 +26,8 @@ bool is_known(const principal& who) {
 }
 
 void put_principal(std::string& out, const principal& who) {
-  put_little(out, static_cast<std::uint8_t>(who.name.size()));
-  put_little(out, static_cast<std::uint8_t>(who.direct));
-  put_little(out, who.generation);
-  put_little(out, who.token);
+  put_little(out, static_cast<std::uint8_t>(who.name.size()), static_cast<std::uint8_t>(who.direct),
+             who.generation, who.token);
   out += who.name;
 }
 
@@ -49,33 +47,31 @@ std::optional<principal_view> take_principal(byte_reader& in) {
 
 }  // namespace
 
-payload encode_commands(const std::vector<command>& commands) {
+payload encode_commands(std::span<const command* const> commands) {
   ENSURE(!commands.empty() && commands.size() <= limits::batch_commands_max,
          "a batch of " + std::to_string(commands.size()) + " commands");
   std::size_t size = head_bytes;
   // Here and not where it is read: every node would end at it.
-  for (const auto& c : commands) {
+  for (const auto* one : commands) {
+    const auto& c = *one;
     ENSURE(c.idempotency.size() <= limits::idempotency_bytes_max,
            "an idempotency key of " + std::to_string(c.idempotency.size()) + " bytes");
     ENSURE(c.who.name.size() <= UINT8_MAX,
            "a principal's name of " + std::to_string(c.who.name.size()) + " bytes");
-  }
-  for (const auto& c : commands)
     size += command_head_bytes + 2 + c.idempotency.size() + c.key.size() + c.body.size() +
             (is_known(c.who) ? known_head_bytes + c.who.name.size() : 0);
+  }
   std::string out;
   out.reserve(size);
   out.push_back(static_cast<char>(format_version));
   put_little(out, static_cast<std::uint32_t>(commands.size()));
-  for (const auto& c : commands) {
-    put_little(out, c.id.session.value);
-    put_little(out, c.id.number.value);
-    put_little(out, c.done_below);
-    put_little(out, static_cast<std::uint8_t>(static_cast<std::uint8_t>(c.kind) |
-                                              (c.idempotency.empty() ? 0 : idempotent_flag) |
-                                              (is_known(c.who) ? known_flag : 0)));
-    put_little(out, static_cast<std::uint32_t>(c.key.size()));
-    put_little(out, static_cast<std::uint32_t>(c.body.size()));
+  for (const auto* one : commands) {
+    const auto& c = *one;
+    put_little(out, c.id.session.value, c.id.number.value, c.done_below,
+               static_cast<std::uint8_t>(static_cast<std::uint8_t>(c.kind) |
+                                         (c.idempotency.empty() ? 0 : idempotent_flag) |
+                                         (is_known(c.who) ? known_flag : 0)),
+               static_cast<std::uint32_t>(c.key.size()), static_cast<std::uint32_t>(c.body.size()));
     if (!c.idempotency.empty()) {
       put_little(out, static_cast<std::uint16_t>(c.idempotency.size()));
       out += c.idempotency;
@@ -86,6 +82,14 @@ payload encode_commands(const std::vector<command>& commands) {
     out += c.body.view();
   }
   return payload{std::move(out)};
+}
+
+payload encode_commands(const std::vector<command>& commands) {
+  std::vector<const command*> list;
+  list.reserve(commands.size());
+  for (const auto& c : commands)
+    list.push_back(&c);
+  return encode_commands(list);
 }
 
 std::optional<std::vector<command_view>> decode_commands(std::string_view bytes) {

@@ -8,6 +8,7 @@
 #include "actors/payload.hpp"
 
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace quorate {
@@ -83,6 +84,7 @@ bool inspect(Inspector& f, batch& x) {
 
 /// Serializes commands once, for the whole way: version, count, then the commands, little-endian.
 /// \pre not empty, at most limits::batch_commands_max.
+[[nodiscard]] payload encode_commands(std::span<const command* const> commands);
 [[nodiscard]] payload encode_commands(const std::vector<command>& commands);
 
 /// The commands in a batch's bytes, pointing into them; nothing where the bytes are not a batch.

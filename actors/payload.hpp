@@ -48,12 +48,9 @@ bool inspect(Inspector& f, payload& x) {
     x = bytes.empty() ? payload{} : payload{std::move(bytes)};
     return true;
   } else {
-    std::string bytes;
     if (f.has_human_readable_format())
-      bytes = std::to_string(x.size()) + " bytes";
-    else
-      bytes = x.view();
-    return f.apply(bytes);
+      return f.value(std::to_string(x.size()) + " bytes");
+    return f.value(x.view());
   }
 }
 

@@ -7,6 +7,7 @@
 #include "actors/limits.hpp"
 #include "protocols/messages.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <set>
 #include <vector>
@@ -26,7 +27,7 @@ public:
   [[nodiscard]] std::size_t size() const { return list_.size(); }
   /// In a batch, of all of them.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  void push(queued one) {
+  void push(queued&& one) {
     bytes_ += one.what.size();
     list_.push_back(std::move(one));
   }
@@ -41,6 +42,7 @@ public:
   /// As many as one batch takes. \pre not empty
   [[nodiscard]] std::vector<queued> take_batch() {
     std::vector<queued> result;
+    result.reserve(std::min(list_.size(), limits::batch_commands_max));
     std::size_t bytes = 0;
     while (!list_.empty() && result.size() < limits::batch_commands_max) {
       const auto size = list_.front().what.size();
@@ -92,10 +94,10 @@ private:
 
 /// The bytes of a batch of these. \pre not empty
 [[nodiscard]] inline payload encode(const std::vector<queued>& commands) {
-  std::vector<command> list;
+  std::vector<const command*> list;
   list.reserve(commands.size());
   for (const auto& q : commands)
-    list.push_back(q.what);
+    list.push_back(&q.what);
   return encode_commands(list);
 }
 

@@ -17,6 +17,8 @@ struct propose {
     commands.insert(commands.end(), std::make_move_iterator(more.commands.begin()),
                     std::make_move_iterator(more.commands.end()));
   }
+  /// So many outweigh what a batch costs by itself: more of them would only keep the members from working side by side.
+  [[nodiscard]] bool full() const { return commands.size() >= 128; }
 };
 
 /// replica -> proposer: the commands that a deadline has passed. Answered by `proposal_withdrawn`.

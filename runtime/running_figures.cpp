@@ -141,7 +141,7 @@ std::string running_node::metrics() const {
   for (std::size_t i = 0; i < lines.size(); ++i)
     f.log_lines[std::string{level_names[i]}] = lines[i];
   if (f.board.founded)
-    f.machine = machine->figures(machine_view{state->view()});
+    f.machine = machine->figures(machine_view{state->recent_view()});
   f.process = read_process_figures();
   return metrics_page(f);
 }

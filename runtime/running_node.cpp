@@ -4,6 +4,7 @@
 #include "actors/access.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
+#include "runtime/access/rows.hpp"
 #include "runtime/console_files.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
@@ -15,6 +16,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/process.hpp"
+#include "runtime/replica/brief_view.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
@@ -35,6 +37,13 @@
 namespace quorate {
 
 namespace {
+
+/// Up to a quarter less, by node. Replicas write the same bytes at the same time: with equal limits all of them would flush at
+/// once, and no majority would be left undisturbed.
+template <class Amount>
+Amount staggered(Amount limit, node_id self) {
+  return limit / 16 * (16 - self.value % 5);
+}
 
 constexpr std::size_t segment_bytes_max = 256u << 20;
 constexpr std::chrono::milliseconds step_aside_within{1'000};
@@ -99,7 +108,9 @@ status running_node::open_disk() {
     return failed;
   const auto presence = disk->fresh() ? database::may_be_new : database::must_exist;
   // The state's database has a lock of its own, and what is not ours is left as it was.
-  auto s = rocks_store::open(disk->state_path(), presence);
+  rocks_store::tuning sizes;
+  sizes.memory = staggered(sizes.memory, self.id);
+  auto s = rocks_store::open(disk->state_path(), presence, sizes);
   if (auto* failed = std::get_if<failure>(&s))
     return *failed;
   state = std::move(std::get<std::unique_ptr<rocks_store>>(s));
@@ -265,12 +276,14 @@ status running_node::start() {
   if (tls && spec.tls.clients)
     options.streams = tls->streams_for_anybody(refused("gateway"));
   http = std::make_unique<http_gateway>(http_address(self), options, backend());
+  short_reads = std::make_unique<reader>(machine, answers, spec.users);
   network->listen(std::move(for_nodes));
   if (auto failed = http->bind(std::move(for_clients)))
     return failed;
 
   node_host_setup h;
   h.node = node_of_spec(spec, self, disk->disk(), disk->boot());
+  h.node.timings.flush_every = staggered(h.node.timings.flush_every, self.id);
   h.node.account = accounts;
   h.node.state = state.get();
   h.node.saved = journal.get();
@@ -323,6 +336,7 @@ edge_backend running_node::backend() {
   machine = find_machine(spec.machine)->make();
   edge_backend out;
   out.submit = [this](std::vector<client_request> requests) { submit(std::move(requests)); };
+  out.read_now = [this](const client_request& request) { return read_now(request); };
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
   out.snapshot = [this] { return snapshot(); };
   out.services = spec.machine.starts_with("services");
@@ -368,6 +382,32 @@ edge_backend running_node::backend() {
   out.audit_writes = spec.audit.writes;
   out.audit_reads = spec.audit.reads;
   return out;
+}
+
+std::optional<client_reply> running_node::read_now(const client_request& request) {
+  // The log is read by iterators, and how long a program's own machine takes nobody knows: those are the reader's.
+  const auto of_keys = spec.machine.starts_with("services")
+                           ? request.body.view().starts_with(static_cast<char>(key_value_service))
+                           : spec.machine == "key_value";
+  if (!of_keys || request.about_users || !node->has_state_to_show(self.id))
+    return std::nullopt;
+  query asked;
+  asked.request = request.body;
+  asked.who = request.who;
+  try {
+    const brief_view view{state->view_of_memory()};
+    // The replica tells of new rules a moment after it has written them.
+    const auto known = rules->get();
+    if (!known ||
+        known->version() != byte_reader{view.get(access_rows::version).value_or("")}.little<std::uint64_t>())
+      return std::nullopt;
+    auto made = short_reads->answer(asked, machine_view{view}, *known, view);
+    if (view.gave_up())
+      return std::nullopt;
+    return client_reply{request.id, made.code, std::move(made.body)};
+  } catch (const not_now&) {
+    return std::nullopt;
+  }
 }
 
 void running_node::look_at_files() {

@@ -39,6 +39,7 @@ void ignore_unexpected_messages(caf::scheduled_actor* self);
 template <class M>
 concept joins = requires(M& first, M next) {
   first.join(std::move(next));
+  first.full();  // then it waits for no others
 };
 
 /// What all shells of a node share.
@@ -246,6 +247,8 @@ private:
           joined_.emplace(from, std::move(message));
           come_back();
         }
+        if (joined_ && joined_->second.full())
+          handle_joined();
       };
     else
       return [this](const origin& from, const M& message) { take(from, message); };

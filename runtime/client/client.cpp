@@ -147,7 +147,7 @@ struct client::shared {
   bool closed = false;
 
   /// \pre the mutex is held: `close` cannot take the actor away
-  void take(request r) {
+  void take(request&& r) {
     fresh.push_back(std::move(r));
     // Whoever found it empty wakes the actor, for all.
     if (fresh.size() == 1)
@@ -330,7 +330,9 @@ private:
     carry_out();
     auto closed = false;
     for (;;) {
-      std::vector<request> list;
+      // Both lists keep their memory.
+      auto& list = taken_;
+      list.clear();
       std::vector<stream_request> streams;
       {
         const std::lock_guard lock{shared_.mutex};
@@ -466,6 +468,7 @@ private:
   std::vector<std::uint64_t> attempts_;
   std::vector<client::callback> callbacks_;  ///< by token
   std::vector<token> free_;
+  std::vector<request> taken_;  ///< of `shared::fresh`
 };
 
 /// Dials one node for ever.

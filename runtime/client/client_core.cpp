@@ -12,8 +12,12 @@ namespace quorate {
 namespace {
 
 constexpr duration patience_max = std::chrono::seconds{2};
-// Commands of one message: a node's mailbox should not hold one that takes it milliseconds.
-constexpr std::size_t commands_per_message = 4'096;
+// What is outstanding travels in so many messages, each of which becomes a batch: while one is on the disks, the next is
+// sent and the last executed. In one batch, client and members would take turns.
+constexpr std::size_t pipeline_depth = 4;
+constexpr std::size_t message_commands_min = 128;
+// A node's mailbox should not hold one that takes it milliseconds.
+constexpr std::size_t message_commands_max = 2'048;
 /// So much before its deadline a command is taken back: the answers have to come in time.
 constexpr duration withdrawn_before = std::chrono::milliseconds{200};
 
@@ -48,6 +52,8 @@ client_core::client_core(std::size_t nodes, client_limits limits, std::uint64_t 
 }
 
 client_core::effects client_core::take() {
+  if (submitted_)
+    fill(*submitted_);
   return std::exchange(effects_, {});
 }
 
@@ -57,18 +63,19 @@ void client_core::submit(token id, std::string key, payload body, time_point now
     effects_.results.push_back({id, errc::too_large, {}});
     return;
   }
+  if (queue_.size() >= limits_.waiting_max)
+    fill(now);
   if (queue_.size() >= limits_.waiting_max) {
     effects_.results.push_back({id, errc::overloaded, {}});
     return;
   }
-  entry e;
+  auto& e = queue_.emplace_back();
   e.id = id;
   e.what.key = std::move(key);
   e.what.body = std::move(body);
   e.what.idempotency = std::move(idempotency);
   e.deadline = now + limits_.deadline;
-  queue_.push_back(std::move(e));
-  fill(now);
+  submitted_ = now;
 }
 
 void client_core::connected(std::size_t node, time_point now) {
@@ -125,14 +132,25 @@ void client_core::open_session(time_point now) {
 }
 
 void client_core::fill(time_point now) {
-  if (!window_.is_open() || queue_.empty())
-    return;
+  submitted_ = std::nullopt;
+  while (fill_some(now)) {
+  }
+}
+
+std::size_t client_core::commands_per_message() const {
+  return std::clamp(unanswered() / pipeline_depth, message_commands_min, message_commands_max);
+}
+
+bool client_core::fill_some(time_point now) {
+  if (!window_.is_open() || queue_.empty() || window_.size() >= limits_.window || !window_.has_room())
+    return false;
   const auto node = choose();
   if (node == nobody)
-    return;
+    return false;
   std::vector<entry*> fresh;
-  while (!queue_.empty() && window_.size() < limits_.window && window_.has_room() &&
-         fresh.size() < commands_per_message) {
+  const auto most = commands_per_message();
+  fresh.reserve(std::min(queue_.size(), most));
+  while (!queue_.empty() && window_.size() < limits_.window && window_.has_room() && fresh.size() < most) {
     auto& e = window_.add(std::move(queue_.front()));
     queue_.pop_front();
     e.node = nobody;
@@ -142,6 +160,7 @@ void client_core::fill(time_point now) {
     fresh.push_back(&e);
   }
   hand_in(node, fresh, now);
+  return true;
 }
 
 void client_core::hand_in(std::size_t node, const std::vector<entry*>& entries, time_point now) {
@@ -151,9 +170,11 @@ void client_core::hand_in(std::size_t node, const std::vector<entry*>& entries, 
   a.commands.reserve(entries.size());
   // One message for all that are handed to one node in a turn.
   if (effects_.commands.empty() || effects_.commands.back().node != node ||
-      effects_.commands.back().list.size() + entries.size() > commands_per_message)
+      effects_.commands.back().list.size() + entries.size() > commands_per_message())
     effects_.commands.push_back({node, {}});
   auto& list = effects_.commands.back().list;
+  if (list.empty())
+    list.reserve(entries.size());
   std::uint32_t most = 0;
   for (auto* e : entries) {
     e->node = node;
@@ -183,7 +204,7 @@ void client_core::retry(const std::vector<sequence>& numbers, std::size_t but, t
     if (e == nullptr || e->withdrawing)
       continue;
     again.push_back(e);
-    if (again.size() == commands_per_message)
+    if (again.size() >= commands_per_message())
       hand_in(node, std::exchange(again, {}), now);
   }
   hand_in(node, again, now);
@@ -199,6 +220,7 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
   nodes_[node].heard = now;
   auto expired = false;
   std::vector<sequence> ask_others;
+  effects_.results.reserve(list.size());
   for (const auto& one : list) {
     if (one.id.session == session_id{0}) {
       if (window_.opened_by(one, opening_))

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <vector>
 
 namespace quorate {
@@ -71,7 +72,7 @@ public:
   /// No more nodes are asked: whatever has no result gets one.
   void close();
 
-  /// What is to be done, once.
+  /// What is to be done, once. What was submitted since leaves together.
   [[nodiscard]] effects take();
   [[nodiscard]] std::size_t unanswered() const { return queue_.size() + window_.size(); }
 
@@ -106,6 +107,9 @@ private:
   void open_session(time_point now);
   void renew_session(time_point now);
   void fill(time_point now);
+  [[nodiscard]] std::size_t commands_per_message() const;
+  /// One message of them. \returns whether there was anything to hand in, and room
+  bool fill_some(time_point now);
   void hand_in(std::size_t node, const std::vector<entry*>& entries, time_point now);
   void retry(const std::vector<sequence>& numbers, std::size_t but, time_point now);
   void retry_overdue(time_point now);
@@ -126,7 +130,9 @@ private:
   time_point opening_at_{};
   std::size_t opening_node_ = nobody;
 
-  std::deque<entry> queue_;       ///< not submitted yet
+  std::deque<entry> queue_;  ///< not handed in yet
+  std::optional<time_point>
+      submitted_;                 ///< when the last of them came, where nobody has looked at them since
   session_window<entry> window_;  ///< submitted
   std::multimap<time_point, attempt> overdue_at_;
   effects effects_;

@@ -129,15 +129,15 @@ public:
     return next_ < end_;
   }
 
-  /// Looks at every record from the one with this key on.
-  void walk(const store_view& view, std::string_view begin) {
-    auto more = true;
-    view.scan(begin, record_end, [&](std::string_view key, std::string_view value) {
-      const auto first = first_of(key);
-      damaged_ = !first;
-      more = first && look_at(record{*first, value});
-      return more;
-    });
+  /// Looks at the record that the page begins in, and at those behind it.
+  void walk(const store_view& view, std::string_view begin, std::string_view first_record) {
+    // Mostly that one is enough, and to look for a place in the store costs more than all the rest.
+    auto more = look_at(begin, first_record);
+    if (more)
+      view.scan(std::string{begin} + '\0', record_end, [&](std::string_view key, std::string_view value) {
+        more = look_at(key, value);
+        return more;
+      });
     // The records ended before the log does.
     damaged_ = damaged_ || more;
   }
@@ -152,6 +152,12 @@ public:
   }
 
 private:
+  bool look_at(std::string_view key, std::string_view value) {
+    const auto first = first_of(key);
+    damaged_ = !first;
+    return first && look_at(record{*first, value});
+  }
+
   const log_query& wanted_;
   log_page_writer page_;
   std::uint64_t first_;
@@ -281,7 +287,7 @@ machine_answer append_log::query(std::string_view request, const store_view& vie
 
   // The record that `from` lies in is the last one that begins at or before it.
   if (const auto begin = view.last(record_prefix, record_key(wanted->from)))
-    search.walk(view, begin->first);
+    search.walk(view, begin->first, begin->second);
   else
     search.damaged();
   return std::move(search).finish();

@@ -92,8 +92,34 @@ service_id id_of(const command_view& c) {
 
 }  // namespace
 
+bool services::all_for_one(std::span<const command_view> commands) const {
+  const auto same = [&](const command_view& c) {
+    return !c.body.empty() && c.body.front() == commands.front().body.front();
+  };
+  return !commands.empty() && std::ranges::all_of(commands, same) &&
+         machines_.contains(id_of(commands.front()));
+}
+
+void services::apply_own(log_index index, service_id id, std::span<const command_view> commands,
+                         machine_state& state, std::vector<machine_answer>& answers) {
+  std::vector<command_view> own(commands.begin(), commands.end());
+  for (auto& c : own)
+    c.body.remove_prefix(1);
+  service_state part{id, state};
+  const auto& machine = machines_.at(id);
+  machine->apply(index, own, part, answers);
+  if (answers.size() != own.size())
+    throw std::runtime_error{"the service " + std::string{machine->name()} + " has given " +
+                             std::to_string(answers.size()) + " answers to " + std::to_string(own.size()) +
+                             " commands"};
+}
+
 void services::apply(log_index index, std::span<const command_view> commands, machine_state& state,
                      std::vector<machine_answer>& answers) {
+  if (answers.empty() && all_for_one(commands)) {
+    apply_own(index, id_of(commands.front()), commands, state, answers);
+    return;
+  }
   const auto first = answers.size();
   answers.resize(first + commands.size());
   std::map<service_id, std::vector<std::size_t>> places;
@@ -108,17 +134,9 @@ void services::apply(log_index index, std::span<const command_view> commands, ma
   for (const auto& [id, list] : places) {
     own.clear();
     made.clear();
-    for (const auto i : list) {
+    for (const auto i : list)
       own.push_back(commands[i]);
-      own.back().body.remove_prefix(1);
-    }
-    service_state part{id, state};
-    const auto& machine = machines_.at(id);
-    machine->apply(index, own, part, made);
-    if (made.size() != list.size())
-      throw std::runtime_error{"the service " + std::string{machine->name()} + " has given " +
-                               std::to_string(made.size()) + " answers to " + std::to_string(list.size()) +
-                               " commands"};
+    apply_own(index, id, own, state, made);
     for (std::size_t i = 0; i < list.size(); ++i)
       answers[first + list[i]] = std::move(made[i]);
   }

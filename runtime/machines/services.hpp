@@ -34,6 +34,11 @@ public:
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
 
 private:
+  [[nodiscard]] bool all_for_one(std::span<const command_view> commands) const;
+  /// \pre they are all for this one, and `answers` is empty
+  void apply_own(log_index index, service_id id, std::span<const command_view> commands, machine_state& state,
+                 std::vector<machine_answer>& answers);
+
   list machines_;
 };
 

@@ -61,11 +61,11 @@ public:
   [[nodiscard]] std::uint64_t done_below() const { return first_; }
 
   /// Gives the command its id and what lies behind it. \pre is_open(), has_room()
-  Entry& add(Entry entry) {
+  Entry& add(Entry&& entry) {
     ENSURE(is_open() && has_room(), "a command is added to a session that has no room");
     entry.what.id = {session_, sequence{first_ + slots_.size()}};
     entry.what.done_below = first_;
-    slots_.push_back({std::move(entry), true});
+    slots_.emplace_back(std::move(entry));
     ++open_;
     return slots_.back().entry;
   }
@@ -84,7 +84,9 @@ public:
     auto& one = slots_.at(number.value - first_);
     ENSURE(one.open, "a command has two outcomes");
     one.open = false;
-    one.entry = {};
+    // The oldest goes at once; another one may stay for long, and must not keep its bytes.
+    if (number.value != first_)
+      one.entry = {};
     --open_;
     if (!walking_)
       drop_completed();
@@ -141,8 +143,9 @@ private:
   friend struct testing::spoil<session_window>;
 
   struct slot {
+    explicit slot(Entry&& fresh) : entry(std::move(fresh)) {}
     Entry entry;
-    bool open;
+    bool open = true;
   };
 
   void drop_completed() {

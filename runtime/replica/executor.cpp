@@ -121,7 +121,7 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   return access_->refuse(c.who, needs_of_command(machine_, c));
 }
 
-std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at) {
+std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at, bool awaited) {
   const auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
   const auto index = point_.next;
@@ -135,6 +135,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   std::vector<outcome> results(commands->size());
   std::vector<command_view> fresh;
   std::vector<std::size_t> places;  // of the fresh ones
+  fresh.reserve(commands->size());
+  places.reserve(commands->size());
   std::vector<std::size_t> running;
   std::vector<std::size_t> again;   // under an idempotency key of this batch
   std::set<std::string_view> keys;  // of the fresh ones
@@ -225,22 +227,24 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
       auto& [answer, thrown] = run.results[i];
       auto& result = results[places[i]];
       result.code = answer.code;
-      result.body = payload{answer.body};
+      if (awaited || thrown)
+        result.body = payload{answer.body};
       const auto shown = answer.more || !answer.shown.empty();
       shown_bytes += answer.shown.size();
-      if (shown && !answer.more && shown_bytes <= limits::shown_of_batch_max)
+      if (awaited && shown && !answer.more && shown_bytes <= limits::shown_of_batch_max)
         result.shown = payload{std::move(answer.shown)};
       else
         result.shown_before = shown;
       if (fresh[i].kind == command_kind::node)
         continue;
       // An exception's text may be the standard library's, which differs between builds: the state must not.
-      sessions::stored_outcome kept{answer.code,
-                                    thrown ? std::string{thrown_earlier} : std::move(answer.body), shown};
+      if (thrown)
+        answer.body = thrown_earlier;
       // What there was no room for may be tried again.
       if (!fresh[i].idempotency.empty() && answer.code != errc::overloaded)
-        once_.add(fresh[i].idempotency, {idempotency_table::hash_of(fresh[i]), kept}, store_, writes);
-      sessions_.record(result.id, index, std::move(kept));
+        once_.add(fresh[i].idempotency,
+                  {idempotency_table::hash_of(fresh[i]), {answer.code, answer.body, shown}}, store_, writes);
+      sessions_.record(result.id, index, {answer.code, std::move(answer.body), shown});
     }
     state.keep(writes, store_keys::machine);
   }
@@ -260,7 +264,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
       results[i].code = errc::session_expired;
   }
   for (std::size_t i = 0; i < results.size(); ++i)
-    if ((*commands)[i].who.direct)
+    if ((*commands)[i].who.direct && !(*commands)[i].who.name.empty())
       results[i].only_for = (*commands)[i].who.name;
   sessions_.save(index, writes);
 

@@ -41,8 +41,9 @@ public:
   [[nodiscard]] status load();
 
   /// Applies the batch that has index `point().next`. Outcomes come in the order of the commands; a repeated
-  /// command gets its first outcome again.
-  [[nodiscard]] std::vector<outcome> apply(std::string_view body, epoch_id epoch, cursor at);
+  /// command gets its first outcome again. `awaited`: somebody may wait for one; else the state machine's answers are left out.
+  [[nodiscard]] std::vector<outcome> apply(std::string_view body, epoch_id epoch, cursor at,
+                                           bool awaited = true);
 
   /// This epoch begins here, whatever the log says, and all sessions are closed (forced_epoch).
   [[nodiscard]] status force(const wire::Epoch& record);

@@ -87,7 +87,7 @@ void replica::recover(const journal_view& saved) {
       return false;
     }
     if (index == next())
-      static_cast<void>(executor_.apply(entry->value.body.view(), entry->epoch, entry->at));
+      static_cast<void>(executor_.apply(entry->value.body.view(), entry->epoch, entry->at, false));
     force_where_due(forced);
     log_.append({entry->epoch, entry->at, entry->value.body.size()});
     return true;
@@ -154,16 +154,18 @@ std::optional<outcome> replica::refuse(const command& c) const {
   return std::nullopt;
 }
 
-bool replica::expect(const command& c, const waiters::waiter& who, std::vector<outcome>& known) {
+bool replica::expect(waiters::waiter&& who, std::vector<outcome>& known) {
+  const auto& c = who.what;
   auto now = refuse(c);
-  if (!now)
-    return waiting_.add(c.id, who);
+  if (const auto id = c.id; !now)
+    return waiting_.add(id, std::move(who));
   now->only_for = c.who.name;
   known.push_back(std::move(*now));
   return false;
 }
 
-command replica::as_ordered(command c) const {
+command replica::as_ordered(const command& given) const {
+  auto c = given;
   if (executor_.record().level() < 2)
     c.who = {};
   return c;
@@ -192,9 +194,10 @@ void replica::on(node_id from, const submission& msg, out& o) {
       o.send_now(from, std::move(known));
     return;
   }
+  fresh.commands.reserve(msg.commands.size());
   for (const auto& given : msg.commands) {
     auto c = as_ordered(given);
-    if (expect(c, {from, false, 0, false, c}, known.list))
+    if (expect({from, false, 0, false, c}, known.list))
       fresh.commands.push_back(std::move(c));
   }
   // send_now, here and below: a request reveals nothing, and an executed batch is durable on a majority
@@ -206,6 +209,7 @@ void replica::on(node_id from, const submission& msg, out& o) {
 
 void replica::on(node_id from, const client_submission& msg, out& o) {
   propose fresh;
+  fresh.commands.reserve(msg.commands.size());
   client_outcomes known;
   for (const auto& given : msg.commands) {
     auto c = as_ordered(given);
@@ -219,7 +223,7 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
       refuse(errc::moved, why_moved());
     else if (waiting_.full_of_external() && !waiting_.contains(c.id))
       refuse(errc::overloaded, {});
-    else if (expect(c, {from, true, c.size(), false, c}, known.list))
+    else if (expect({from, true, c.size(), false, c}, known.list))
       fresh.commands.push_back(std::move(c));
   }
   if (!known.list.empty())
@@ -305,7 +309,7 @@ void replica::on(node_id, const delivered& msg, out& o) {
 void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   const auto index = next();
   const auto thrown = executor_.thrown();
-  auto results = executor_.apply(value.body.view(), epoch, at);
+  auto results = executor_.apply(value.body.view(), epoch, at, waiting_.size() > 0);
   // Once, and whenever there are twice as many: anybody may send such commands.
   if (const auto all = executor_.thrown(); std::bit_width(all) > std::bit_width(thrown))
     o.note(severity::warning,

@@ -186,9 +186,9 @@ private:
   void take_in(const batch& value, epoch_id epoch, cursor at, out& o);
   /// Whether it has to be proposed: not known here, neither waiting nor executed; what is known goes to
   /// `known`.
-  [[nodiscard]] bool expect(const command& c, const waiters::waiter& who, std::vector<outcome>& known);
+  [[nodiscard]] bool expect(waiters::waiter&& who, std::vector<outcome>& known);
   /// What older programs can read, where there are some.
-  [[nodiscard]] command as_ordered(command c) const;
+  [[nodiscard]] command as_ordered(const command& given) const;
   /// Why it cannot be ordered now; nothing where it can.
   [[nodiscard]] std::optional<outcome> refuse(const command& c) const;
   /// Whoever looks at the rules beside the replica has these from now on.

@@ -33,15 +33,14 @@ void replica_log::verify() const {
          "the log counts " + std::to_string(bytes_) + " bytes, its entries have " + std::to_string(bytes));
 }
 
-log_index replica_log::limit_first() const {
-  // The first entry that the limits let us keep.
+log_index replica_log::first_within(const log_limits& most) const {
   auto first = first_.value;
   auto bytes = bytes_;
   const auto end = next().value;
-  if (end - first > limits_.entries_max)
-    for (const auto keep_from = end - limits_.entries_max; first < keep_from; ++first)
+  if (end - first > most.entries_max)
+    for (const auto keep_from = end - most.entries_max; first < keep_from; ++first)
       bytes -= entries_[first - first_.value].bytes;
-  for (; bytes > limits_.bytes_max && first < end; ++first)
+  for (; bytes > most.bytes_max && first < end; ++first)
     bytes -= entries_[first - first_.value].bytes;
   return log_index{first};
 }
@@ -55,17 +54,16 @@ log_index replica_log::forgettable(const std::map<node_id, log_index>& durable) 
   const auto majority_has = reached_by(majority{all.size()}.size(), all);
   const auto all_have = reached_by(all.size(), all);
   // A member that is behind what our log may keep will need a snapshot anyway.
-  return std::max(all_have, std::min(majority_has, limit_first()));
+  return std::max(all_have, std::min(majority_has, first_within(limits_)));
 }
 
 log_index replica_log::droppable(log_index flushed, const std::map<node_id, log_index>& durable) const {
   auto all_have = flushed;
   for (const auto& [node, index] : durable)
     all_have = std::min(all_have, index);
-  const auto end = next().value;
-  const auto reserve = limits_.entries_max / 4;
-  const log_index keep_from{end > reserve ? end - reserve : 0};
-  return std::min(flushed, std::max(std::min(all_have, keep_from), limit_first()));
+  // In bytes, too: of large batches it would be all that the log may hold, which a start has to read.
+  const auto keep_from = first_within({limits_.entries_max / 4, limits_.bytes_max / 8});
+  return std::min(flushed, std::max(std::min(all_have, keep_from), first_within(limits_)));
 }
 
 }  // namespace quorate

@@ -50,7 +50,8 @@ public:
 private:
   friend struct testing::spoil<replica_log>;
 
-  [[nodiscard]] log_index limit_first() const;
+  /// The first entry of the longest tail that is within these limits.
+  [[nodiscard]] log_index first_within(const log_limits& most) const;
 
   log_limits limits_;
   log_index first_;

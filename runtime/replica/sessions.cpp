@@ -6,6 +6,7 @@
 #include "runtime/replica/store_keys.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -68,25 +69,44 @@ void sessions::count(session& s, std::ptrdiff_t bytes) {
 }
 
 const sessions::slot* sessions::find(const session& s, std::uint64_t number) {
+  if (s.near.second != nullptr && s.near.first == number / block_slots)
+    return &s.near.second->slots[number % block_slots];
   const auto in = s.blocks.find(number / block_slots);
   return in == s.blocks.end() ? nullptr : &in->second.slots[number % block_slots];
 }
 
 /// The slot of a sequence that is or will be held.
 sessions::slot& sessions::hold(session& s, std::uint64_t number) {
-  const auto [in, fresh] = s.blocks.try_emplace(number / block_slots);
-  if (fresh)
-    count(s, sizeof(block));
-  auto& place = in->second.slots[number % block_slots];
-  in->second.held += place.what == slot::state::empty ? 1 : 0;
+  if (s.near.second == nullptr || s.near.first != number / block_slots) {
+    const auto [in, fresh] = s.blocks.try_emplace(number / block_slots);
+    if (fresh)
+      count(s, sizeof(block));
+    s.near = {in->first, &in->second};
+  }
+  auto& in = *s.near.second;
+  auto& place = in.slots[number % block_slots];
+  in.held += place.what == slot::state::empty ? 1 : 0;
   return place;
 }
 
 /// The slot has an outcome from now on.
-void sessions::finish(session& s, slot& place, log_index index, stored_outcome result) {
+void sessions::finish(session& s, slot& place, log_index index, stored_outcome&& result) {
   count(s, static_cast<std::ptrdiff_t>(result.body.size()));
-  place = {slot::state::done, index, std::move(result)};
+  place.what = slot::state::done;
+  place.record = index;
+  place.result = std::move(result);
   ++live_[index];
+}
+
+void sessions::release(session& s, const slot& place) {
+  if (place.what != slot::state::done)
+    return;
+  count(s, -static_cast<std::ptrdiff_t>(place.result.body.size()));
+  recorded_and_dropped_ = recorded_and_dropped_ || place.record == recording_;
+  if (const auto live = live_.find(place.record); live != live_.end() && --live->second == 0) {
+    emptied_.push_back(place.record);
+    live_.erase(live);
+  }
 }
 
 void sessions::drop(session& s, std::map<std::uint64_t, block>::iterator from, std::uint64_t number) {
@@ -94,14 +114,7 @@ void sessions::drop(session& s, std::map<std::uint64_t, block>::iterator from, s
   if (place.what == slot::state::empty)
     return;
   --from->second.held;
-  if (place.what == slot::state::done) {
-    count(s, -static_cast<std::ptrdiff_t>(place.result.body.size()));
-    const auto live = live_.find(place.record);
-    if (live != live_.end() && --live->second == 0) {
-      emptied_.push_back(place.record);
-      live_.erase(live);
-    }
-  }
+  release(s, place);
   place = {};
 }
 
@@ -123,9 +136,11 @@ void sessions::raise_low(session& s, std::uint64_t low) {
 
 void sessions::drop_first_block(session& s) {
   const auto first = s.blocks.begin();
-  for (std::uint64_t i = 0; i < block_slots; ++i)
-    drop(s, first, first->first * block_slots + i);
+  for (const auto& place : first->second.slots)
+    release(s, place);
   count(s, -static_cast<std::ptrdiff_t>(sizeof(block)));
+  if (s.near.second == &first->second)
+    s.near = {};
   s.blocks.erase(first);
 }
 
@@ -163,7 +178,17 @@ void sessions::record(const command_id& id, log_index index, stored_outcome resu
   auto& place = hold(found->second, id.number.value);
   ENSURE(place.what == slot::state::running, "outcome of " + text(id) + " recorded twice");
   finish(found->second, place, index, std::move(result));
+  recording_ = index;
   recorded_.push_back(id);
+  put_row(recorded_rows_, id, place.result);
+}
+
+void sessions::put_row(std::string& rows, const command_id& id, const stored_outcome& result) {
+  put_little(
+      rows, id.session.value, id.number.value,
+      static_cast<std::uint8_t>(static_cast<std::uint8_t>(result.code) | (result.shown ? shown_flag : 0)),
+      static_cast<std::uint32_t>(result.body.size()));
+  rows += result.body;
 }
 
 const sessions::stored_outcome* sessions::find(const command_id& id) const {
@@ -193,39 +218,36 @@ void sessions::save(log_index index, store_batch& writes) {
     writes.put(store_keys::of(store_keys::session, id.value), std::move(value));
   }
   // One record per batch, not one per command: the store is written for every batch.
-  std::string value;
-  for (const auto& id : recorded_) {
-    const auto* result = find(id);
-    if (!result)
-      continue;
-    put_little(value, id.session.value);
-    put_little(value, id.number.value);
-    put_little(value, static_cast<std::uint8_t>(static_cast<std::uint8_t>(result->code) |
-                                                (result->shown ? shown_flag : 0)));
-    put_little(value, static_cast<std::uint32_t>(result->body.size()));
-    value += result->body;
+  if (recorded_and_dropped_) {
+    recorded_rows_.clear();
+    for (const auto& id : recorded_)
+      if (const auto* result = find(id))
+        put_row(recorded_rows_, id, *result);
   }
-  const auto kept = !value.empty();
+  const auto kept = !recorded_rows_.empty();
   if (kept)
-    writes.put(store_keys::of(store_keys::outcome, index.value), std::move(value));
+    writes.put(store_keys::of(store_keys::outcome, index.value), std::exchange(recorded_rows_, {}));
   // All that this batch had recorded may have been forgotten, and more have come since.
   for (const auto record : emptied_)
     if (record != index || !kept)
       writes.erase(store_keys::of(store_keys::outcome, record.value));
+  begin_batch();
+}
+
+void sessions::begin_batch() {
   touched_.clear();
   closed_.clear();
-  recorded_.clear();
   emptied_.clear();
+  recorded_.clear();
+  recorded_rows_.clear();
+  recorded_and_dropped_ = false;
 }
 
 status sessions::load(const store_view& view) {
   open_.clear();
   bytes_ = 0;
   live_.clear();
-  touched_.clear();
-  closed_.clear();
-  recorded_.clear();
-  emptied_.clear();
+  begin_batch();
   bool sound = true;
   view.scan(store_keys::session, store_keys::end_of(store_keys::session),
             [&](std::string_view key, std::string_view value) {

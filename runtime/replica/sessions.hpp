@@ -47,6 +47,10 @@ public:
 
   explicit sessions(const session_limits& limits = {}) : limits_(limits) {}
   sessions(std::uint64_t window, std::size_t open_max) : sessions(session_limits{window, open_max}) {}
+  sessions(const sessions&) = delete;  // a session knows where its blocks are
+  sessions& operator=(const sessions&) = delete;
+  sessions(sessions&&) = default;
+  sessions& operator=(sessions&&) = default;
 
   /// Opens a session at this place of the log; evicts the longest unused one where there are too many. Its id
   /// is made from the place: index times limits::batch_commands_max plus position. `from` is added to the index there: after a
@@ -94,18 +98,23 @@ private:
     log_index used;                         ///< the last batch that had a command of it
     std::string owner;                      ///< see owner_of
     std::map<std::uint64_t, block> blocks;  ///< by number / block_slots
+    std::pair<std::uint64_t, block*> near;  ///< the one that was needed last, by number; null: none
     std::size_t bytes = 0;
   };
 
   [[nodiscard]] static const slot* find(const session& s, std::uint64_t number);
   slot& hold(session& s, std::uint64_t number);
-  void finish(session& s, slot& place, log_index index, stored_outcome result);
+  void finish(session& s, slot& place, log_index index, stored_outcome&& result);
+  /// Its outcome, if any, counts no more.
+  void release(session& s, const slot& place);
   void drop(session& s, std::map<std::uint64_t, block>::iterator from, std::uint64_t number);
   void raise_low(session& s, std::uint64_t low);
   void drop_first_block(session& s);
   void evict();
   void make_room();
+  void begin_batch();
   void count(session& s, std::ptrdiff_t bytes);
+  static void put_row(std::string& rows, const command_id& id, const stored_outcome& result);
 
   session_limits limits_;
   std::map<session_id, session> open_;
@@ -116,6 +125,9 @@ private:
   std::set<session_id> closed_;
   std::vector<log_index> emptied_;
   std::vector<command_id> recorded_;
+  std::string recorded_rows_;          ///< as they are saved
+  log_index recording_;                ///< the batch that they are of
+  bool recorded_and_dropped_ = false;  ///< some are not remembered any more
 };
 
 }  // namespace quorate

@@ -7,18 +7,21 @@
 
 namespace quorate {
 
-bool waiters::add(const command_id& id, const waiter& who) {
-  const auto [place, fresh] = waiting_.try_emplace(id, who);
-  if (!fresh) {
+bool waiters::add(const command_id& id, waiter&& who) {
+  // A session's commands come in order: mostly there is nothing to search for.
+  const auto newest = waiting_.empty() || waiting_.rbegin()->first < id;
+  const auto place = newest ? waiting_.end() : waiting_.lower_bound(id);
+  if (place != waiting_.end() && place->first == id) {
     place->second.node = who.node;
     return false;
   }
   external_ += who.external ? 1 : 0;
   external_bytes_ += who.bytes;
+  waiting_.emplace_hint(place, id, std::move(who));
   return true;
 }
 
-void waiters::forget(std::map<command_id, waiter>::iterator one) {
+void waiters::forget(table::iterator one) {
   external_ -= one->second.external ? 1 : 0;
   external_bytes_ -= one->second.bytes;
   waiting_.erase(one);
@@ -40,7 +43,9 @@ std::vector<command> waiters::commands() const {
 waiters::answers waiters::take(std::vector<outcome> results) {
   answers out;
   for (auto& r : results) {
-    const auto waiter = waiting_.find(r.id);
+    if (waiting_.empty())
+      break;
+    const auto waiter = waiting_.begin()->first == r.id ? waiting_.begin() : waiting_.find(r.id);
     if (waiter == waiting_.end())
       continue;
     // Somebody who has named an id of another one's session.
@@ -51,6 +56,7 @@ waiters::answers waiters::take(std::vector<outcome> results) {
     auto& list = waiter->second.own        ? out.own
                  : waiter->second.external ? out.clients.list
                                            : out.edges[waiter->second.node].list;
+    list.reserve(results.size());
     list.push_back(std::move(r));
     forget(waiter);
   }

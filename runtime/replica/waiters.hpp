@@ -31,7 +31,7 @@ public:
   };
 
   /// \returns false where it waits already: then its answer goes to whoever asked last
-  bool add(const command_id& id, const waiter& who);
+  bool add(const command_id& id, waiter&& who);
   void drop(const command_id& id);
   [[nodiscard]] bool contains(const command_id& id) const { return waiting_.contains(id); }
   /// Whether an external client called so waits for it.
@@ -39,7 +39,7 @@ public:
     const auto found = waiting_.find(id);
     return found != waiting_.end() && found->second.external && found->second.what.who.name == client;
   }
-  /// All commands that somebody waits for, by id.
+  /// All commands that somebody waits for, sorted by id.
   [[nodiscard]] std::vector<command> commands() const;
   [[nodiscard]] std::size_t size() const { return waiting_.size(); }
   /// External clients have as many commands or bytes here as they may have.
@@ -76,9 +76,11 @@ public:
 private:
   friend struct testing::spoil<waiters>;
 
-  void forget(std::map<command_id, waiter>::iterator one);
+  using table = std::map<command_id, waiter>;
 
-  std::map<command_id, waiter> waiting_;
+  void forget(table::iterator one);
+
+  table waiting_;
   std::size_t external_ = 0;
   std::size_t external_bytes_ = 0;
 };

@@ -52,6 +52,8 @@ rocksdb::Status rocks_other::add(const store_batch::op& op) {
     auto options = database_->db().GetOptions(database_->family(0));
     // Its blocks are compressed when they are next rewritten; until then speed counts.
     options.bottommost_compression = rocksdb::kDisableCompressionOption;
+    options.compression = rocksdb::kNoCompression;
+    options.table_properties_collector_factories.clear();
     file_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions{}, options, database_->family(0));
     whole_.push_back((folder_ / (std::to_string(++files_) + ".sst")).string());
     if (const auto s = file_->Open(whole_.back()); !s.ok())

@@ -3,6 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
+#include "actors/fatal_storage_error.hpp"
+#include "actors/not_now.hpp"
 #include "runtime/storage/rocks_other.hpp"
 
 #include <rocksdb/cache.h>
@@ -33,6 +35,15 @@ std::string system_row(char generation, log_index index) {
   return out;
 }
 
+/// At least, with the system row: a write batch that grows copies all that it has.
+std::size_t encoded_size(const store_batch& changes) {
+  constexpr std::size_t per_row = 32;
+  auto bytes = 2 * per_row;
+  for (const auto& op : changes.ops())
+    bytes += op.key.size() + op.value.size() + per_row;
+  return bytes;
+}
+
 /// Tells the ledger of every flush that has reached the disk.
 class flush_listener : public rocksdb::EventListener {
 public:
@@ -58,7 +69,7 @@ private:
   std::shared_ptr<shared_time_counts> times_;
 };
 
-rocksdb::ColumnFamilyDescriptor family(const rocks_store::tuning& sizes) {
+rocksdb::ColumnFamilyDescriptor family(const rocks_store::tuning& sizes, std::shared_ptr<table_pacer> pacer) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(sizes.cache);
   table.cache_index_and_filter_blocks = true;
@@ -66,7 +77,9 @@ rocksdb::ColumnFamilyDescriptor family(const rocks_store::tuning& sizes) {
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   rocksdb::ColumnFamilyOptions options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  options.compression = rocksdb::kNoCompression;
+  options.table_properties_collector_factories.push_back(std::move(pacer));
+  // From the first level on: commits share the disk with flushes.
+  options.compression = rocksdb::kLZ4Compression;
   options.bottommost_compression = rocksdb::kLZ4Compression;
   options.write_buffer_size = sizes.memory;
   options.max_write_buffer_number = 4;
@@ -84,17 +97,26 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   auto options = rocks_database::small_options();
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
   options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
-  auto opened = rocks_database::open("the state", directory, presence, options, {family(sizes)});
+  auto opened =
+      rocks_database::open("the state", directory, presence, options, {family(sizes, result->pacer_)});
   if (auto* failed = std::get_if<failure>(&opened))
     return std::move(*failed);
   result->database_ = std::move(std::get<std::shared_ptr<rocks_database>>(opened));
   result->writer_ = std::make_unique<generation_writer>(*result->database_);
+  result->pacer_->watch(&result->database_->db());
   result->directory_ = directory;
   std::error_code ignored;
   std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died
   if (auto failed = result->load())
     return std::move(*failed);
   return result;
+}
+
+rocks_store::~rocks_store() {
+  pacer_->watch(nullptr);
+  // What fails here is applied again from the log at the next start.
+  const std::lock_guard guard{holding_};
+  release_held(true).PermitUncheckedError();
 }
 
 status rocks_store::load() {
@@ -118,42 +140,115 @@ status rocks_store::load() {
 }
 
 std::optional<std::string> rocks_store::get(std::string_view key) const {
+  {
+    const std::lock_guard guard{holding_};
+    if (const auto* held = held_.find(key))
+      return *held;
+  }
   return generation_reader{*database_, generation_, nullptr}.get(key);
 }
 
 std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const std::string> keys) const {
-  return generation_reader{*database_, generation_, nullptr}.get_many(keys);
+  const std::lock_guard guard{holding_};
+  auto values = generation_reader{*database_, generation_, nullptr}.get_many(keys);
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    if (const auto* held = held_.find(keys[i]))
+      values[i] = *held;
+  return values;
 }
 
 void rocks_store::scan(std::string_view from, std::string_view to,
                        const std::function<bool(std::string_view, std::string_view)>& pair) const {
+  release_for_read();
   generation_reader{*database_, generation_, nullptr}.scan(from, to, pair);
 }
 
 std::optional<std::pair<std::string, std::string>> rocks_store::last(std::string_view from,
                                                                      std::string_view upto) const {
+  release_for_read();
   return generation_reader{*database_, generation_, nullptr}.last(from, upto);
 }
 
-std::shared_ptr<const store_view> rocks_store::view() const {
+std::shared_ptr<const store_view> rocks_store::frozen(reach within) const {
   // Pages ask for it on their own thread.
   const std::lock_guard guard{switching_};
-  return freeze(database_, generation_);
+  return freeze(database_, generation_, within);
+}
+
+std::shared_ptr<const store_view> rocks_store::view() const {
+  release_for_read();
+  return frozen(reach::all);
+}
+
+std::shared_ptr<const store_view> rocks_store::view_of_memory() const {
+  if (!try_release())
+    throw not_now{};
+  return frozen(reach::memory);
+}
+
+std::shared_ptr<const store_view> rocks_store::recent_view() const {
+  static_cast<void>(try_release());
+  return frozen(reach::all);
+}
+
+rocksdb::Status rocks_store::release_held(bool may_wait) const {
+  if (!held_at_)
+    return {};
+  rocksdb::WriteBatch out;
+  rocksdb::Status s;
+  for (const auto& [key, value] : held_.rows())
+    if (s.ok())
+      s = value ? out.Put(full_key(generation_, key), *value) : out.Delete(full_key(generation_, key));
+  if (s.ok())
+    s = out.Put(system_key, system_row(generation_, *held_at_));
+  if (s.ok())
+    s = commit(out, held_at_, may_wait);
+  if (s.ok()) {
+    held_.clear();
+    held_at_.reset();
+  }
+  return s;
+}
+
+void rocks_store::release_for_read() const {
+  const std::lock_guard guard{holding_};
+  if (const auto s = release_held(true); !s.ok())
+    fatal_storage_error("the state cannot be written: " + database_->describe(s).message);
+}
+
+bool rocks_store::try_release() const {
+  const std::unique_lock guard{holding_, std::try_to_lock};
+  return guard.owns_lock() && release_held(false).ok();
+}
+
+status rocks_store::release_for_write() {
+  if (failed_)
+    return failed_;
+  const std::lock_guard guard{holding_};
+  const auto s = release_held(true);
+  return s.ok() ? std::nullopt : fail(s);
+}
+
+rocksdb::Status rocks_store::commit(rocksdb::WriteBatch& changes, std::optional<log_index> index,
+                                    bool may_wait) const {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  options.no_slowdown = !may_wait;
+  // Whoever writes the other state takes sequence numbers, too, and a flush tells of this memtable's only.
+  const auto guard = may_wait ? std::unique_lock{*order_} : std::unique_lock{*order_, std::try_to_lock};
+  if (!guard.owns_lock())
+    return rocksdb::Status::Incomplete();
+  auto s = database_->db().Write(options, &changes);
+  if (s.ok() && index)
+    ledger_->written(database_->db().GetLatestSequenceNumber(), *index);
+  return s;
 }
 
 status rocks_store::apply(rocksdb::WriteBatch& changes, std::optional<log_index> index) {
   if (failed_)
     return failed_;
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;
-  // Whoever writes the other state takes sequence numbers, too, and a flush tells of this memtable's only.
-  const std::lock_guard guard{*order_};
-  const auto s = database_->db().Write(options, &changes);
-  if (!s.ok())
-    return fail(s);
-  if (index)
-    ledger_->written(database_->db().GetLatestSequenceNumber(), *index);
-  return std::nullopt;
+  const auto s = commit(changes, index, true);
+  return s.ok() ? std::nullopt : fail(s);
 }
 
 status rocks_store::fail(const rocksdb::Status& why) {
@@ -164,7 +259,13 @@ status rocks_store::fail(const rocksdb::Status& why) {
 }
 
 status rocks_store::write(const store_batch& changes, log_index index) {
-  rocksdb::WriteBatch out;
+  if (const std::lock_guard guard{holding_}; !failed_ && held_.add(changes)) {
+    newest_ = held_at_ = index;
+    return std::nullopt;
+  }
+  if (auto failed = release_for_write())
+    return failed;
+  rocksdb::WriteBatch out{encoded_size(changes)};
   if (auto failed = writer_->put(generation_, changes, out))
     return failed;
   if (const auto s = out.Put(system_key, system_row(generation_, index)); !s.ok())
@@ -186,6 +287,8 @@ status rocks_store::flush(bool wait) {
   const auto s = db.Flush(options, database_->family(0));
   if (!s.ok())
     return fail(s);
+  if (!other_begun_)
+    pacer_->watch(&db);
   flush_asked_ = upto;
   writer_->flushed();
   // The listener may come later than the end of our wait.
@@ -196,7 +299,7 @@ status rocks_store::flush(bool wait) {
 
 void rocks_store::start_flush() {
   // A failure comes back from the next write.
-  if (!failed_ && flush_asked_ < database_->db().GetLatestSequenceNumber())
+  if (!release_for_write() && flush_asked_ < database_->db().GetLatestSequenceNumber())
     static_cast<void>(flush(false));
 }
 
@@ -222,6 +325,8 @@ store::begun rocks_store::begin_other() {
   std::filesystem::create_directories(folder, error);
   if (error)
     return failure{errc::io_failed, folder.string() + " cannot be made: " + error.message()};
+  // A node that is being brought up serves nobody, and waits for flushes.
+  pacer_->watch(nullptr);
   other_begun_ = true;
   return std::make_shared<rocks_other>(database_, other(generation_), order_, folder);
 }
@@ -229,6 +334,8 @@ store::begun rocks_store::begin_other() {
 status rocks_store::take_other(log_index index) {
   ENSURE(other_begun_, "another state is taken over, and there is none");
   other_begun_ = false;
+  if (auto failed = release_for_write())
+    return failed;
   const char old = generation_;
   rocksdb::WriteBatch out;
   // Views of the old generation still see it.
@@ -244,10 +351,13 @@ status rocks_store::take_other(log_index index) {
     generation_ = other(old);
   }
   newest_ = index;
+  pacer_->watch(nullptr);
   return flush(true);
 }
 
 status rocks_store::keep_copy(const std::string& name) {
+  release_for_read();
+  pacer_->watch(nullptr);  // until the next flush: a copy waits for one
   const auto folder = directory_.parent_path() / name;
   rocksdb::Checkpoint* made = nullptr;
   auto s = rocksdb::Checkpoint::Create(&database_->db(), &made);

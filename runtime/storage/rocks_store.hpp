@@ -6,7 +6,9 @@
 #include "actors/time_counts.hpp"
 #include "runtime/messages/rocks_figures.hpp"
 #include "runtime/storage/flush_ledger.hpp"
+#include "runtime/storage/held_rows.hpp"
 #include "runtime/storage/rocks_generation.hpp"
+#include "runtime/storage/table_pacer.hpp"
 
 #include <atomic>
 #include <mutex>
@@ -18,6 +20,7 @@ namespace quorate {
 /// Keys begin with a generation byte. A system row holds the generation that counts and the index that the
 /// store stands at, and is the last row of every write. A snapshot is staged into the other generation, and
 /// the switch is one row.
+/// Small writes are held back and reach the database as one (held_rows), before any view, scan or flush.
 /// Invariant: writes go to disk in order and each as a whole, since RocksDB changes memtables only between
 /// two writes and installs them in order: what a crash leaves is a prefix of the writes.
 /// Durability: by flushes only, asked for or made by themselves when a memtable is full. A read that fails
@@ -39,6 +42,8 @@ public:
     return open(directory, presence, tuning{});
   }
 
+  ~rocks_store() override;
+
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override;
   [[nodiscard]] std::vector<std::optional<std::string>>
   get_many(std::span<const std::string> keys) const override;
@@ -49,6 +54,11 @@ public:
   [[nodiscard]] status write(const store_batch& changes, log_index index) override;
   /// May outlive the store: it keeps the database open.
   [[nodiscard]] std::shared_ptr<const store_view> view() const override;
+  /// The same, but reads that need the disk, or an iterator, throw `not_now`, as does this call where it would
+  /// have to wait for the writer. From any thread.
+  [[nodiscard]] std::shared_ptr<const store_view> view_of_memory() const;
+  /// For figures: never waits for the writer, and may lack its last few writes instead. From any thread.
+  [[nodiscard]] std::shared_ptr<const store_view> recent_view() const;
   void start_flush() override;
   /// From any thread.
   [[nodiscard]] std::optional<log_index> flushed() const override { return ledger_->durable(); }
@@ -76,6 +86,17 @@ private:
   [[nodiscard]] status drop_other_generation();
   /// `index`: where these changes bring the store; nothing: they are not of its state.
   [[nodiscard]] status apply(rocksdb::WriteBatch& changes, std::optional<log_index> index = std::nullopt);
+  /// `may_wait`: else the answer is Incomplete where writes are being slowed down.
+  [[nodiscard]] rocksdb::Status commit(rocksdb::WriteBatch& changes, std::optional<log_index> index,
+                                       bool may_wait) const;
+  /// Hands what is held back to the database. \pre `holding_` is locked
+  [[nodiscard]] rocksdb::Status release_held(bool may_wait) const;
+  /// The same for a read, which cannot do without.
+  void release_for_read() const;
+  /// \returns false where that would take waiting, or fails
+  [[nodiscard]] bool try_release() const;
+  [[nodiscard]] status release_for_write();
+  [[nodiscard]] std::shared_ptr<const store_view> frozen(reach within) const;
   /// For files on their way into the database.
   [[nodiscard]] std::filesystem::path incoming() const { return directory_ / "incoming"; }
   [[nodiscard]] status flush(bool wait);
@@ -85,11 +106,15 @@ private:
 
   std::shared_ptr<flush_ledger> ledger_ = std::make_shared<flush_ledger>();
   std::shared_ptr<shared_time_counts> flushes_ = std::make_shared<shared_time_counts>();
+  std::shared_ptr<table_pacer> pacer_ = std::make_shared<table_pacer>();
   std::shared_ptr<rocks_database> database_;
   std::atomic<char> generation_ = 1;  ///< read by whoever takes a view
   std::optional<log_index> newest_;
   std::unique_ptr<generation_writer> writer_;
-  mutable std::mutex switching_;                                        ///< from one generation to the other
+  mutable std::mutex holding_;  ///< guards the next two: whoever takes a view releases them
+  mutable held_rows held_;
+  mutable std::optional<log_index> held_at_;  ///< where they bring the database; nothing: no write is held
+  mutable std::mutex switching_;              ///< from one generation to the other
   std::shared_ptr<std::mutex> order_ = std::make_shared<std::mutex>();  ///< see rocks_other
   std::filesystem::path directory_;
   bool other_begun_ = false;

@@ -39,6 +39,7 @@ failure damaged_journal(const std::string& what) {
 }
 
 segment_directory::~segment_directory() {
+  unhurried_ = {};
   if (preparing_.valid() && sizes_.prepare_beside)
     preparing_.wait();
 }
@@ -188,6 +189,7 @@ segment_file::opened segment_directory::take_spare(std::size_t bytes) {
     return one;
   }
   if (preparing_.valid()) {
+    unhurried_ = {};
     auto prepared = preparing_.get();
     if (auto* one = std::get_if<file>(&prepared)) {
       if ((*one)->size() >= bytes)
@@ -200,12 +202,19 @@ segment_file::opened segment_directory::take_spare(std::size_t bytes) {
 }
 
 void segment_directory::prepare_spare() {
+  const auto now = std::chrono::steady_clock::now();
+  const auto last_file_took = now - std::exchange(newest_began_, now).value_or(now);
   if (!spares_.empty() || preparing_.valid())
     return;
   // Beside the writer: zeros for a whole file take many syncs' time.
+  // Spread over part of the time until it is needed: commits wait behind each piece.
+  const auto pauses = std::min<std::chrono::nanoseconds>(last_file_took / 4, std::chrono::seconds{2});
+  unhurried_ = {};
   preparing_ = std::async(sizes_.prepare_beside ? std::launch::async : std::launch::deferred,
-                          [files = disk_, path = new_path(), bytes = sizes_.segment_bytes] {
-                            return segment_file::prepare(files, path, bytes);
+                          [files = disk_, path = new_path(), bytes = sizes_.segment_bytes, pauses,
+                           needed = unhurried_.get_future()] {
+                            return segment_file::prepare(
+                                files, path, bytes, [&](double share) { needed.wait_for(pauses * share); });
                           });
 }
 

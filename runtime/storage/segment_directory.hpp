@@ -75,6 +75,8 @@ private:
   std::map<std::uint64_t, file> files_;  ///< by generation, the newest is written
   std::vector<file> spares_;
   std::future<segment_file::opened> preparing_;
+  std::promise<void> unhurried_;  ///< once it is broken, the spare is prepared without pauses
+  std::optional<std::chrono::steady_clock::time_point> newest_began_;
   std::vector<std::filesystem::path> leftovers_;  ///< to be removed by `confirm`
   std::vector<std::string> notes_;
   status unreadable_;

@@ -90,7 +90,7 @@ failure segment_file::damaged(const std::string& what) const {
 }
 
 segment_file::opened segment_file::prepare(const durable_files& files, const std::filesystem::path& path,
-                                           std::size_t bytes) {
+                                           std::size_t bytes, const std::function<void(double)>& between) {
   bytes = aligned(bytes);
   const auto unfinished = durable_files::unfinished(path);
   const auto make = [&]() -> opened {
@@ -105,6 +105,8 @@ segment_file::opened segment_file::prepare(const durable_files& files, const std
         return std::move(*failed);
       // A little at a time: every sync of a commit meanwhile, on whatever node shares the disk, waits for all that the disk has been given.
       files.calls().write_out(file.get(), at, next);
+      if (between)
+        between(static_cast<double>(next) / static_cast<double>(bytes));
     }
     if (auto failed = files.sync(file, unfinished))
       return std::move(*failed);

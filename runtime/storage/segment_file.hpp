@@ -32,9 +32,9 @@ public:
   using opened = std::variant<std::shared_ptr<segment_file>, failure>;
 
   /// Makes a file of `bytes` zeros, durably; it has its name when it is whole. Leaves nothing behind where
-  /// that fails.
+  /// that fails. `between` is called after each piece, with the share of the file that it was.
   [[nodiscard]] static opened prepare(const durable_files& files, const std::filesystem::path& path,
-                                      std::size_t bytes);
+                                      std::size_t bytes, const std::function<void(double)>& between = {});
   /// Opens one that is there. Errors: corrupt (its header is neither one nor empty), bad_config (of another
   /// format), io_failed.
   [[nodiscard]] static opened open(const durable_files& files, const std::filesystem::path& path);

@@ -110,7 +110,7 @@ TEST_CASE("the largest batch is read back, a larger one and an empty one are nev
   CHECK(decode_commands(bytes.view())->size() == limits::batch_commands_max);
 
   const invariant_trap trap;
-  CHECK_THROWS_AS(static_cast<void>(encode_commands({})), invariant_broken);
+  CHECK_THROWS_AS(static_cast<void>(encode_commands(std::vector<command>{})), invariant_broken);
   most.emplace_back();
   CHECK_THROWS_AS(static_cast<void>(encode_commands(most)), invariant_broken);
 }

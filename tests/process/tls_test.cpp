@@ -286,6 +286,13 @@ TEST_CASE("what is forbidden stays undone at every node from its acknowledgement
     CHECK(may(put(round == 3 ? 3 : node, by_password)));
     CHECK(store.put("own", "z").ok());
   }
+  // Also where the gateway answers by itself.
+  const auto read_here = [&] { return all.curl(cluster, 1, "/kv/own?consistency=local", {}, "alice"); };
+  CHECK(may(put(1, {}, "alice")));
+  CHECK(read_here() == all.curl(cluster, 1, "/kv/own", {}, "alice"));
+  REQUIRE(set(1, R"({"roles":[]})") == success);
+  CHECK(forbidden(read_here()));
+  REQUIRE(set(1, R"({"roles":["writer"]})") == success);
   REQUIRE(set(1, R"({"disabled":true})") == success);
   CHECK(put(3, by_token).find("unauthenticated") != std::string::npos);
   CHECK(store.put("own", "z").code != quorate::errc::ok);

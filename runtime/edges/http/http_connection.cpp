@@ -7,6 +7,9 @@
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <utility>
 
 namespace quorate {
 
@@ -17,16 +20,38 @@ constexpr std::size_t send_chunk_bytes = 256 * 1024;
 
 }  // namespace
 
-http_connection::http_connection(tcp::socket socket, std::unique_ptr<byte_stream> stream, http_loop& loop)
-    : socket_(std::move(socket)), stream_(std::move(stream)), loop_(loop),
-      parser_(loop.options().header_bytes_max), idle_since_(clock::now()) {}
+http_connection::http_connection(int socket, std::unique_ptr<byte_stream> stream, http_loop& loop)
+    : socket_(socket), stream_(std::move(stream)), loop_(loop), parser_(loop.options().header_bytes_max),
+      idle_since_(clock::now()) {}
+
+http_connection::~http_connection() {
+  if (socket_ >= 0)
+    ::close(socket_);
+}
 
 http_connection::clock::time_point http_connection::due_by_default() const {
   return clock::now() + loop_.options().answer_timeout;
 }
 
-void http_connection::start() {
-  read();
+bool http_connection::start() {
+  if (!loop_.sockets().add(socket_, this))
+    return false;
+  watch();
+  return true;
+}
+
+void http_connection::ready(const socket_poll::event& what) {
+  if (closed_)
+    return;
+  // Nobody can be answered, and nothing else would end this: the loop is told of it again and again.
+  if (what.lost && !reads_on_ && !writes_on_) {
+    close();
+    return;
+  }
+  if (writes_on_ && (what.writable || what.lost))
+    go_on_sending();
+  if (reads_on_ && (what.readable || what.lost))
+    take_input();
 }
 
 void http_connection::turn_away(http_answer answer) {
@@ -42,27 +67,33 @@ bool http_connection::may_take_request() const {
          output_.unsent() < options.unsent_bytes_max;
 }
 
-void http_connection::read() {
-  // Where nothing is taken, nothing is read: the client notices when its send buffer is full.
-  if (waiting_ || closed_ || half_closed_ || held_ ||
-      !(lingering_ || streams_ || parser_.in_request() || may_take_request()))
+/// Where nothing is taken, nothing is read: the client notices when its send buffer is full.
+bool http_connection::wants_input() const {
+  return !closed_ && !half_closed_ && !held_ &&
+         (lingering_ || streams_ || parser_.in_request() || may_take_request());
+}
+
+/// Has the loop wait for what can be done. Waiting needs no buffer: an idle connection costs little memory.
+void http_connection::watch() {
+  if (closed_)
     return;
-  waiting_ = true;
-  auto go_on = [self = shared_from_this()](socket_error error) {
-    self->waiting_ = false;
-    if (!error)
+  const auto reads = wants_input();
+  if (reads != reads_on_ || sending_ != writes_on_) {
+    reads_on_ = reads;
+    writes_on_ = sending_;
+    loop_.sockets().change(socket_, this, reads_on_, writes_on_);
+  }
+  if (!reads || !holds_input_ || comes_back_)
+    return;
+  comes_back_ = true;
+  loop_.later([self = shared_from_this()] {
+    self->comes_back_ = false;
+    if (self->wants_input())
       self->take_input();
-  };
-  // Waiting needs no buffer: an idle connection costs little memory.
-  if (holds_input_)
-    asio::post(socket_.get_executor(), [go_on = std::move(go_on)] { go_on({}); });
-  else
-    socket_.async_wait(tcp::socket::wait_read, std::move(go_on));
+  });
 }
 
 void http_connection::take_input() {
-  if (closed_)
-    return;
   auto& buffer = loop_.read_buffer();
   const auto got = stream_->read(buffer.data(), buffer.size());
   loop_.count_received(got.bytes);
@@ -73,6 +104,7 @@ void http_connection::take_input() {
     // What was asked is still answered: a client may close its side early.
     if (quiet() || lingering_)
       close();
+    watch();  // the end of the input stays readable for ever
     return;
   }
   if (got.what == transfer::outcome::failed) {
@@ -223,7 +255,7 @@ void http_connection::refuse_held(http_answer why) {
 
 const std::string& http_connection::address() {
   if (address_.empty())
-    address_ = address_behind(socket_.native_handle());
+    address_ = address_behind(socket_);
   return address_;
 }
 
@@ -304,8 +336,7 @@ void http_connection::resume() {
       break;
     send();
   }
-  if (!closed_)
-    read();
+  watch();
 }
 
 /// Mostly the socket takes all of it at once, and there is nothing to wait for.
@@ -322,7 +353,6 @@ void http_connection::send() {
       sending_ = true;
       taken_at_ = chunk_began_ = clock::now();
       chunk_from_ = acknowledged_;
-      wait_to_write();
       return;
     }
   }
@@ -352,25 +382,16 @@ transfer::outcome http_connection::write_some() {
   return gone.what;
 }
 
-void http_connection::wait_to_write() {
-  socket_.async_wait(tcp::socket::wait_write, [self = shared_from_this()](socket_error error) {
-    if (self->closed_)
-      return;
-    if (error) {
-      self->close();
-      return;
-    }
-    if (self->write_some() == transfer::outcome::failed) {
-      self->close();
-      return;
-    }
-    if (self->has_output()) {
-      self->wait_to_write();
-      return;
-    }
-    self->sending_ = false;
-    self->resume();
-  });
+/// One piece of what is due, so that others have their turn.
+void http_connection::go_on_sending() {
+  if (write_some() == transfer::outcome::failed) {
+    close();
+    return;
+  }
+  if (has_output())
+    return;
+  sending_ = false;
+  resume();
 }
 
 // --- ending --------------------------------------------------------------------------------------
@@ -418,7 +439,7 @@ void http_connection::check_deadlines(clock::time_point now) {
 /// is free. What the client has taken is what the client's side has acknowledged.
 void http_connection::note_acknowledged(clock::time_point now) {
   int waiting = 0;
-  if (::ioctl(socket_.native_handle(), SIOCOUTQ, &waiting) != 0 || waiting < 0)
+  if (::ioctl(socket_, SIOCOUTQ, &waiting) != 0 || waiting < 0)
     return;
   const auto acknowledged = written_ - static_cast<std::uint64_t>(waiting);
   if (acknowledged == acknowledged_)
@@ -453,8 +474,8 @@ void http_connection::close() {
   if (closed_)
     return;
   closed_ = true;
-  socket_error ignored;
-  socket_.close(ignored);
+  loop_.sockets().remove(socket_);
+  ::close(std::exchange(socket_, -1));
   loop_.count_request_bytes(body_charge_, 0);
   body_charge_ = 0;
   slots_.clear();

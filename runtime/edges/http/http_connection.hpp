@@ -9,6 +9,7 @@
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/request_report.hpp"
 #include "runtime/sockets/byte_stream.hpp"
+#include "runtime/sockets/socket_poll.hpp"
 
 #include <chrono>
 #include <deque>
@@ -20,15 +21,22 @@ class http_loop;
 
 /// Reads requests, hands them to the loop, and sends the answers in the requests' order. Lives on the loop's
 /// thread.
+/// Invariant: what the loop waits for at its socket is what can be done there: it asks for changes only.
 /// Invariant: slots_[i] belongs to request number first_slot_ + i of this connection.
 class http_connection : public std::enable_shared_from_this<http_connection> {
 public:
   using clock = std::chrono::steady_clock;
 
-  /// The stream lies over the socket, which says when there is something to read or room to write.
-  http_connection(tcp::socket socket, std::unique_ptr<byte_stream> stream, http_loop& loop);
+  /// The stream lies over the socket, which is closed with the connection.
+  http_connection(int socket, std::unique_ptr<byte_stream> stream, http_loop& loop);
+  ~http_connection();
+  http_connection(const http_connection&) = delete;
+  http_connection& operator=(const http_connection&) = delete;
 
-  void start();
+  /// Nothing else may be called where it returns false: the system has no room for one more.
+  [[nodiscard]] bool start();
+  /// The socket has something to read, or room to write, or is lost.
+  void ready(const socket_poll::event& what);
   /// Answers before anything is read, and closes.
   void turn_away(http_answer answer);
   /// The answer to request number `slot`, and what it counts as until the client has it. Sent by the next `resume`.
@@ -69,7 +77,8 @@ private:
     answer_lease lease = {};
   };
 
-  void read();
+  [[nodiscard]] bool wants_input() const;
+  void watch();
   void take_input();
   void on_input(std::string_view bytes);
   void parse(std::string_view& bytes);
@@ -85,12 +94,12 @@ private:
   void send();
   [[nodiscard]] bool has_output();
   [[nodiscard]] transfer::outcome write_some();
-  void wait_to_write();
+  void go_on_sending();
   void note_acknowledged(clock::time_point now);
   void linger();
   [[nodiscard]] bool quiet() const { return slots_.empty() && output_.unsent() == 0; }
 
-  tcp::socket socket_;
+  int socket_;
   std::unique_ptr<byte_stream> stream_;
   const clock::time_point opened_ = clock::now();
   http_loop& loop_;
@@ -109,8 +118,10 @@ private:
   std::uint64_t chunk_from_ = 0;    // acknowledged_ at chunk_began_
   std::size_t body_charge_ = 0;     // counted in the loop for the body that is coming in
 
-  bool waiting_ = false;      // for the socket to become readable
+  bool reads_on_ = false;     // the loop waits for the socket to become readable
+  bool writes_on_ = false;    // and for room in it
   bool holds_input_ = false;  // the stream does, and the socket will not say so
+  bool comes_back_ = false;   // for what the stream holds
   bool sending_ = false;      // the socket has not taken all that is due yet
   bool held_ = false;         // the parser has a whole request, and nobody knows yet who asks
   bool streams_ = false;      // the last request is for an event stream, which has no end

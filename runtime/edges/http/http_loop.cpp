@@ -19,6 +19,8 @@ constexpr auto tick_min = milliseconds{5};
 /// When the system has no more file descriptors.
 constexpr auto accept_again_after = milliseconds{100};
 constexpr std::size_t parts_at_once = 256 * 1024;  ///< bytes of event streams, before others have their turn
+/// Reads that a turn answers itself; further ones are the node's, so that writes need not wait for them.
+constexpr std::size_t answered_now_max = 128;
 
 /// With an answer budget, whoever makes the answers.
 http_options completed(http_options options) {
@@ -71,6 +73,7 @@ http_loop::~http_loop() {
     connection->close();
   // A stream that ends takes its place out of the list.
   std::exchange(streams_, {}).clear();
+  any_socket_.release();  // it is sockets_'
 }
 
 // --- from any thread -----------------------------------------------------------------------------
@@ -100,6 +103,10 @@ status http_loop::listen(listening_socket socket) {
     return failure{errc::io_failed,
                    "cannot listen on " + socket.address() + " for clients: " + error.message()};
   port_ = acceptor_.local_endpoint(error).port();
+  any_socket_.assign(sockets_.descriptor(), error);
+  if (error)
+    return failure{errc::io_failed, "clients' connections cannot be waited for: " + error.message()};
+  wait_for_sockets();
   accept();
   tick();
   return std::nullopt;
@@ -123,6 +130,27 @@ http_stats http_loop::figures() const {
 
 // --- connections ---------------------------------------------------------------------------------
 
+void http_loop::wait_for_sockets() {
+  any_socket_.async_wait(asio::posix::stream_descriptor::wait_read, [this](socket_error stopped) {
+    if (stopped)
+      return;
+    serve_sockets();
+    wait_for_sockets();
+  });
+}
+
+void http_loop::serve_sockets() {
+  answered_now_ = 0;
+  std::array<socket_poll::event, socket_poll::events_max> ready;
+  const auto count = sockets_.take(ready);
+  // What one of them does may end another.
+  std::array<std::shared_ptr<http_connection>, socket_poll::events_max> connections;
+  for (std::size_t i = 0; i < count; ++i)
+    connections[i] = static_cast<http_connection*>(ready[i].whose)->shared_from_this();
+  for (std::size_t i = 0; i < count; ++i)
+    connections[i]->ready(ready[i]);
+}
+
 void http_loop::accept() {
   acceptor_.async_accept(
       [this](socket_error error, tcp::socket socket) { on_accepted(error, std::move(socket)); });
@@ -144,28 +172,35 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
   }
   if (!error) {
     accepting_failed_ = false;
-    socket_error failed;
-    socket.non_blocking(true, failed);
-    socket.set_option(tcp::no_delay{true}, failed);
-    const auto full = connections_.size() >= options_.connections_max;
-    if (full) {
-      admission_.count_refused();
-      publish_counts();
-    }
-    if (connections_.size() < options_.connections_max + options_.turned_away_max) {
-      const auto connection = std::make_shared<http_connection>(
-          std::move(socket), options_.streams(socket.native_handle(), stream_side::accepted), *this);
-      connections_.insert(connection);
-      if (full)
-        connection->turn_away(error_answer(http_error::too_many_connections,
-                                           "The node has reached connections_max (" +
-                                               std::to_string(options_.connections_max) + ")."));
-      else
-        connection->start();
-    }
+    take_connection(std::move(socket));
     open_ = connections_.size();
   }
   accept();
+}
+
+void http_loop::take_connection(tcp::socket socket) {
+  const auto full = connections_.size() >= options_.connections_max;
+  if (full) {
+    admission_.count_refused();
+    publish_counts();
+  }
+  if (connections_.size() >= options_.connections_max + options_.turned_away_max)
+    return;
+  socket_error failed;
+  socket.non_blocking(true, failed);
+  socket.set_option(tcp::no_delay{true}, failed);
+  const auto descriptor = socket.release(failed);
+  if (failed)
+    return;
+  const auto connection = std::make_shared<http_connection>(
+      descriptor, options_.streams(descriptor, stream_side::accepted), *this);
+  if (!connection->start())
+    return;
+  connections_.insert(connection);
+  if (full)
+    connection->turn_away(
+        error_answer(http_error::too_many_connections, "The node has reached connections_max (" +
+                                                           std::to_string(options_.connections_max) + ")."));
 }
 
 std::optional<trace_context> http_loop::begin_trace() {
@@ -275,11 +310,26 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
   to.who = call.request.who;
   to.answer = std::move(call.answer);
   to.audited = std::move(call.audited);
+  if (answer_now(call.request, to))
+    return std::nullopt;
   const auto verdict = admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)
     return verdict_answer(verdict, options_);
   return std::nullopt;
+}
+
+bool http_loop::answer_now(const client_request& request, const asker& to) {
+  if (!backend_.read_now || request.kind != request_kind::read_local || draining() ||
+      answered_now_ >= answered_now_max)
+    return false;
+  auto reply = backend_.read_now(request);
+  // An attempt in vain costs more than an answer: one a turn.
+  answered_now_ = reply ? answered_now_ + 1 : answered_now_max;
+  if (!reply)
+    return false;
+  deliver_one(std::move(*reply), to);
+  return true;
 }
 
 std::optional<http_answer> http_loop::refuse_body() {

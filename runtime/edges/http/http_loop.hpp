@@ -15,6 +15,7 @@
 #include "runtime/edges/write_gaps.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/sockets/listening_socket.hpp"
+#include "runtime/sockets/socket_poll.hpp"
 
 #include <array>
 #include <atomic>
@@ -53,6 +54,13 @@ public:
   [[nodiscard]] bool draining() const { return admission_.stopping(); }
   /// Shared by all connections: what is in it belongs to the one that reads it until that returns.
   [[nodiscard]] auto& read_buffer() { return read_buffer_; }
+  /// Where they wait for their sockets.
+  [[nodiscard]] socket_poll& sockets() { return sockets_; }
+  /// In a later turn, behind all that is ready now.
+  template <class F>
+  void later(F what) {
+    asio::post(io_, std::move(what));
+  }
   /// A request that waits until it is known who asks: then its connection is told to go on, or to refuse it.
   struct held_request {};
   using parsed_request = std::variant<http_call, http_answer, held_request>;
@@ -130,6 +138,8 @@ private:
                                                      std::uint64_t slot, http_call call);
   /// \returns false where it had to be written down, and was not
   bool write_down(const audit_entry& entry);
+  /// Answers a read of what this node has in memory. False where that takes the node.
+  [[nodiscard]] bool answer_now(const client_request& request, const asker& to);
   /// Into the next batch for the node.
   [[nodiscard]] admission_verdict admit(client_request request, asker from);
 
@@ -137,7 +147,10 @@ private:
   void pass_parts();
   void pass(feed_part part);
   void keep_streams_open(http_connection::clock::time_point now);
+  void wait_for_sockets();
+  void serve_sockets();
   void accept();
+  void take_connection(tcp::socket socket);
   void on_accepted(socket_error error, tcp::socket socket);
   void deliver(std::vector<client_reply> replies);
   /// A write's answer was remembered without what it has shown: asks with this query. False where nothing more is let in.
@@ -163,6 +176,10 @@ private:
   // One thread runs it: the hint spares locks that nobody needs. Posting from others stays safe.
   asio::io_context io_{1};
   tcp::acceptor acceptor_{io_};
+  socket_poll
+      sockets_;  ///< of all connections: one look per turn, and no call for each that goes on as before
+  asio::posix::stream_descriptor any_socket_{io_};  ///< lies over it
+  std::size_t answered_now_ = 0;                    ///< reads of this turn
   asio::steady_timer ticker_{io_};
   asio::steady_timer accept_again_{io_};
   std::uint16_t port_ = 0;

@@ -153,6 +153,7 @@ void client_service::on(client_commands& msg) {
   auto& c = known->second;
   const auto replica = setup_.links->own().find(lasting_role(role_kind::replica));
   client_submission good;
+  good.commands.reserve(msg.list.size());
   std::vector<outcome> bad;
   const auto who = who_is(c);
   for (auto& one : msg.list) {
@@ -213,6 +214,8 @@ void client_service::on(const client_outcomes& msg) {
       list = owner == by_session_.end() ? nullptr : &lists[owner->second];
       last = one.id.session;
       whose = one.only_for;
+      if (list != nullptr && lists.size() == 1)
+        list->reserve(msg.list.size());
     }
     if (list != nullptr)
       list->push_back(one);

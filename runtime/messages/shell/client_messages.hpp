@@ -5,6 +5,7 @@
 #include "actors/shell/type_ids.hpp"
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/feed_messages.hpp"
+#include "runtime/messages/shell/command_lists.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 
 #include <caf/typed_actor.hpp>
@@ -135,11 +136,17 @@ bool inspect(Inspector& f, client_refusal& x) {
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_commands& x) {
-  return f.object(x).fields(f.field("client", x.client), f.field("list", x.list));
+  if constexpr (binary_inspector<Inspector>)
+    return f.apply(x.client) && apply_list(f, x.list);
+  else
+    return f.object(x).fields(f.field("client", x.client), f.field("list", x.list));
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_results& x) {
-  return f.object(x).fields(f.field("node", x.node), f.field("boot", x.boot), f.field("list", x.list));
+  if constexpr (binary_inspector<Inspector>)
+    return f.apply(x.node) && f.apply(x.boot) && apply_list(f, x.list);
+  else
+    return f.object(x).fields(f.field("node", x.node), f.field("boot", x.boot), f.field("list", x.list));
 }
 
 template <class Inspector>

@@ -79,6 +79,24 @@ TEST_CASE("a client hands nothing in before it has a session") {
   CHECK(d.handed[0].list[0].id == command_id{session_id{77}, sequence{0}});
 }
 
+TEST_CASE("few commands leave in one message, many in several, all of them once and in order") {
+  for (const std::uint64_t count : {1, 16, 128, 1'000, 4'096, 8'192}) {
+    CAPTURE(count);
+    client_core core{1, {}, 7};
+    core.connected(0, 0ns);
+    core.on(0, {{core.take().commands.at(0).list.at(0).id, errc::ok, bytes_of(77)}}, 0ns);
+    for (std::uint64_t i = 0; i < count; ++i)
+      core.submit(token{i}, "k", bytes_of(i), 0ns);
+    const auto messages = core.take().commands;
+    CHECK((count <= 128 ? messages.size() == 1 : messages.size() >= 3));
+    std::uint64_t next = 0;
+    for (const auto& message : messages)
+      for (const auto& c : message.list)
+        REQUIRE(c.body.view() == bytes_of(next++).view());
+    CHECK(next == count);
+  }
+}
+
 TEST_CASE("a command without an outcome is asked of another node under the same id") {
   fixture d;
   d.open(77);

@@ -130,6 +130,23 @@ TEST_CASE("proposals that wait for a proposer are one, and nothing overtakes the
   CHECK(told->wait_for(4) == std::vector<std::string>{"1 ", "2 3 4 ", "withdraw", "5 6 "});
 }
 
+TEST_CASE("a proposal that is worth a batch takes no others along") {
+  held_loop loop;
+  const auto told = std::make_shared<heard>();
+  quorate::testing::lone_shell<listener> shell{std::make_shared<memory_journal>()};
+  shell.environment->loop = &loop;
+  shell.start(told);
+  loop.hold(true);
+  propose many;
+  while (!many.full())
+    many.join(of(1));
+  shell.tell(std::move(many));
+  shell.tell(of(2));
+  shell.tell(of(3));
+  loop.hold(false);
+  CHECK(told->wait_for(2).back() == "2 3 ");
+}
+
 TEST_CASE("without an event loop a role sees each message by itself") {
   const auto told = std::make_shared<heard>();
   quorate::testing::lone_shell<listener> shell{std::make_shared<memory_journal>()};

@@ -88,6 +88,8 @@ TEST_CASE("the log is cut behind a flushed state only, with a reserve, further w
   const row rows[] = {
       {"a reserve for all of it", 100, {100, 100, 100}, {1'000, 1'000'000}, 0},
       {"all have it: down to the reserve", 100, {100, 100, 100}, {120, 1'000'000}, 70},
+      {"large batches: the reserve is an eighth of bytes_max", 100, {100, 100, 100}, {1'000, 1'600}, 80},
+      {"large batches, one lags", 100, {100, 100, 40}, {1'000, 1'600}, 40},
       {"one lags", 100, {100, 100, 40}, {120, 1'000'000}, 40},
       {"one is dead", 100, {100, 100, 0}, {120, 1'000'000}, 0},
       {"one is dead, too many entries", 100, {100, 100, 0}, {60, 1'000'000}, 40},

@@ -84,7 +84,7 @@ TEST_CASE("waiters do as a plain map does, over a thousand seeds") {
         const waiters::waiter who{node_id{static_cast<std::uint32_t>(1 + random.below(3))},
                                   random.below(2) == 0, random.below(100)};
         const auto known = twin.contains(id);
-        REQUIRE(w.add(id, who) == !known);
+        REQUIRE(w.add(id, waiters::waiter{who}) == !known);
         if (known)
           twin[id].node = who.node;
         else

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/rocks_store.hpp"
 
+#include "actors/not_now.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/suites/store_suite.hpp"
 
@@ -74,6 +75,137 @@ TEST_CASE("the store on disk flushes by itself when memory is full, and tells ho
   const auto s = open_store(directory / "state");
   REQUIRE(s->flushed() >= told);
   CHECK(s->get("n") == std::to_string(s->flushed()->value));
+}
+
+TEST_CASE("a view of what lies in memory says what the store has, or that it cannot tell now") {
+  const temporary_directory directory;
+  {
+    const auto s = open_store(directory / "state");
+    store_batch changes;
+    for (std::uint64_t i = 0; i < 2000; ++i)
+      changes.put("k" + std::to_string(1'000'000 + i), std::string(200, 'v'));
+    REQUIRE(!s->write(changes, log_index{1}));
+    // Nothing was written out yet.
+    CHECK(s->view_of_memory()->get("k1001007") == std::string(200, 'v'));
+    CHECK(!s->view_of_memory()->get("nothing"));
+    s->start_flush();
+    wait_for_flush(*s, log_index{1});
+  }
+  const auto s = open_store(directory / "state");
+  const auto view = s->view_of_memory();
+  CHECK_THROWS_AS(static_cast<void>(view->get("k1001007")), not_now);
+  CHECK_THROWS_AS(static_cast<void>(view->last("k", "l")), not_now);
+  CHECK_THROWS_AS(view->scan({}, {}, [](auto, auto) { return true; }), not_now);
+  // Once somebody has read it, it lies in memory.
+  CHECK(s->view()->get("k1001007") == std::string(200, 'v'));
+  CHECK(view->get("k1001007") == std::string(200, 'v'));
+}
+
+TEST_CASE("a view of what lies in memory invents nothing of tables that are not open") {
+  const temporary_directory directory;
+  constexpr int tables = 200;  // more than may be open
+  const auto key = [](int i) { return "k" + std::to_string(1'000 + i); };
+  const auto s = open_store(directory / "state");
+  const auto other = std::get<std::shared_ptr<other_state>>(s->begin_other());
+  for (int i = 0; i < tables; ++i) {
+    store_batch one;
+    one.put(key(i), "v");
+    REQUIRE(!other->fill(one));
+    REQUIRE(!other->settle());
+  }
+  REQUIRE(!s->take_other(log_index{1}));
+  for (int i = 0; i < tables; ++i)
+    try {
+      const auto value = s->view_of_memory()->get(key(i));
+      REQUIRE(value == "v");
+    } catch (const not_now&) {
+      CHECK(s->get(key(i)) == "v");
+    }
+}
+
+TEST_CASE("a view taken on another thread has every write that has returned, each of them whole") {
+  const temporary_directory directory;
+  const auto s = open_store(directory / "state");
+  constexpr std::uint64_t writes = 5'000;
+  std::atomic<std::uint64_t> written = 0;
+  std::jthread writer{[&] {
+    for (std::uint64_t i = 1; i <= writes; ++i) {
+      store_batch changes;
+      changes.put("n", std::to_string(i));
+      // Now and then too large to be held back: it must not overtake those that are.
+      changes.put("row" + std::to_string(i), std::string(i % 97 == 0 ? held_rows::bytes_max : 1, 'v'));
+      changes.erase("row" + std::to_string(i - 1));
+      CHECK(!s->write(changes, log_index{i}));
+      CHECK(s->get("n") == std::to_string(i));
+      CHECK(!s->get_many(std::vector{"row" + std::to_string(i - 1)}).front());
+      written = i;
+    }
+  }};
+  for (std::uint64_t least = 0, turn = 0; least < writes; ++turn) {
+    least = written;
+    try {
+      const auto view = turn % 2 == 0 ? s->view() : s->view_of_memory();
+      const auto n = std::stoull(view->get("n").value_or("0"));
+      REQUIRE(n >= least);
+      const auto newest = view->get("row" + std::to_string(n));
+      const auto erased = view->get("row" + std::to_string(n - 1));
+      REQUIRE(newest.has_value() == (n > 0));
+      REQUIRE(!erased);
+    } catch (const not_now&) {
+      REQUIRE(turn % 2 == 1);
+    }
+  }
+}
+
+TEST_CASE("a row that every write changes reaches the database once for many of them") {
+  const temporary_directory directory;
+  const auto s = open_store(directory / "state");
+  const auto before = s->figures().memtable_bytes;
+  for (std::uint64_t i = 1; i <= 1'000; ++i) {
+    store_batch changes;
+    changes.put("n", std::to_string(i));
+    REQUIRE(!s->write(changes, log_index{i}));
+  }
+  CHECK(s->figures().memtable_bytes == before);
+  CHECK(!s->flushed());
+  s->start_flush();
+  wait_for_flush(*s, log_index{1'000});
+}
+
+TEST_CASE("tables are written with pauses only while that starves nobody") {
+  using namespace std::chrono_literals;
+  CHECK(table_pacer::pause_after(200us, 200us) == 800us);
+  CHECK(table_pacer::pause_after(200us, 5ms) == 0us);  // the machine is busy: it has waited enough
+  CHECK(table_pacer::pause_after(1s, 1s) == 2ms);
+
+  const temporary_directory directory;
+  rocksdb::Options options;
+  options.create_if_missing = options.disable_auto_compactions = true;
+  options.max_write_buffer_number = 4;
+  rocksdb::DB* opened = nullptr;
+  REQUIRE(rocksdb::DB::Open(options, (directory / "db").string(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db{opened};
+  const auto flush = [&](bool wait) {
+    rocksdb::FlushOptions how;
+    how.wait = wait;
+    how.allow_write_stall = true;
+    REQUIRE(db->Put({}, "k", "v").ok());
+    REQUIRE(db->Flush(how).ok());
+  };
+  table_pacer pacer;
+  CHECK(!pacer.may_pause());
+  pacer.watch(db.get());
+  REQUIRE(db->PauseBackgroundWork().ok());
+  flush(false);
+  CHECK(pacer.may_pause());
+  flush(false);
+  CHECK(!pacer.may_pause());
+  REQUIRE(db->ContinueBackgroundWork().ok());
+  flush(true);
+  CHECK(pacer.may_pause());
+  for (int i = 0; i < 8; ++i)
+    flush(true);
+  CHECK(!pacer.may_pause());
 }
 
 TEST_CASE("the store on disk keeps everything when it is closed in peace") {
