@@ -3,17 +3,21 @@
 // etcd.
 //
 //   failover --systems=paxos,etcd --disturbances=kill,freeze,cut,slow_cpu,slow_disk,leave,join,replace,protocol --runs=10 --clients=8
-//   --bytes=100 --freeze-seconds=10 --memory-minutes=10 --output=DIR [--metrics] [--smoke]
+//   --bytes=100 --freeze-seconds=10 --memory-minutes=10 --output=DIR [--metrics] [--apart] [--smoke]
 //
 // Three processes in network namespaces of their own, `clients` clients on each. Ours: each node is the
 // victim in turn. etcd: its leader is. Each run is compared with an undisturbed one of the same length before
 // it. With --metrics the gaps are compared with what the nodes say of them, a minute longer each run. With --memory-minutes only this: full load while one node is frozen. Writes failover.md and failover.svg.
+// With --apart the victim has a core to itself, and all else shares another: what it computes is not taken from the others.
 
 #include "tests/bench/parts/disturbance.hpp"
 #include "tests/bench/parts/endurance.hpp"
 #include "tests/bench/parts/picture.hpp"
 #include "tests/bench/parts/scratch.hpp"
 #include "tests/bench/parts/words.hpp"
+
+#include <sched.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -32,6 +36,7 @@ struct plan {
   std::size_t clients = 8;  ///< on each node
   std::size_t bytes = 100;
   bool metrics = false;        ///< compares the gaps with what the nodes say of them
+  std::vector<int> cores;      ///< with --apart: of all others, and of the victim
   milliseconds lead{2'000};    ///< before it happens
   milliseconds settle{1'000};  ///< after it, before throughput is measured
   milliseconds away{5'000};    ///< how long it lasts
@@ -39,6 +44,7 @@ struct plan {
   milliseconds tail{2'000};  ///< after it is over
   /// Before a cluster of two is measured: a young one does not shorten its log yet.
   milliseconds grow_up{20'000};
+  milliseconds beside{3'000};  ///< it is measured before and after each run: the machine's speed drifts
 
   [[nodiscard]] milliseconds lasts(disturbance d) const { return d == disturbance::freeze ? frozen : away; }
 };
@@ -50,15 +56,15 @@ struct context {
   const scratch own;
 
   [[nodiscard]] std::string control(std::size_t n) const { return own.path() / ("slow" + std::to_string(n)); }
-  [[nodiscard]] std::unique_ptr<subject> make(const std::string& system, std::size_t nodes,
-                                              bool slowable) const {
+  [[nodiscard]] std::unique_ptr<subject> make(const std::string& system, std::size_t nodes, bool slowable,
+                                              std::size_t hosts_before = 0) const {
     subject_plan p{.system = system, .nodes = nodes};
     p.places.resize(nodes);
     for (std::size_t n = 1; n <= nodes; ++n) {
       auto& place = p.places[n - 1];
       if (network != nullptr) {
-        place.host = network->host(n);
-        place.context.network = network->descriptor(n);
+        place.host = network->host(hosts_before + n);
+        place.context.network = network->descriptor(hosts_before + n);
       }
       if (slowable)
         make_slowable(place, control(n));
@@ -75,11 +81,34 @@ struct run {
   nanoseconds gap_after{};              ///< of it, once the disturbance is over
   nanoseconds gap_of_both{};            ///< the longest time without an acknowledgement of any of them
   double per_second = 0;                ///< of the other two, after `settle` and while it lasts
+  double all_per_second = 0;            ///< with the victim's
+  double quiet_per_second = 0;          ///< of the other two, undisturbed
+  double two_per_second = 0;            ///< of a cluster of two nodes with as many clients on each
   nanoseconds quiet_p50{};
   nanoseconds p50{};
   load_results seen;  ///< for the picture
   steady::time_point happened;
 };
+
+std::vector<int> usable_cores() {
+  cpu_set_t set{};
+  ::sched_getaffinity(0, sizeof set, &set);
+  std::vector<int> cores;
+  for (int core = 0; core < CPU_SETSIZE; ++core)
+    if (CPU_ISSET(core, &set))
+      cores.push_back(core);
+  return cores;
+}
+
+/// All its threads, and what they start from now on.
+void pin(pid_t process, int core) {
+  cpu_set_t set{};
+  CPU_SET(core, &set);
+  std::error_code gone;
+  for (const auto& task :
+       std::filesystem::directory_iterator{"/proc/" + std::to_string(process) + "/task", gone})
+    ::sched_setaffinity(std::stoi(task.path().filename()), sizeof set, &set);
+}
 
 nanoseconds longest_gap(const load_results& seen, const std::vector<std::uint32_t>& nodes,
                         milliseconds skip) {
@@ -110,7 +139,7 @@ bool whole_again(subject& cluster) {
   }
 }
 
-run measure(const context& around, subject& cluster, disturbance what, std::size_t victim) {
+run measure(const context& around, subject& cluster, subject& two, disturbance what, std::size_t victim) {
   const auto& p = around.settings;
   run r;
   r.victim = victim;
@@ -121,10 +150,19 @@ run measure(const context& around, subject& cluster, disturbance what, std::size
   const auto load = cluster.load(p.clients * cluster.size(), p.bytes);
   const auto length = p.lead + p.lasts(what) + (what == disturbance::kill ? milliseconds{0} : p.tail);
   const auto skip = p.lead / 4;  // connections are made, caches are cold
+  for (std::size_t n = 1; !p.cores.empty() && n <= cluster.size(); ++n)
+    pin(cluster.id(n), n == victim ? p.cores.back() : p.cores.front());
   disturber::prepare(cluster, what, victim);
   const auto quiet = run_load(load, length);
   r.quiet_gap = longest_gap(quiet, others, skip);
-  r.quiet_p50 = quiet.between(quiet.start + skip, quiet.end, others).p50;
+  const auto undisturbed = quiet.between(quiet.start + skip, quiet.end, others);
+  r.quiet_p50 = undisturbed.p50;
+  r.quiet_per_second = undisturbed.per_second;
+  const auto rate_of_two = [&] {
+    const auto seen = run_load(two.load(2 * p.clients, p.bytes), p.beside);
+    return seen.between(seen.start + p.beside / 10, seen.end).per_second;
+  };
+  const auto two_before = rate_of_two();
 
   http_load disturbed{load};
   std::this_thread::sleep_for(p.lead);
@@ -146,6 +184,8 @@ run measure(const context& around, subject& cluster, disturbance what, std::size
   r.gap_of_both = r.seen.longest_gap(others, r.seen.start + skip, r.seen.end);
   r.per_second = r.seen.between(r.happened + p.settle, over, others).per_second;
   r.p50 = r.seen.between(r.happened, over, others).p50;
+  r.all_per_second = r.seen.between(r.happened + p.settle, over).per_second;
+  r.two_per_second = (two_before + rate_of_two()) / 2;
   return r;
 }
 
@@ -154,11 +194,10 @@ struct series {
   std::string system;
   disturbance what;
   std::vector<run> runs;
-  double healthy_two = 0;  ///< writes/s of a cluster of two nodes with as many clients on each
 };
 
 /// Nothing where the cluster does not start or does not come back.
-bool measure(const context& around, series& all) {
+bool measure(const context& around, subject& two, series& all) {
   const auto& p = around.settings;
   const auto cluster = around.make(all.system, 3, all.what == disturbance::slow_disk);
   auto good = cluster->start();
@@ -167,7 +206,7 @@ bool measure(const context& around, series& all) {
     if (p.metrics)
       std::this_thread::sleep_for(std::chrono::seconds{61});
     const auto leader = cluster->leader();
-    auto r = measure(around, *cluster, all.what, leader > 0 ? leader : i % cluster->size() + 1);
+    auto r = measure(around, *cluster, two, all.what, leader > 0 ? leader : i % cluster->size() + 1);
     const auto name = std::string{to_string(all.what)};
     if (all.what == disturbance::slow_cpu || all.what == disturbance::slow_disk)
       std::printf("%s, %s n%zu, run %zu: p50 of the others %.2f ms, undisturbed %.2f ms\n",
@@ -176,7 +215,7 @@ bool measure(const context& around, series& all) {
       std::printf("%s, %s n%zu, run %zu: longest gap %.0f ms, once it is over %.0f ms, undisturbed %.0f ms; "
                   "meanwhile %.0f/s, of two %.0f/s\n",
                   all.system.c_str(), name.c_str(), r.victim, i + 1, in_ms(r.gap), in_ms(r.gap_after),
-                  in_ms(r.quiet_gap), r.per_second, all.healthy_two);
+                  in_ms(r.quiet_gap), r.per_second, r.two_per_second);
     if (r.told_gap)
       std::printf("  the longest of all as the nodes say: %.1f ms, as their clients have seen it: %.1f ms\n",
                   in_ms(*r.told_gap), in_ms(std::max(r.gap, r.quiet_gap)));
@@ -192,13 +231,14 @@ bool measure(const context& around, series& all) {
   return good;
 }
 
-std::optional<double> measure_two(const context& around, const std::string& system) {
-  const auto cluster = around.make(system, 2, false);
+/// Null where it does not start.
+std::unique_ptr<subject> grown_two(const context& around, const std::string& system) {
+  auto cluster = around.make(system, 2, false, 3);
   if (!cluster->start())
-    return std::nullopt;
+    return nullptr;
   const auto& p = around.settings;
-  const auto seen = run_load(cluster->load(2 * p.clients, p.bytes), p.grow_up + p.away);
-  return seen.between(seen.start + p.grow_up, seen.end).per_second;
+  static_cast<void>(run_load(cluster->load(2 * p.clients, p.bytes), p.grow_up));
+  return cluster;
 }
 
 std::string written(const plan& p, const std::vector<series>& all) {
@@ -207,16 +247,21 @@ std::string written(const plan& p, const std::vector<series>& all) {
                                               "of a cluster of two", "p50 ms", "undisturbed p50 ms"}};
   std::vector<std::vector<std::string>> summary{
       {"system", "what", "runs", "gap more ms, worst", "middle", "gap of both ms, worst",
-       "afterwards of a cluster of two, worst", "p50 by, worst", "middle"}};
+       "afterwards of a cluster of two, worst", "middle", "with the victim's writes",
+       "of the same two undisturbed", "p50 by, worst", "middle"}};
   for (const auto& s : all) {
     std::vector<double> more;
     std::vector<double> both;
     std::vector<double> part;
+    std::vector<double> with_victim;
+    std::vector<double> of_before;
     std::vector<double> slower;
     for (const auto& r : s.runs) {
       more.push_back(in_ms(r.gap - r.quiet_gap));
       both.push_back(in_ms(r.gap_of_both));
-      part.push_back(s.healthy_two > 0 ? r.per_second / s.healthy_two : 0);
+      part.push_back(r.per_second / std::max(r.two_per_second, 1.0));
+      with_victim.push_back(r.all_per_second / std::max(r.two_per_second, 1.0));
+      of_before.push_back(r.per_second / std::max(r.quiet_per_second, 1.0));
       slower.push_back(in_ms(r.p50) / std::max(in_ms(r.quiet_p50), 0.001));
       runs.push_back({s.system, std::string{to_string(s.what)}, "n" + std::to_string(r.victim),
                       number(in_ms(r.gap)), number(in_ms(r.gap_of_both)), number(in_ms(r.quiet_gap)),
@@ -225,18 +270,20 @@ std::string written(const plan& p, const std::vector<series>& all) {
     }
     if (s.runs.empty())
       continue;
-    summary.push_back({s.system, std::string{to_string(s.what)}, std::to_string(s.runs.size()),
-                       number(*std::max_element(more.begin(), more.end())), number(median(more)),
-                       number(*std::max_element(both.begin(), both.end())),
-                       number(100 * *std::min_element(part.begin(), part.end())) + " %",
-                       number(*std::max_element(slower.begin(), slower.end()), 2),
-                       number(median(slower), 2)});
+    summary.push_back(
+        {s.system, std::string{to_string(s.what)}, std::to_string(s.runs.size()),
+         number(*std::max_element(more.begin(), more.end())), number(median(more)),
+         number(*std::max_element(both.begin(), both.end())),
+         number(100 * *std::min_element(part.begin(), part.end())) + " %", number(100 * median(part)) + " %",
+         number(100 * median(with_victim)) + " %", number(100 * median(of_before)) + " %",
+         number(*std::max_element(slower.begin(), slower.end()), 2), number(median(slower), 2)});
   }
   return "Three processes, " + std::to_string(p.clients) + " clients on each, writes of " +
          std::to_string(p.bytes) +
          " bytes over HTTP. Gap: the longest time in which one of the two other nodes acknowledged "
          "nothing; of both: in which neither did. The victim of ours is each node in turn, of etcd its "
-         "leader. The cluster of two is measured when it is old enough to shorten its log.\n\n" +
+         "leader. The cluster of two is old enough to shorten its log, and measured before and after each "
+         "run.\n\n" +
          table(summary) + "\nAll runs:\n\n" + table(runs);
 }
 
@@ -293,7 +340,7 @@ int measure(const context& around, const std::string& output) {
   const auto& p = around.settings;
   std::vector<series> all;
   for (const auto& system : p.systems) {
-    const auto two = measure_two(around, system);
+    const auto two = grown_two(around, system);
     if (!two) {
       std::fprintf(stderr, "failover: two nodes of %s do not start\n", system.c_str());
       return 1;
@@ -303,8 +350,8 @@ int measure(const context& around, const std::string& output) {
       if (system == "etcd" &&
           (what == disturbance::slow_disk || changes_cluster(what) || (p.smoke && what != p.what.front())))
         continue;
-      all.push_back({system, what, {}, *two});
-      if (!measure(around, all.back()))
+      all.push_back({system, what, {}});
+      if (!measure(around, *two, all.back()))
         return 1;
     }
   }
@@ -330,6 +377,14 @@ int main(int argc, char** argv) {
   p.clients = given.number("--clients", smoke ? 2 : p.clients);
   p.bytes = given.number("--bytes", p.bytes);
   p.metrics = given.flag("--metrics");
+  if (given.flag("--apart")) {
+    p.cores = usable_cores();
+    if (p.cores.size() < 2) {
+      std::fprintf(stderr, "failover: --apart needs two cores\n");
+      return 2;
+    }
+    pin(::getpid(), p.cores.front());
+  }
   p.frozen = milliseconds{1'000 * given.number("--freeze-seconds", smoke ? 1 : 10)};
   if (smoke) {
     p.lead = milliseconds{500};
@@ -337,6 +392,7 @@ int main(int argc, char** argv) {
     p.away = milliseconds{800};
     p.tail = milliseconds{300};
     p.grow_up = milliseconds{500};
+    p.beside = milliseconds{100};
   }
   endurance_plan memory;
   const auto minutes = given.number("--memory-minutes", 0);
@@ -359,7 +415,7 @@ int main(int argc, char** argv) {
   const auto alone = quorate::testing::enter_private_world();
   std::optional<private_network> network;
   if (alone.empty())
-    network.emplace(3);
+    network.emplace(3 + 2);  // and the cluster of two
   if (!network || !network->trouble().empty()) {
     std::printf("failover: no links are cut here: %s\n",
                 network ? network->trouble().c_str() : alone.c_str());

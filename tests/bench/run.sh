@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   compare    durable writes over HTTP: each protocol and etcd, beside what the machine can do at best
@@ -16,6 +16,7 @@ Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|micro [--smoke]
   kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers, beside etcd
   sync       an empty node, and one that was away, brought up to a state of 1 GiB while clients write
   length     ten million entries: appends, reads of the middle, memory, starts, an empty node
+  steady     the tail of latency at half load, throughput after 24 freezes, local reads at one node
   micro      shell, journal and batches one by one (Google Benchmark)
   versus     whether this tree is slower than REV: compare and client of both, our own protocols only, in pairs, in one
              sitting. REV is built with its own scripts in a worktree, which is kept in build/versus/. For throughput
@@ -48,7 +49,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    compare | failover | client | kv | sync | length | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    compare | failover | client | kv | sync | length | steady | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -169,6 +170,7 @@ case "$what" in
   client) programs=(client_load) ;;
   kv) programs=(kv_load); find_etcd ;;
   length) programs=(length_load) ;;
+  steady) programs=(steady_load) ;;
   sync) programs=(sync_load sync_costs) ;;
   versus) programs=(compare client_load) ;;
   *) programs=("$what"); find_etcd ;;

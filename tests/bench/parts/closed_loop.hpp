@@ -7,6 +7,7 @@
 #include "tests/bench/parts/figures.hpp"
 
 #include <atomic>
+#include <deque>
 #include <future>
 #include <vector>
 
@@ -58,7 +59,8 @@ private:
 
   quorate::client& client_;
   quorate::payload value_;
-  std::vector<std::pair<steady::time_point, nanoseconds>> answers_;
+  /// No vector: while one grows, no answer is taken.
+  std::deque<std::pair<steady::time_point, nanoseconds>> answers_;
   std::uint64_t errors_ = 0;
   std::size_t outstanding_ = 0;
   std::atomic<std::uint64_t> count_{0};

@@ -19,6 +19,7 @@ speed speed_of(std::vector<nanoseconds> took, nanoseconds length) {
   s.per_second = static_cast<double>(took.size()) * 1e9 / static_cast<double>(length.count());
   s.p50 = at(0.5);
   s.p99 = at(0.99);
+  s.p999 = at(0.999);
   s.max = took.back();
   return s;
 }

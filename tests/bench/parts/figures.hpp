@@ -19,6 +19,7 @@ struct speed {
   nanoseconds p99{};
   nanoseconds max{};
   std::uint64_t count = 0;
+  nanoseconds p999{};
 };
 
 /// \param took one entry per operation, in any order; \param length from the first question to the last
