@@ -21,6 +21,7 @@ constexpr auto accept_again_after = milliseconds{100};
 constexpr std::size_t parts_at_once = 256 * 1024;  ///< bytes of event streams, before others have their turn
 /// Reads that a turn answers itself; further ones are the node's, so that writes need not wait for them.
 constexpr std::size_t answered_now_max = 128;
+constexpr std::size_t looks_max = 4;  ///< at the sockets, while each adds to the batch that is about to leave
 
 /// With an answer budget, whoever makes the answers.
 http_options completed(http_options options) {
@@ -296,7 +297,14 @@ admission_verdict http_loop::admit(client_request request, asker from) {
     gaps_.begin(now);
   // Behind everything that this turn of the loop has still to read.
   if (verdict == admission_verdict::admitted && first)
-    asio::post(io_, [this] { backend_.submit(admission_.take_batch()); });
+    asio::post(io_, [this] {
+      // And what has come meanwhile: a batch costs every member more than a look at the sockets costs here.
+      for (std::size_t looks = 0, seen = 1; looks < looks_max && admission_.in_flight() > seen; ++looks) {
+        seen = admission_.in_flight();
+        serve_sockets();
+      }
+      backend_.submit(admission_.take_batch());
+    });
   return verdict;
 }
 
