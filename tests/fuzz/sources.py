@@ -13,6 +13,8 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WHOLE = ["balancers/policies", "runtime/access", "runtime/edges/http/pages", "runtime/machines/kv"]
+# In a shell/ folder because they need CAF, and no actors.
+CODECS = ["runtime/messages/shell/command_lists.cpp"]
 INCLUDE = re.compile(r'^(?:#include|import) "([^"]+)"', re.MULTILINE)
 
 
@@ -31,7 +33,7 @@ def main() -> int:
             waiting += [ROOT / f"{stem}.proto"] if stem != name else [ROOT / name, (ROOT / name).with_suffix(".cpp")]
     sources = [str(file.relative_to(ROOT)) for file in reached if file.suffix in (".cpp", ".proto")]
     # Actors (shell/) are of no use there: the targets take messages apart and start nothing.
-    print("\n".join(sorted(s for s in sources if not s.startswith("tests/") and "/shell/" not in s)))
+    print("\n".join(sorted(s for s in sources if not s.startswith("tests/") and "/shell/" not in s) + CODECS))
     return 0
 
 
