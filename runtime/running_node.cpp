@@ -4,7 +4,6 @@
 #include "actors/access.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
-#include "runtime/access/rows.hpp"
 #include "runtime/console_files.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
@@ -16,7 +15,6 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/process.hpp"
-#include "runtime/replica/brief_view.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
@@ -276,7 +274,6 @@ status running_node::start() {
   if (tls && spec.tls.clients)
     options.streams = tls->streams_for_anybody(refused("gateway"));
   http = std::make_unique<http_gateway>(http_address(self), options, backend());
-  short_reads = std::make_unique<reader>(machine, answers, spec.users);
   network->listen(std::move(for_nodes));
   if (auto failed = http->bind(std::move(for_clients)))
     return failed;
@@ -336,7 +333,6 @@ edge_backend running_node::backend() {
   machine = find_machine(spec.machine)->make();
   edge_backend out;
   out.submit = [this](std::vector<client_request> requests) { submit(std::move(requests)); };
-  out.read_now = [this](const client_request& request) { return read_now(request); };
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
   out.snapshot = [this] { return snapshot(); };
   out.services = spec.machine.starts_with("services");
@@ -382,32 +378,6 @@ edge_backend running_node::backend() {
   out.audit_writes = spec.audit.writes;
   out.audit_reads = spec.audit.reads;
   return out;
-}
-
-std::optional<client_reply> running_node::read_now(const client_request& request) {
-  // The log is read by iterators, and how long a program's own machine takes nobody knows: those are the reader's.
-  const auto of_keys = spec.machine.starts_with("services")
-                           ? request.body.view().starts_with(static_cast<char>(key_value_service))
-                           : spec.machine == "key_value";
-  if (!of_keys || request.about_users || !node->has_state_to_show(self.id))
-    return std::nullopt;
-  query asked;
-  asked.request = request.body;
-  asked.who = request.who;
-  try {
-    const brief_view view{state->view_of_memory()};
-    // The replica tells of new rules a moment after it has written them.
-    const auto known = rules->get();
-    if (!known ||
-        known->version() != byte_reader{view.get(access_rows::version).value_or("")}.little<std::uint64_t>())
-      return std::nullopt;
-    auto made = short_reads->answer(asked, machine_view{view}, *known, view);
-    if (view.gave_up())
-      return std::nullopt;
-    return client_reply{request.id, made.code, std::move(made.body)};
-  } catch (const not_now&) {
-    return std::nullopt;
-  }
 }
 
 void running_node::look_at_files() {

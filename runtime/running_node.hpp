@@ -11,7 +11,6 @@
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/rules_board.hpp"
 #include "runtime/observe/span_export.hpp"
-#include "runtime/replica/reader.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "runtime/storage/data_directory.hpp"
@@ -60,7 +59,6 @@ struct running_node {
   std::shared_ptr<audit_log> audit = {};
   std::unique_ptr<tls_watch> certificates = {};
   std::shared_ptr<const state_machine> machine = {};  ///< to ask, not to run
-  std::unique_ptr<reader> short_reads = {};           ///< see read_now
   std::shared_ptr<transport_accounts> accounts = std::make_shared<transport_accounts>();
   std::shared_ptr<outcome_counts> client_commands = std::make_shared<outcome_counts>();
   std::shared_ptr<console_board> console = std::make_shared<console_board>(self.name);
@@ -106,8 +104,6 @@ struct running_node {
   /// What the client edges are given.
   [[nodiscard]] edge_backend backend();
   void submit(std::vector<client_request> requests);
-  /// Of what lies in memory, without asking anybody; nothing where that is not enough. \pre on the client edge's thread
-  [[nodiscard]] std::optional<client_reply> read_now(const client_request& request);
   [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const;
   /// The state of this moment as a file, piece by piece (snapshot_file.hpp); empty: there is no cluster yet.
   [[nodiscard]] std::function<bool(std::string&)> snapshot() const;

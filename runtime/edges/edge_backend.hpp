@@ -16,7 +16,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,8 +51,6 @@ struct edge_backend {
   std::function<std::string()> cluster;
   /// Optional: one line about what the gateway cannot tell a client.
   std::function<void(const std::string&)> warn;
-  /// Optional: answers a read_local at once, of what lies in memory; nothing where that is not enough: then it is submitted.
-  std::function<std::optional<client_reply>(const client_request&)> read_now = {};
   /// Optional: another balancing policy from now on.
   std::function<status(balancers::chosen_policy)> balance = {};
   /// Optional: what a node on this disk has to know to begin (a serialized wire::Hello); nothing where the cluster has no such disk.

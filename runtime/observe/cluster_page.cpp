@@ -14,13 +14,6 @@ namespace quorate {
 
 namespace {
 
-/// As a member, or as one who follows.
-bool belongs(const replica_stats& replica, node_id self) {
-  const auto* record = replica.epoch.get();
-  return record == nullptr || replica.member ||
-         std::ranges::any_of(record->observers(), [&](const auto& o) { return o.node().id() == self.value; });
-}
-
 nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
                                     const status_board::contents& board, std::uint64_t all_taken) {
   nlohmann::ordered_json entry;
@@ -151,20 +144,15 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   return page.dump();
 }
 
-bool has_state_to_show(const status_board::contents& board, node_id self) {
-  // Before its replica has said how it stands, nobody knows whether its state is good.
-  return board.founded && board.replica.epoch != nullptr && board.replica.quarantine.empty() &&
-         belongs(board.replica, self);
-}
-
 health_state health_of(const status_board::contents& board, node_id self) {
   if (!board.founded)
     return {false, "this node has no cluster yet: " + board.reason, errc::not_founded};
   if (!board.replica.quarantine.empty())
     return {false, board.replica.quarantine, errc::state_differs};
-  if (!belongs(board.replica, self))
-    return {false, "this node is no member any more; members are " + members_in(*board.replica.epoch),
-            errc::moved};
+  if (const auto* record = board.replica.epoch.get();
+      record != nullptr && !board.replica.member &&
+      std::ranges::none_of(record->observers(), [&](const auto& o) { return o.node().id() == self.value; }))
+    return {false, "this node is no member any more; members are " + members_in(*record), errc::moved};
   if (board.peers.majority && !board.peers.takes_writes) {
     std::string full;
     for (const auto& m : board.members)

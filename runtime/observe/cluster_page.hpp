@@ -37,9 +37,6 @@ struct page_facts {
 /// The text of a JSON object.
 [[nodiscard]] std::string cluster_page(const page_facts& facts, const status_board::contents& board);
 
-/// Whether this node, `self`, may be asked what it has: it belongs to the cluster, and its state is good.
-[[nodiscard]] bool has_state_to_show(const status_board::contents& board, node_id self);
-
 /// Healthy while this node, `self`, belongs to the cluster, can reach a majority of its members, and enough of them can take writes.
 [[nodiscard]] health_state health_of(const status_board::contents& board, node_id self);
 

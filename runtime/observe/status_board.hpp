@@ -36,13 +36,6 @@ public:
     return contents_;
   }
 
-  /// Without a copy: `look` must be short.
-  template <class F>
-  [[nodiscard]] auto with(F look) const {
-    std::lock_guard lock{mutex_};
-    return look(contents_);
-  }
-
 private:
   mutable std::mutex mutex_;
   contents contents_;

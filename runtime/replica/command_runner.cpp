@@ -3,7 +3,6 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
-#include "actors/not_now.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
@@ -33,8 +32,6 @@ std::optional<std::string> thrown_by(const state_machine& machine, F f) {
   } catch (const std::bad_alloc&) {
     throw;
   } catch (const invariant_broken&) {
-    throw;
-  } catch (const not_now&) {
     throw;
   } catch (const std::exception& e) {
     return text_of(e);

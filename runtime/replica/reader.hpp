@@ -30,11 +30,10 @@ public:
 
   void on(node_id from, const read_job& msg, out& o);
 
-  /// `whole`: a view of the replica's store, with these rules in it; `view`: the machine's part of it. From any thread.
+private:
   [[nodiscard]] query_result answer(const query& q, const store_view& view, const access_rules& rules,
                                     const store_view& whole) const;
 
-private:
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;

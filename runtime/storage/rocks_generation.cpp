@@ -3,7 +3,6 @@
 
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
-#include "actors/not_now.hpp"
 
 namespace quorate {
 
@@ -18,9 +17,9 @@ constexpr std::size_t range_erasures_max = 128;
 
 class rocks_view : public store_view {
 public:
-  rocks_view(std::shared_ptr<rocks_database> database, char generation, reach within)
+  rocks_view(std::shared_ptr<rocks_database> database, char generation)
       : database_(std::move(database)), moment_(database_->db().GetSnapshot()),
-        reader_(*database_, generation, moment_, within) {
+        reader_(*database_, generation, moment_) {
     ENSURE(moment_ != nullptr, "the state cannot be frozen");
   }
   ~rocks_view() override { database_->db().ReleaseSnapshot(moment_); }
@@ -59,28 +58,16 @@ std::string full_key(char generation, std::string_view key) {
   return out;
 }
 
-generation_reader::generation_reader(const rocks_database& database, char generation,
-                                     const rocksdb::Snapshot* moment, reach within)
-    : database_(database), generation_(generation) {
-  options_.snapshot = moment;
-  if (within == reach::memory)
-    options_.read_tier = rocksdb::kBlockCacheTier;
-}
-
 std::optional<std::string> generation_reader::get(std::string_view key) const {
   std::string value;
   const auto s = database_.db().Get(options_, database_.family(0), full_key(generation_, key), &value);
   if (s.IsNotFound())
     return std::nullopt;
   must_be_read(s);
-  // Of a table that is not open, RocksDB 7.8 says that it has every key, with an empty value.
-  if (value.empty())
-    must_reach_all();
   return value;
 }
 
 std::vector<std::optional<std::string>> generation_reader::get_many(std::span<const std::string> keys) const {
-  must_reach_all();
   std::vector<std::string> whole;
   whole.reserve(keys.size());
   for (const auto& key : keys)
@@ -102,7 +89,6 @@ std::vector<std::optional<std::string>> generation_reader::get_many(std::span<co
 
 void generation_reader::scan(std::string_view from, std::string_view to,
                              const std::function<bool(std::string_view, std::string_view)>& pair) const {
-  must_reach_all();
   if (!to.empty() && from >= to)
     return;
   const auto end = to.empty() ? std::string{static_cast<char>(generation_ + 1)} : full_key(generation_, to);
@@ -118,7 +104,6 @@ void generation_reader::scan(std::string_view from, std::string_view to,
 
 std::optional<std::pair<std::string, std::string>> generation_reader::last(std::string_view from,
                                                                            std::string_view upto) const {
-  must_reach_all();
   const auto begin = full_key(generation_, from);
   const rocksdb::Slice begin_slice{begin};
   auto options = options_;
@@ -132,23 +117,13 @@ std::optional<std::pair<std::string, std::string>> generation_reader::last(std::
   return std::pair{std::string{it->key().ToStringView().substr(1)}, it->value().ToString()};
 }
 
-/// An iterator of RocksDB 7.8 may leave out a level whose block is not in memory, and say that all is well.
-void generation_reader::must_reach_all() const {
-  if (options_.read_tier == rocksdb::kBlockCacheTier)
-    throw not_now{};
-}
-
 void generation_reader::must_be_read(const rocksdb::Status& s) const {
-  if (s.ok())
-    return;
-  if (s.IsIncomplete())
-    must_reach_all();
-  fatal_storage_error(database_.describe(s).message);
+  if (!s.ok())
+    fatal_storage_error(database_.describe(s).message);
 }
 
-std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database, char generation,
-                                         reach within) {
-  return std::make_shared<rocks_view>(std::move(database), generation, within);
+std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database, char generation) {
+  return std::make_shared<rocks_view>(std::move(database), generation);
 }
 
 bool generation_writer::wants_flush() const {

@@ -10,19 +10,15 @@ namespace quorate {
 /// A key of this generation as the database has it.
 [[nodiscard]] std::string full_key(char generation, std::string_view key);
 
-/// Where a view may read.
-enum class reach : std::uint8_t {
-  all,
-  memory,  ///< `get` of what needs no disk; all else throws `not_now`
-};
-
 /// Reads of one generation, now or at a snapshot. A read that fails stops the process: there is no answer to give without
 /// it.
 class generation_reader {
 public:
   /// `database` outlives it; `moment` may be null.
-  generation_reader(const rocks_database& database, char generation, const rocksdb::Snapshot* moment,
-                    reach within = reach::all);
+  generation_reader(const rocks_database& database, char generation, const rocksdb::Snapshot* moment)
+      : database_(database), generation_(generation) {
+    options_.snapshot = moment;
+  }
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   [[nodiscard]] std::vector<std::optional<std::string>> get_many(std::span<const std::string> keys) const;
@@ -32,7 +28,6 @@ public:
                                                                         std::string_view upto) const;
 
 private:
-  void must_reach_all() const;
   void must_be_read(const rocksdb::Status& s) const;
 
   const rocks_database& database_;
@@ -42,7 +37,7 @@ private:
 
 /// A frozen moment of a generation that keeps its database open.
 [[nodiscard]] std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database,
-                                                       char generation, reach within = reach::all);
+                                                       char generation);
 
 /// Turns changes into the database's.
 class generation_writer {

@@ -4,7 +4,6 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
-#include "actors/not_now.hpp"
 #include "runtime/storage/rocks_other.hpp"
 
 #include <rocksdb/cache.h>
@@ -169,26 +168,21 @@ std::optional<std::pair<std::string, std::string>> rocks_store::last(std::string
   return generation_reader{*database_, generation_, nullptr}.last(from, upto);
 }
 
-std::shared_ptr<const store_view> rocks_store::frozen(reach within) const {
+std::shared_ptr<const store_view> rocks_store::frozen() const {
   // Pages ask for it on their own thread.
   const std::lock_guard guard{switching_};
-  return freeze(database_, generation_, within);
+  return freeze(database_, generation_);
 }
 
 std::shared_ptr<const store_view> rocks_store::view() const {
   release_for_read();
-  return frozen(reach::all);
-}
-
-std::shared_ptr<const store_view> rocks_store::view_of_memory() const {
-  if (!try_release())
-    throw not_now{};
-  return frozen(reach::memory);
+  return frozen();
 }
 
 std::shared_ptr<const store_view> rocks_store::recent_view() const {
-  static_cast<void>(try_release());
-  return frozen(reach::all);
+  if (const std::unique_lock guard{holding_, std::try_to_lock}; guard.owns_lock())
+    release_held(false).PermitUncheckedError();
+  return frozen();
 }
 
 rocksdb::Status rocks_store::release_held(bool may_wait) const {
@@ -214,11 +208,6 @@ void rocks_store::release_for_read() const {
   const std::lock_guard guard{holding_};
   if (const auto s = release_held(true); !s.ok())
     fatal_storage_error("the state cannot be written: " + database_->describe(s).message);
-}
-
-bool rocks_store::try_release() const {
-  const std::unique_lock guard{holding_, std::try_to_lock};
-  return guard.owns_lock() && release_held(false).ok();
 }
 
 status rocks_store::release_for_write() {

@@ -54,9 +54,6 @@ public:
   [[nodiscard]] status write(const store_batch& changes, log_index index) override;
   /// May outlive the store: it keeps the database open.
   [[nodiscard]] std::shared_ptr<const store_view> view() const override;
-  /// The same, but reads that need the disk, or an iterator, throw `not_now`, as does this call where it would
-  /// have to wait for the writer. From any thread.
-  [[nodiscard]] std::shared_ptr<const store_view> view_of_memory() const;
   /// For figures: never waits for the writer, and may lack its last few writes instead. From any thread.
   [[nodiscard]] std::shared_ptr<const store_view> recent_view() const;
   void start_flush() override;
@@ -93,10 +90,8 @@ private:
   [[nodiscard]] rocksdb::Status release_held(bool may_wait) const;
   /// The same for a read, which cannot do without.
   void release_for_read() const;
-  /// \returns false where that would take waiting, or fails
-  [[nodiscard]] bool try_release() const;
   [[nodiscard]] status release_for_write();
-  [[nodiscard]] std::shared_ptr<const store_view> frozen(reach within) const;
+  [[nodiscard]] std::shared_ptr<const store_view> frozen() const;
   /// For files on their way into the database.
   [[nodiscard]] std::filesystem::path incoming() const { return directory_ / "incoming"; }
   [[nodiscard]] status flush(bool wait);

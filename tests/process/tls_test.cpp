@@ -286,7 +286,7 @@ TEST_CASE("what is forbidden stays undone at every node from its acknowledgement
     CHECK(may(put(round == 3 ? 3 : node, by_password)));
     CHECK(store.put("own", "z").ok());
   }
-  // Also where the gateway answers by itself.
+  // Reads that ask no other node, too.
   const auto read_here = [&] { return all.curl(cluster, 1, "/kv/own?consistency=local", {}, "alice"); };
   CHECK(may(put(1, {}, "alice")));
   CHECK(read_here() == all.curl(cluster, 1, "/kv/own", {}, "alice"));

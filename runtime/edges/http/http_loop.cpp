@@ -19,8 +19,6 @@ constexpr auto tick_min = milliseconds{5};
 /// When the system has no more file descriptors.
 constexpr auto accept_again_after = milliseconds{100};
 constexpr std::size_t parts_at_once = 256 * 1024;  ///< bytes of event streams, before others have their turn
-/// Reads that a turn answers itself; further ones are the node's, so that writes need not wait for them.
-constexpr std::size_t answered_now_max = 128;
 constexpr std::size_t looks_max = 4;  ///< at the sockets, while each adds to the batch that is about to leave
 
 /// With an answer budget, whoever makes the answers.
@@ -141,7 +139,6 @@ void http_loop::wait_for_sockets() {
 }
 
 void http_loop::serve_sockets() {
-  answered_now_ = 0;
   std::array<socket_poll::event, socket_poll::events_max> ready;
   const auto count = sockets_.take(ready);
   // What one of them does may end another.
@@ -318,26 +315,11 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
   to.who = call.request.who;
   to.answer = std::move(call.answer);
   to.audited = std::move(call.audited);
-  if (answer_now(call.request, to))
-    return std::nullopt;
   const auto verdict = admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)
     return verdict_answer(verdict, options_);
   return std::nullopt;
-}
-
-bool http_loop::answer_now(const client_request& request, const asker& to) {
-  if (!backend_.read_now || request.kind != request_kind::read_local || draining() ||
-      answered_now_ >= answered_now_max)
-    return false;
-  auto reply = backend_.read_now(request);
-  // An attempt in vain costs more than an answer: one a turn.
-  answered_now_ = reply ? answered_now_ + 1 : answered_now_max;
-  if (!reply)
-    return false;
-  deliver_one(std::move(*reply), to);
-  return true;
 }
 
 std::optional<http_answer> http_loop::refuse_body() {

@@ -138,8 +138,6 @@ private:
                                                      std::uint64_t slot, http_call call);
   /// \returns false where it had to be written down, and was not
   bool write_down(const audit_entry& entry);
-  /// Answers a read of what this node has in memory. False where that takes the node.
-  [[nodiscard]] bool answer_now(const client_request& request, const asker& to);
   /// Into the next batch for the node.
   [[nodiscard]] admission_verdict admit(client_request request, asker from);
 
@@ -179,7 +177,6 @@ private:
   socket_poll
       sockets_;  ///< of all connections: one look per turn, and no call for each that goes on as before
   asio::posix::stream_descriptor any_socket_{io_};  ///< lies over it
-  std::size_t answered_now_ = 0;                    ///< reads of this turn
   asio::steady_timer ticker_{io_};
   asio::steady_timer accept_again_{io_};
   std::uint16_t port_ = 0;

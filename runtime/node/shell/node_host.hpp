@@ -8,7 +8,6 @@
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/node/node.hpp"
-#include "runtime/observe/cluster_page.hpp"
 #include "runtime/observe/status_board.hpp"
 
 #include <caf/actor_system.hpp>
@@ -82,10 +81,6 @@ public:
   /// How much room there is on this node's disks. From any thread.
   void tell_room(disk_level level);
   [[nodiscard]] status_board::contents figures() const { return board_->get(); }
-  /// See runtime/observe/cluster_page.hpp. From any thread.
-  [[nodiscard]] bool has_state_to_show(node_id self) const {
-    return board_->with([&](const auto& board) { return quorate::has_state_to_show(board, self); });
-  }
   /// Has others take over what only this node does for them, before it stops; returns when that is done, at the latest
   /// after `within`. From any thread but the scheduler's.
   void step_aside(std::chrono::milliseconds within);

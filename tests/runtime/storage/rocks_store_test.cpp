@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/rocks_store.hpp"
 
-#include "actors/not_now.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/suites/store_suite.hpp"
 
@@ -77,52 +76,6 @@ TEST_CASE("the store on disk flushes by itself when memory is full, and tells ho
   CHECK(s->get("n") == std::to_string(s->flushed()->value));
 }
 
-TEST_CASE("a view of what lies in memory says what the store has, or that it cannot tell now") {
-  const temporary_directory directory;
-  {
-    const auto s = open_store(directory / "state");
-    store_batch changes;
-    for (std::uint64_t i = 0; i < 2000; ++i)
-      changes.put("k" + std::to_string(1'000'000 + i), std::string(200, 'v'));
-    REQUIRE(!s->write(changes, log_index{1}));
-    // Nothing was written out yet.
-    CHECK(s->view_of_memory()->get("k1001007") == std::string(200, 'v'));
-    CHECK(!s->view_of_memory()->get("nothing"));
-    s->start_flush();
-    wait_for_flush(*s, log_index{1});
-  }
-  const auto s = open_store(directory / "state");
-  const auto view = s->view_of_memory();
-  CHECK_THROWS_AS(static_cast<void>(view->get("k1001007")), not_now);
-  CHECK_THROWS_AS(static_cast<void>(view->last("k", "l")), not_now);
-  CHECK_THROWS_AS(view->scan({}, {}, [](auto, auto) { return true; }), not_now);
-  // Once somebody has read it, it lies in memory.
-  CHECK(s->view()->get("k1001007") == std::string(200, 'v'));
-  CHECK(view->get("k1001007") == std::string(200, 'v'));
-}
-
-TEST_CASE("a view of what lies in memory invents nothing of tables that are not open") {
-  const temporary_directory directory;
-  constexpr int tables = 200;  // more than may be open
-  const auto key = [](int i) { return "k" + std::to_string(1'000 + i); };
-  const auto s = open_store(directory / "state");
-  const auto other = std::get<std::shared_ptr<other_state>>(s->begin_other());
-  for (int i = 0; i < tables; ++i) {
-    store_batch one;
-    one.put(key(i), "v");
-    REQUIRE(!other->fill(one));
-    REQUIRE(!other->settle());
-  }
-  REQUIRE(!s->take_other(log_index{1}));
-  for (int i = 0; i < tables; ++i)
-    try {
-      const auto value = s->view_of_memory()->get(key(i));
-      REQUIRE(value == "v");
-    } catch (const not_now&) {
-      CHECK(s->get(key(i)) == "v");
-    }
-}
-
 TEST_CASE("a view taken on another thread has every write that has returned, each of them whole") {
   const temporary_directory directory;
   const auto s = open_store(directory / "state");
@@ -143,17 +96,13 @@ TEST_CASE("a view taken on another thread has every write that has returned, eac
   }};
   for (std::uint64_t least = 0, turn = 0; least < writes; ++turn) {
     least = written;
-    try {
-      const auto view = turn % 2 == 0 ? s->view() : s->view_of_memory();
-      const auto n = std::stoull(view->get("n").value_or("0"));
-      REQUIRE(n >= least);
-      const auto newest = view->get("row" + std::to_string(n));
-      const auto erased = view->get("row" + std::to_string(n - 1));
-      REQUIRE(newest.has_value() == (n > 0));
-      REQUIRE(!erased);
-    } catch (const not_now&) {
-      REQUIRE(turn % 2 == 1);
-    }
+    const auto view = turn % 2 == 0 ? s->view() : s->recent_view();
+    const auto n = std::stoull(view->get("n").value_or("0"));
+    REQUIRE((n >= least || turn % 2 == 1));  // a recent one may lack the last
+    const auto newest = view->get("row" + std::to_string(n));
+    const auto erased = view->get("row" + std::to_string(n - 1));
+    REQUIRE(newest.has_value() == (n > 0));
+    REQUIRE(!erased);
   }
 }
 

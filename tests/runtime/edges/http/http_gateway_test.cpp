@@ -45,45 +45,6 @@ TEST_CASE("health and cluster are answered without the backend's queue") {
   CHECK(node.batches().empty());
 }
 
-TEST_CASE("a local read is answered at once where it can be, and submitted where not") {
-  served_gateway node;
-  auto client = node.client();
-  const auto local = "/log?from=0&consistency=local";
-  node.set_read_now([](const client_request& request) -> std::optional<client_reply> {
-    CHECK(request.kind == request_kind::read_local);
-    return client_reply{request.id, errc::ok, page_of(7)};
-  });
-  for (int i = 0; i < 10; ++i)
-    CHECK(says(*client.get(local), "vvvvvvv"));
-  CHECK(node.batches().empty());
-  // Others go the whole way.
-  CHECK(!says(*client.get("/log?from=0"), "vvvvvvv"));
-  CHECK(node.await(1)[0].kind == request_kind::read);
-  node.set_read_now([](const client_request&) { return std::nullopt; });
-  CHECK(!says(*client.get(local), "vvvvvvv"));
-  CHECK(node.await(2)[1].kind == request_kind::read_local);
-  CHECK(node.gateway().figures().requests == 12);
-}
-
-TEST_CASE("reads that are answered at once leave the others their turn") {
-  served_gateway node;
-  node.set_read_now([](const client_request& request) {
-    return client_reply{request.id, errc::ok, page_of(7)};
-  });
-  auto client = node.client();
-  constexpr int count = 1'000;
-  std::string text;
-  for (int i = 0; i < count; ++i)
-    text += "GET /log?from=0&consistency=local HTTP/1.1\r\nHost: n\r\n\r\n";
-  REQUIRE(client.send(text));
-  for (int i = 0; i < count; ++i)
-    REQUIRE(client.receive()->status == 200);
-  // A turn answers its share, and hands the rest on.
-  const auto submitted = node.await(1).size();
-  CHECK(submitted > 0);
-  CHECK(submitted < count);
-}
-
 TEST_CASE("a client that has closed its side is not read again while it waits for its answer") {
   struct counted final : byte_stream {
     counted(int socket, std::atomic<int>& count) : below(socket), reads(count) {}

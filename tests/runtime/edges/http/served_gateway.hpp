@@ -26,11 +26,7 @@ public:
                     return health_;
                   },
                   [] { return std::string{R"({"name":"demo"})"}; },
-                  {},
-                  [this](const client_request& request) {
-                    std::lock_guard lock{mutex_};
-                    return read_now_ ? read_now_(request) : std::nullopt;
-                  }}) {
+                  {}}) {
     const auto failed = gateway_.start();
     REQUIRE_MESSAGE(!failed, failed->message);
   }
@@ -58,11 +54,6 @@ public:
   void set_health(health_state health) {
     std::lock_guard lock{mutex_};
     health_ = std::move(health);
-  }
-  /// Without one every read is submitted.
-  void set_read_now(std::function<std::optional<client_reply>(const client_request&)> read_now) {
-    std::lock_guard lock{mutex_};
-    read_now_ = std::move(read_now);
   }
   /// Waits until the figures satisfy `good`.
   bool settles(const std::function<bool(const http_stats&)>& good) {
@@ -111,7 +102,6 @@ private:
   std::vector<std::size_t> batches_;
   std::uint64_t next_index_ = 0;
   health_state health_{true, {}};
-  std::function<std::optional<client_reply>(const client_request&)> read_now_;
   bool at_once_;
   http_gateway gateway_;
 };
