@@ -340,7 +340,6 @@ status rocks_store::take_other(log_index index) {
     generation_ = other(old);
   }
   newest_ = index;
-  pacer_->watch(nullptr);
   return flush(true);
 }
 
