@@ -94,6 +94,9 @@ void http_connection::watch() {
 }
 
 void http_connection::take_input() {
+  // Sending may just have closed it, and its descriptor may be somebody else's by now.
+  if (closed_)
+    return;
   auto& buffer = loop_.read_buffer();
   const auto got = stream_->read(buffer.data(), buffer.size());
   loop_.count_received(got.bytes);

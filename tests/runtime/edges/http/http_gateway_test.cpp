@@ -72,6 +72,35 @@ TEST_CASE("a client that has closed its side is not read again while it waits fo
   CHECK(reads < 10);
 }
 
+TEST_CASE("a connection that is lost while it sends is not read any more") {
+  // Its third write fails, in a turn in which the socket is readable, too.
+  struct failing final : byte_stream {
+    failing(int own, std::atomic<int>& count) : socket(own), late_reads(count) {}
+    transfer read(char* to, std::size_t size) override {
+      late_reads += writes > 2 ? 1 : 0;
+      return writes > 0 ? transfer{transfer::outcome::would_block} : plain_stream{socket}.read(to, size);
+    }
+    transfer write(std::span<const iovec>) override {
+      if (writes == 0)
+        ::shutdown(socket, SHUT_RD);  // readable from now on
+      return {++writes > 2 ? transfer::outcome::failed : transfer::outcome::would_block};
+    }
+    bool finish() override { return false; }
+    void abort() override {}
+    int socket;
+    int writes = 0;
+    std::atomic<int>& late_reads;
+  };
+  std::atomic<int> late_reads = 0;
+  {
+    http_options options;
+    options.streams = [&](int socket, stream_side) { return std::make_unique<failing>(socket, late_reads); };
+    served_gateway node{options};
+    CHECK(!node.client().get("/healthz"));
+  }
+  CHECK(late_reads == 0);
+}
+
 TEST_CASE("pipelined requests are answered in their order, whatever the backend's") {
   served_gateway node{{}, false};
   auto client = node.client();
