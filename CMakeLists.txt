@@ -54,6 +54,7 @@ endif()
 set(CMAKE_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
   OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
+include(cmake/build_speed.cmake)
 include(cmake/proto.cmake)
 # What a project's own .proto files find their imports below, as the installed package says it.
 set(quorate_PROTO_DIR "${PROJECT_SOURCE_DIR}")

@@ -24,7 +24,7 @@ set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto
 # than half the time. After a small change it takes longer: the preset dev does without. Names of a file's own must differ
 # within a room.
 option(QUORATE_UNITY "Compile several files of a room together" ON)
-set(quorate_unity_files 16)
+set(quorate_unity_files 32)
 
 function(quorate_library name)
   cmake_parse_arguments(arg "" "" "SOURCES;LINK" ${ARGN})
@@ -98,6 +98,8 @@ foreach(row IN LISTS rows)
     list(APPEND rooms quorate::${name})
   endif()
 endforeach()
+
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_spec quorate_runtime_setup)
 
 # The program has the console's files in it.
 file(GLOB console_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/console/*")

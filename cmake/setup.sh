@@ -11,6 +11,7 @@
 #   CAF_TARBALL=FILE    use this copy of the source instead of downloading it (same checksum)
 #   CXX=COMPILER        the compiler (default: c++)
 #   QUORATE_CLANG=1     install clang too, for tests/fuzz/run.sh
+#   QUORATE_TEST_TOOLS=1  also install the tools that tests/run.sh needs
 #   QUORATE_TSAN=1      give a CAF that is built with ThreadSanitizer, kept beside the other one
 
 # Sourced: run as a child, so that the caller keeps its own shell options and traps.
@@ -43,6 +44,12 @@ packages=(
 
 # Only who runs the fuzz targets needs clang.
 [[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang-14 libclang-rt-14-dev)
+if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
+  packages+=(git lld openssl jq clang-format-14 clang-tidy-14 flake8 mypy shellcheck)
+  # These often come from other sources, whose packages conflict with Debian's.
+  command -v npm >/dev/null || packages+=(nodejs npm)
+  command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
+fi
 
 say() { printf 'setup: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
@@ -187,8 +194,9 @@ build_caf() {
   mkdir -p "$source"
   tar -xf "$tarball" -C "$source" --strip-components=1
 
-  # Many of its files in one compilation: a third of the time. Two of them give one name to things of their own.
+  # Many of its files in one compilation: a third of the time. These file-local names would collide.
   sed -i 's/\bmax_value\b/max_written_value/g' "$source/libcaf_core/src/binary_serializer.cpp"
+  sed -i 's/\bport_of\b/local_port_of/g' "$source/libcaf_io/src/io/network/native_socket.cpp"
 
   say "Building CAF $caf_version with $compiler, once for this machine (some 2 minutes of one processor)."
   SECONDS=0
@@ -197,7 +205,7 @@ build_caf() {
   {
     cmake -S "$source" -B "$build" -G Ninja -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_BUILD_TYPE=Release \
       -DCMAKE_CXX_FLAGS="-ffile-prefix-map=$source=caf -ffile-prefix-map=$build=caf $caf_flags" \
-      -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
+      -DCMAKE_CXX_FLAGS_RELEASE="$caf_optimization -DNDEBUG" -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=48 \
       -DCMAKE_INSTALL_PREFIX="$prefix" -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF \
       -DCAF_ENABLE_TOOLS=OFF -DBUILD_SHARED_LIBS=OFF &&
       NINJA_STATUS='[%f/%t] ' cmake --build "$build" &&
@@ -222,10 +230,14 @@ cache=$(cache_dir)
 # Static: a program that is built with it runs for every user of the machine, from wherever it is copied to.
 prefix=$cache/caf-$caf_version-$compiler-$(uname -m)-static
 caf_flags=
+caf_optimization=-O2
 if [[ -n "${QUORATE_TSAN:-}" ]]; then
   prefix+=-tsan
   caf_flags='-fsanitize=thread -g1'
+  caf_optimization=-Og
 fi
+# See cmake/build_speed.cmake.
+[[ $compiler != gcc-* ]] || caf_flags+=' --param=ggc-min-heapsize=524288'
 
 if ! complete; then
   mkdir -p "$cache" 2>/dev/null && [[ -w "$cache" ]] ||
