@@ -7,7 +7,8 @@ if(NOT QUORATE_TESTS)
 endif()
 
 find_package(doctest REQUIRED)
-add_library(quorate_test_main OBJECT main.cpp)
+add_library(quorate_test_main OBJECT main.cpp known_seeds.cpp tier.cpp)
+quorate_compile_quickly(quorate_test_main)
 target_link_libraries(quorate_test_main PUBLIC doctest::doctest)
 target_include_directories(quorate_test_main PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(quorate_test_main PRIVATE QUORATE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
@@ -21,9 +22,10 @@ function(quorate_test folder)
   add_executable(${folder}_test ${sources})
   target_link_libraries(${folder}_test PRIVATE quorate_test_main ${ARGN})
   # What takes time in a test is in the libraries.
-  target_compile_options(${folder}_test PRIVATE $<$<CONFIG:Release>:-O1>)
+  quorate_compile_quickly(${folder}_test)
+  target_compile_definitions(${folder}_test PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
   if(QUORATE_UNITY)
-    set_target_properties(${folder}_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 10)
+    set_target_properties(${folder}_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 14)
     target_compile_options(${folder}_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
     # What they specialise stands in others' namespaces; the system has some headers twice.
     foreach(source IN LISTS sources)
@@ -33,9 +35,13 @@ function(quorate_test folder)
       endif()
     endforeach()
   endif()
-  add_test(NAME ${folder}_test COMMAND ${folder}_test)
-  # Five times what the longest takes on a machine that does nothing else.
-  set_tests_properties(${folder}_test PROPERTIES TIMEOUT 1500)
+  if(folder MATCHES "^(simulation|protocols|sync|balancers)$")
+    # These only compute. They run one at a time, on the processor time that the suites with real timeouts leave over.
+    add_test(NAME ${folder}_test COMMAND nice -n 19 "$<TARGET_FILE:${folder}_test>")
+    set_tests_properties(${folder}_test PROPERTIES RESOURCE_LOCK processors)
+  else()
+    add_test(NAME ${folder}_test COMMAND ${folder}_test)
+  endif()
 endfunction()
 
 foreach(folder IN ITEMS actors protocols balancers sync runtime simulation process)
@@ -44,10 +50,8 @@ endforeach()
 # Reads source text only, so that it still builds when nothing else does.
 quorate_test(tidy)
 add_test(NAME tidy_format COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy/format.sh")
-# A dozen files, or as many as its seconds in tests/budget allow.
-add_test(NAME tidy_clang
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy/clang_tidy.sh" --most 12 --seconds 40 "${PROJECT_BINARY_DIR}")
-set_tests_properties(tidy_format tidy_clang PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+add_test(NAME tidy_clang COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lint/run.py" "${PROJECT_BINARY_DIR}")
+add_test(NAME lint_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lint/self_test.py")
 
 if(TARGET process_test AND TARGET node_runtime)
   add_dependencies(process_test node_runtime own_node quorate_command)
@@ -70,22 +74,25 @@ endif()
 # Installs what was built and builds a small project outside of this tree with it, as a user would.
 add_test(NAME package_test
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/run.sh" "${PROJECT_BINARY_DIR}" "${CMAKE_BUILD_TYPE}")
-set_tests_properties(package_test PROPERTIES TIMEOUT 900)
 
 # The Debian package: built, installed, started, upgraded, removed.
 add_test(NAME cloud_test COMMAND "${PROJECT_SOURCE_DIR}/samples/cloud/test.sh" "${PROJECT_BINARY_DIR}")
-set_tests_properties(cloud_test PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 # The rules and the dashboard in samples/observe, by Prometheus' own programs; the console, in a browser, on real nodes.
 add_test(NAME observe_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/observe/run.sh")
 add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.sh" "${PROJECT_BINARY_DIR}"
   "${CMAKE_CURRENT_SOURCE_DIR}/console/run.sh")
-set_tests_properties(observe_test console_test PROPERTIES TIMEOUT 600 RUN_SERIAL TRUE)
 
 # The first command of the README, with the programs that are built.
 add_test(NAME quickstart_test COMMAND "${PROJECT_SOURCE_DIR}/samples/quickstart.sh")
-set_tests_properties(quickstart_test PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE
+set_tests_properties(quickstart_test PROPERTIES RESOURCE_LOCK sample_ports
   ENVIRONMENT "QUORATE_NODE_RUNTIME=${PROJECT_BINARY_DIR}/runtime/node_runtime")
+
+add_test(NAME docs_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py" "${PROJECT_BINARY_DIR}")
+add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py" "${PROJECT_BINARY_DIR}")
+add_test(NAME upgrade_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" 4716c50)
+set_tests_properties(upgrade_test PROPERTIES LABELS full RUN_SERIAL TRUE)
+add_test(NAME report_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/report_test.py")
 
 # Minutes of faults against real processes, in namespaces of their own. Its slow disk is a library that is loaded
 # into the nodes.
@@ -108,28 +115,20 @@ if(TARGET power_test)
 endif()
 
 add_subdirectory(fuzz)
-add_subdirectory(bench)
+add_subdirectory(bench EXCLUDE_FROM_ALL)
 
-# The longest first, and two at a time where they have processors (see run.sh), except for those that look at the time.
-foreach(test IN ITEMS simulation power)
-  if(TARGET ${test}_test)
-    set_tests_properties(${test}_test PROPERTIES COST 1000 TIMEOUT 2400)
-  endif()
-endforeach()
-foreach(test IN ITEMS process fire runtime samples)
-  if(TARGET ${test}_test)
-    set_tests_properties(${test}_test PROPERTIES RUN_SERIAL TRUE)
-  endif()
-endforeach()
+# These check sources and packaging, which do not depend on a sanitizer.
+set_tests_properties(tidy_format tidy_clang lint_test report_test observe_test package_test cloud_test
+  PROPERTIES LABELS tooling)
 
-# tests/budget gives each suite its seconds: what explores reads QUORATE_SECONDS. It is read when all tests are known.
+# Suites start in the order of their times in tests/budget, the longest first.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/budget")
-file(STRINGS budget lines REGEX "^run ")
+file(STRINGS budget lines REGEX "^(run|full) ")
 foreach(line IN LISTS lines)
   string(REPLACE " " ";" line "${line}")
   list(POP_FRONT line run suite seconds)
   if(TEST ${suite})
-    set_property(TEST ${suite} APPEND PROPERTY ENVIRONMENT "QUORATE_SECONDS=${seconds}")
+    set_tests_properties(${suite} PROPERTIES COST ${seconds} SKIP_RETURN_CODE 77)
   endif()
 endforeach()
 

@@ -7,39 +7,37 @@ cd "$(dirname "$0")/.."
 
 usage() {
   cat <<'END'
-Usage: tests/run.sh [--asan | --tsan] [--seeds N | --full] [--seed S [--members M] [--local | --changes]]
-                    [--fire MINUTES | --fire-matrix] [--power N] [--only NAME [-- ARGUMENT...]]
+Usage: tests/run.sh [--full] [--asan | --tsan] [--only SUITE [-- ARGUMENT...]] [--seeds N]
+       tests/run.sh (--seed S | --script FILE) [--local | --changes] [--trace] [--svg FILE] [--shrink]
+       tests/run.sh --fire MINUTES | --fire-matrix | --power N
 
-Installs what is missing (cmake/setup.sh), builds everything and runs all tests. At the end it says how many seconds each
-suite has used, beside those that tests/budget gives it: what explores ends with them.
+Install missing tools, build, and run the static checks and the tests with fixed seeds. The run ends with a list of
+everything skipped. If CI is set, a skip is a failure.
 
-  --asan      build with AddressSanitizer and UBSan, and run the tests under them
-  --tsan      build with ThreadSanitizer (CAF too, once), and run under it what has threads: nodes as processes, the
-              shells, local clusters, the client
-  --only NAME   build and run this suite alone: a name in tests/budget, like runtime_test; what follows -- goes to its
-              program: --only runtime_test -- --test-case="*journal*"
-  --seeds N   how many seeds each simulation explores, however long that takes (environment: QUORATE_SEEDS)
-  --full      explore all seeds, however long that takes (environment: QUORATE_FULL=1)
-  --protocol P  simulate, replay or test under faults this protocol only (environment: QUORATE_PROTOCOL)
-  --seed S    replay this one seed, and run nothing else (environment: QUORATE_SEED)
-  --local     with --seed: replay it with actors on CAF's deterministic coordinator, not in the simulator
-  --changes   with --seed: an operator changes members and protocol as well (QUORATE_CHANGES=1)
-  --script F  replay the scenario that this file describes (QUORATE_SCRIPT)
-  --trace     print the replayed run as a space-time diagram (QUORATE_TRACE=1; QUORATE_TRACE=steps prints
-              every effect of every role instead)
-  --svg FILE  draw the diagram into this file (QUORATE_SVG)
-  --shrink    make a failing run as small as it gets, and write it into tests/scripts (QUORATE_SHRINK=1)
-  --members M simulate clusters of this many nodes only (environment: QUORATE_MEMBERS)
-  --fire MIN  set real processes on fire for so many minutes, and run nothing else; --seed and
-              --members repeat a plan (environment: QUORATE_PROTOCOL chooses a protocol)
-  --power N   try N power losses, and run nothing else (environment: QUORATE_POWER_LOSS_POINTS and
-              QUORATE_POWER_LOSS_SEED)
-  --fire-matrix  what the clients of healthy nodes see while one node, or one link, is faulty: a table, measured
-              with real processes, and nothing else; --members and --protocol choose the cluster
-  --help      this text
+  --full         Also explore all seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
+                 smoke-test the benchmarks, and repeat the default tests under sanitizers (QUORATE_FULL=1)
+  --asan         Build and test with AddressSanitizer and UBSan
+  --tsan         Build and test the multi-threaded suites with ThreadSanitizer
+  --only SUITE   Run one suite of tests/budget. Arguments after -- go to its program:
+                 --only runtime_test -- --test-case="*journal*"
+  --seeds N      Explore N seeds in each simulation (QUORATE_SEEDS)
+  --protocol P   Test only this protocol (QUORATE_PROTOCOL)
+  --members M    Test only clusters of M nodes (QUORATE_MEMBERS)
 
-QUORATE_FUZZ_SECONDS=N in the environment runs each fuzz target for N seconds at the end, instead of an equal part of
-what tests/budget gives to all of them (0: not at all). They alone: tests/fuzz/run.sh [SECONDS [TARGET...]].
+  --seed S       Replay one seed (QUORATE_SEED)
+  --script FILE  Replay a scenario file (QUORATE_SCRIPT)
+  --local        Replay with actors on CAF's deterministic coordinator instead of the simulator
+  --changes      Replay with membership and protocol changes (QUORATE_CHANGES=1)
+  --trace        Print the replay as a space-time diagram (QUORATE_TRACE=1; =steps prints every effect)
+  --svg FILE     Draw that diagram into FILE (QUORATE_SVG)
+  --shrink       Minimize a failing run and write it to tests/scripts (QUORATE_SHRINK=1)
+
+  --fire MIN     Inject faults into real processes for MIN minutes; --seed and --members repeat a plan
+  --fire-matrix  Measure latency at healthy nodes while one node or link is faulty
+  --power N      Simulate N power losses (QUORATE_POWER_LOSS_POINTS, QUORATE_POWER_LOSS_SEED)
+  --help         Print this text
+
+QUORATE_FUZZ_SECONDS=N fuzzes each target for N seconds, also without --full; 0 skips fuzzing.
 END
 }
 
@@ -49,7 +47,7 @@ refuse() { echo "tests/run.sh: $1 (see --help)" >&2; exit 2; }
 path() { (cd "$caller" && realpath -m -- "$1"); }
 script() {
   QUORATE_SCRIPT=$(path "$1")
-  [[ -f $QUORATE_SCRIPT ]] || refuse "--script needs a file, and $1 is none"
+  [[ -f $QUORATE_SCRIPT ]] || refuse "--script needs a file, and $1 is not one"
   export QUORATE_SCRIPT
 }
 svg() { [[ -n $1 ]] || refuse "--svg needs a file"; QUORATE_SVG=$(path "$1"); export QUORATE_SVG; }
@@ -99,11 +97,11 @@ while (($#)); do
 done
 
 [[ -z $local_run || -n ${QUORATE_SEED:-} ]] || refuse "--local needs --seed"
-[[ -n $only || ${#only_words[@]} == 0 ]] || refuse "what follows -- is for --only"
+[[ -n $only || ${#only_words[@]} == 0 ]] || refuse "arguments after -- need --only"
 if [[ -n $only ]]; then
   # Without Python: nothing is installed yet.
-  suites=$(awk '$1 == "run" && $2 != "fuzzing" { print $2 }' tests/budget | sort)
-  grep -qxF -- "$only" <<<"$suites" || refuse "there is no suite $only, but $(paste -sd' ' <<<"$suites")"
+  suites=$(awk '$1 == "run" || $1 == "full" { print $2 }' tests/budget | sort)
+  grep -qxF -- "$only" <<<"$suites" || refuse "unknown suite $only; the suites are: $(paste -sd' ' <<<"$suites")"
 fi
 
 # timed KIND NAME COMMAND...: notes how long the command has taken.
@@ -115,7 +113,7 @@ timed() {
   notes+=("$kind $name $(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { printf "%.1f", to - from }')")
   return "$code"
 }
-prepare() { . cmake/setup.sh; }
+prepare() { QUORATE_TEST_TOOLS=1 . cmake/setup.sh; }
 timed build setup prepare || exit 1
 
 if [[ $preset == asan ]]; then
@@ -129,23 +127,50 @@ if [[ $preset == tsan ]]; then
   export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:report_thread_leaks=0:second_deadlock_stack=1:suppressions=$PWD/tests/tsan.supp}
 fi
 cmake --preset "$preset"
+build=$PWD/build/$preset
+junit=$build/tests.xml
+full=${QUORATE_FULL:-}
+[[ $full != 0 ]] || full=
+failed=0
+
+# run_suites CTEST_OPTION...: keeps each suite's whole output, in which tests/report.py finds the skips.
+run_suites() {
+  # The timeout only ends a suite that hangs.
+  local timeout=2400 output_bytes=100000000
+  [[ -z $full${QUORATE_SEEDS:-} ]] || timeout=864000
+  rm -f "$junit"
+  ctest --preset "$preset" --timeout "$timeout" --output-junit "$junit" \
+    --test-output-size-passed "$output_bytes" --test-output-size-failed "$output_bytes" "$@"
+}
+fuzz() {
+  if [[ -n ${QUORATE_FUZZ_SECONDS:-} ]]; then
+    tests/fuzz/run.sh "$QUORATE_FUZZ_SECONDS"
+  else
+    tests/fuzz/run.sh --in "$(tests/tidy/budget.py seconds fuzzing)"
+  fi
+}
+
+if [[ $only == fuzzing ]]; then
+  fuzz
+  exit
+fi
 if [[ -n $only ]]; then
-  # What CTest runs, from its own list: a program of the build, or a script.
-  program=$(grep -rhsF --include=CTestTestfile.cmake "add_test([=[$only]=] " "build/$preset" |
-    sed -n '1s/^add_test(\[=\[[^]]*\]=\] "\([^"]*\)".*/\1/p')
+  # Empty if the suite is a script.
+  program=$(sed -n "s|^build ${only%_smoke}: phony \(.*/${only%_smoke}\)\$|\1|p" "$build/build.ninja")
   case "$only" in
-    bench_failover_smoke) targets=(failover) ;;
-    bench_compare_smoke) targets=(compare) ;;
-    bench_client_smoke) targets=(client_load) ;;
-    bench_versus_smoke) targets=(compare client_load) ;;
-    tidy_format | tidy_budget) targets=() ;;
-    *) if [[ $program == "$PWD/build/"* ]]; then targets=("$(basename "$program")"); else targets=(all); fi ;;
+    bench_*) targets=(benchmarks) ;;
+    tidy_clang) targets=(quorate_generated) ;;
+    tidy_format | tidy_budget | lint_test | report_test | observe_test | upgrade_test) targets=() ;;
+    *) targets=("${program:-all}") ;;
   esac
   if ((${#targets[@]})); then cmake --build --preset "$preset" --target "${targets[@]}"; fi
-  ((${#only_words[@]})) || exec ctest --preset "$preset" --verbose --tests-regex "^$only\$"
-  [[ $program == "$PWD/build/"* ]] || refuse "$only is no program that takes arguments"
-  export QUORATE_SECONDS=${QUORATE_SECONDS:-$(tests/tidy/budget.py seconds "$only")}
-  exec "$program" "${only_words[@]}"
+  if ((${#only_words[@]})); then
+    [[ -n $program ]] || refuse "$only takes no arguments"
+    exec "$build/$program" "${only_words[@]}"
+  fi
+  run_suites --verbose --tests-regex "^$only\$" || failed=1
+  tests/report.py "$junit" || failed=1
+  exit "$failed"
 fi
 if [[ -n $fire ]]; then
   cmake --build --preset "$preset" --target fire_test
@@ -167,28 +192,51 @@ if [[ -n ${QUORATE_SEED:-}${QUORATE_SCRIPT:-} ]]; then
   cmake --build --preset "$preset" --target simulation_test
   exec "build/$preset/tests/simulation_test" --test-case="one run*"
 fi
-if [[ $preset == tsan ]]; then
-  cmake --build --preset tsan --target actors_test runtime_test process_test node_runtime
-  exec ctest --preset tsan --tests-regex '^(actors|runtime|process)_test$'
-fi
-timed build all cmake --build --preset "$preset"
-failed=0
-began=$SECONDS
-junit=$PWD/build/$preset/tests.xml
-# Two at a time; those that measure time have the processors to themselves (tests/CMakeLists.txt).
-ctest --preset "$preset" --parallel 2 --output-junit "$junit" || failed=1
-# What we decode ourselves, under libFuzzer with sanitizers of its own; 0 seconds leave it out.
-if [[ $preset == release && ${QUORATE_FUZZ_SECONDS:-} != 0 ]]; then
-  timed build fuzzing tests/fuzz/run.sh --build || failed=1
-  if [[ -n ${QUORATE_FUZZ_SECONDS:-} ]]; then
-    timed run fuzzing tests/fuzz/run.sh "$QUORATE_FUZZ_SECONDS" || failed=1
-  else
-    timed run fuzzing tests/fuzz/run.sh --in "$(tests/tidy/budget.py seconds fuzzing)" || failed=1
-  fi
+
+targets=(all)
+case "$preset" in
+  tsan)
+    targets=(actors_test runtime_test process_test)
+    selection=(--tests-regex '^(actors|runtime|process)_test$')
+    ;;
+  asan) selection=(--parallel 2 --label-exclude 'full|tooling') ;;
+  *)
+    selection=(--parallel 4)
+    [[ -n $full ]] || selection+=(--label-exclude full)
+    [[ -z $full${CI:-} ]] || targets+=(benchmarks)
+    ;;
+esac
+timed build all cmake --build --preset "$preset" --target "${targets[@]}"
+if [[ $preset == release ]]; then
+  # These fill the caches of package_test and tidy_clang.
+  timed build package tests/package/run.sh "$build" Release --build || failed=1
+  timed build lint tests/lint/run.py "$build" || failed=1
 fi
 
-printf '\nSeconds used, and those that tests/budget allows on an idle machine:\n'
-printf '%s\n' "${notes[@]}" >"build/$preset/used"
-tests/tidy/budget.py table "build/$preset/used" "$junit" || failed=1
-echo "Two suites run at a time: tests and fuzzing have taken $((SECONDS - began)) s by the clock."
+began=$SECONDS
+run_suites "${selection[@]}" || failed=1
+skips=()
+failed_stages=()
+if [[ $preset != release ]]; then
+  echo "Mutants, simulated latencies, resource limits, static checks and packaging are tested only without sanitizers."
+elif [[ -n $full && ${QUORATE_FUZZ_SECONDS:-} == 0 ]]; then
+  skips+=("fuzzing: QUORATE_FUZZ_SECONDS is 0")
+elif [[ -n $full || ${QUORATE_FUZZ_SECONDS:-0} != 0 ]]; then
+  fuzz || failed_stages+=("--only fuzzing")
+fi
+if [[ $preset == release && -n $full ]]; then
+  for sanitizer in --asan --tsan; do
+    env -u QUORATE_FULL tests/run.sh "$sanitizer" || failed_stages+=("$sanitizer")
+  done
+elif [[ $preset == release ]]; then
+  printf '%s\n' "${notes[@]}" >"$build/used"
+  tests/tidy/budget.py table "$build/used" "$junit" || failed=1
+fi
+
+echo "The tests took $((SECONDS - began)) s after the build."
+for stage in "${failed_stages[@]}"; do
+  echo "Failed: tests/run.sh $stage"
+  failed=1
+done
+tests/report.py "$junit" "${skips[@]}" || failed=1
 exit "$failed"

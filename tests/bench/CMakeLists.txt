@@ -7,16 +7,18 @@ target_link_libraries(bench_parts PUBLIC quorate::testing quorate::runtime)
 target_compile_definitions(bench_parts PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>"
   QUORATE_SLOW_SYNC_LIBRARY="$<TARGET_FILE:slow_sync>")
 add_dependencies(bench_parts slow_sync quorate_command)
+add_custom_target(benchmarks)
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
 foreach(source IN LISTS sources)
   cmake_path(GET source STEM program)
   add_executable(${program} "${source}")
   target_link_libraries(${program} PRIVATE bench_parts)
+  add_dependencies(benchmarks ${program})
   # That they run at all; nobody looks at the figures.
   if(program MATCHES "^micro_")
     target_link_libraries(${program} PRIVATE benchmark::benchmark)
     add_test(NAME ${program}_smoke COMMAND ${program} --benchmark_min_time=0.01)
-    set_tests_properties(${program}_smoke PROPERTIES TIMEOUT 300)
+    set_tests_properties(${program}_smoke PROPERTIES LABELS full TIMEOUT 300)
   endif()
 endforeach()
 
@@ -34,11 +36,11 @@ foreach(what program IN ZIP_LISTS whats programs)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
-  set_tests_properties(bench_${what}_smoke PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE)
+  set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
 endforeach()
 
 # Two pairs of these very programs; the arithmetic is tested by itself.
 add_test(NAME bench_versus_smoke
   COMMAND sh -c "\"$1/versus.py\" self-test && exec \"$1/run.sh\" versus HEAD --smoke --built \"$2\" --output \"$2/bench-smoke\""
           sh "${CMAKE_CURRENT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}")
-set_tests_properties(bench_versus_smoke PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE)
+set_tests_properties(bench_versus_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)

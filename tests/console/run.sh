@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Tests the web console in a headless Chromium: against the nodes in QUORATE_CONSOLE_NODES, else against made-up ones
-# (console_test.mjs says what it takes from the environment). Left out, with exit code 0, where something for it is missing.
+# (console_test.mjs says what it takes from the environment). Exits with 77 (skipped) if a tool is missing.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 place=$here/../../build/console
 
-leave_out() { echo "tests/console: left out, since $1"; exit 0; }
+leave_out() { echo "SKIPPED: console: $1"; exit 77; }
 
 for program in node npm; do
   command -v "$program" >/dev/null || leave_out "there is no $program"

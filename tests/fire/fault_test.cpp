@@ -6,6 +6,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/log_pages.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -25,7 +26,7 @@ bool append(process_cluster& cluster, std::size_t n, const std::string& value) {
 
 TEST_CASE("a node that is cut off and the others miss each other until the links are mended") {
   if (!why_no_own_world().empty()) {
-    MESSAGE("skipped: " << why_no_own_world());
+    report_skip("partitions", why_no_own_world());
     return;
   }
   private_network network{3};
@@ -85,7 +86,7 @@ TEST_CASE("a slow disk delays what is acknowledged") {
 
 TEST_CASE("a full disk takes not one byte, and some after it was freed") {
   if (!why_no_own_world().empty()) {
-    MESSAGE("skipped: " << why_no_own_world());
+    report_skip("full disks", why_no_own_world());
     return;
   }
   const temporary_directory place;

@@ -4,6 +4,7 @@
 #include "tests/fire/driver.hpp"
 #include "tests/fire/world.hpp"
 #include "tests/harness/process/kv_clients.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -95,14 +96,14 @@ TEST_CASE("processes under fire lose nothing that they have acknowledged, and an
   const auto explores = std::getenv("QUORATE_FIRE_SECONDS") != nullptr;
   options.seed = number("QUORATE_SEED", explores ? std::random_device{}() : chosen_seed);
   options.nodes = number("QUORATE_MEMBERS", options.seed % 2 == 0 ? 3 : 5);
-  options.lasts = std::chrono::seconds{number("QUORATE_FIRE_SECONDS", 90)};
+  options.lasts = std::chrono::seconds{number("QUORATE_FIRE_SECONDS", full_run() ? 90 : 20)};
   if (const auto* protocol = std::getenv("QUORATE_PROTOCOL"))
     options.protocol = protocol;
   REQUIRE(options.nodes >= 2);
   const auto& shut = why_no_own_world();
   options.own_world = shut.empty();
   if (!shut.empty())
-    MESSAGE("no link is cut and no disk is filled here: " << shut);
+    report_skip("partitions and full disks", shut);
   end_early_when_asked();
   fire test{options};
   const auto wrong = test.run(interrupted);

@@ -7,6 +7,7 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -167,7 +168,7 @@ TEST_CASE("the availability matrix with real processes") {
     return;
   const auto& shut = why_no_own_world();
   if (!shut.empty()) {
-    MESSAGE("skipped: " << shut);
+    report_skip("availability matrix", shut);
     return;
   }
   const auto* members = std::getenv("QUORATE_MEMBERS");

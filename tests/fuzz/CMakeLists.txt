@@ -7,6 +7,7 @@ file(GLOB targets CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*targets.cpp" "
 if(NOT QUORATE_FUZZ)
   add_executable(fuzz_test fuzz_test.cpp ${targets})
   target_link_libraries(fuzz_test PRIVATE quorate_test_main quorate::runtime)
+  quorate_compile_quickly(fuzz_test)
   add_test(NAME fuzz_test COMMAND fuzz_test)
   set_tests_properties(fuzz_test PROPERTIES TIMEOUT 300)
   return()

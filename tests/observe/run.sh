@@ -53,7 +53,7 @@ case "$*" in
   *) echo "tests/observe/run.sh: unknown option $1 (see --help)" >&2; exit 2 ;;
 esac
 reason="build/prometheus has no promtool"
-find_prometheus || { echo "run.sh: samples/observe is not checked: there is no Prometheus: $reason"; exit 0; }
+find_prometheus || { echo "SKIPPED: samples/observe: Prometheus is not available: $reason"; exit 77; }
 export QUORATE_PROMETHEUS PYTHONDONTWRITEBYTECODE=1
 [[ $* != live ]] || exec tests/observe/live.py
 

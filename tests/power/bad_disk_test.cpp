@@ -7,6 +7,7 @@
 #include "tests/harness/process/process_cluster.hpp"
 #include "tests/power/recorded_disk.hpp"
 #include "tests/power/scratch_folder.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -46,11 +47,11 @@ constexpr bad_disk ways[] = {
     {"a sync that fails below the state", fail_syncs, EIO, false, "/state/"},
 };
 
-/// QUORATE_BAD_DISK_STEPS=1 tries every operation; 13, the default, every thirteenth, from another one each
-/// way.
+/// QUORATE_BAD_DISK_STEPS=1 tries every operation; a full run tries every 13th and a default run every 97th,
+/// starting at a different one for each kind of failure.
 std::uint64_t step() {
   const auto* text = std::getenv("QUORATE_BAD_DISK_STEPS");
-  return text == nullptr ? 13 : std::max(1ull, std::strtoull(text, nullptr, 10));
+  return text == nullptr ? (full_run() ? 13 : 97) : std::max(1ull, std::strtoull(text, nullptr, 10));
 }
 
 /// One node, on a disk that fails.
@@ -212,7 +213,8 @@ TEST_CASE(
     const auto start = fixture.operations_of_a_start({}, how);
     // Ever further behind the start, until what is asked for is not reached any more.
     auto reached = true;
-    for (std::uint64_t more = 1; reached && more < 3'000; more *= step() == 1 ? 2 : 40, ++tried) {
+    for (std::uint64_t more = 1; reached && more < (full_run() || step() == 1 ? 3'000 : 2);
+         more *= step() == 1 ? 2 : 40, ++tried) {
       const auto wrong = fixture.try_load(how, start + more, reached);
       const auto where = std::string{how.name} + ", operation " + std::to_string(more) + " behind the start";
       CHECK_MESSAGE(wrong == "", where);

@@ -3,6 +3,7 @@
 
 #include "tests/harness/core/suite_time.hpp"
 #include "tests/power/power_rig.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -10,6 +11,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
+#include <span>
 
 namespace power_test {
 
@@ -25,7 +27,7 @@ std::uint64_t number_of(const char* name, std::uint64_t otherwise) {
 /// QUORATE_POWER_LOSS_POINTS says how many power losses are tried, of one node and of three together, however long that
 /// takes.
 std::size_t points() {
-  return number_of("QUORATE_POWER_LOSS_POINTS", 300);
+  return number_of("QUORATE_POWER_LOSS_POINTS", full_run() ? 300 : 30);
 }
 
 /// When no further plan begins, though not before a fifth of the power losses.
@@ -115,7 +117,7 @@ TEST_CASE("a sync that is left out is noticed") {
       {"NEWEST", 0, ""},   {"identity", 0, "does not start"},   {"MANIFEST", 0, "does not start"},
       {".sst", 0, ""},
   };
-  for (const auto& m : mutants) {
+  for (const auto& m : std::span{mutants}.first(full_run() ? mutants.size() : 1)) {
     power_plan plan{.nodes = 1, .boots = 3, .points = 36, .faults = false, .lost_syncs = m.syncs};
     plan.lost_syncs_from = m.from;
     plan.keep = false;

@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,12 +19,12 @@ namespace {
 using namespace quorate::testing;
 using namespace std::chrono_literals;
 
-constexpr auto chaos_lasts = 40s;
+const auto chaos_lasts = full_run() ? 40s : 10s;
 
 std::uint64_t seed_of_this_run() {
   if (const auto* given = std::getenv("QUORATE_SEED"))
     return std::strtoull(given, nullptr, 10);
-  return std::random_device{}();
+  return full_run() ? std::random_device{}() : 1;
 }
 
 /// Draws from one seed what happens to whom.

@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/log_pages.hpp"
 #include "tests/process/wrapped_node.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -54,7 +55,7 @@ TEST_CASE("nodes find one another by name, and again where the addresses behind 
   std::ofstream{cluster.spec()} << spec;
   const own_hosts hosts{cluster};
   if (hosts.words.empty()) {
-    MESSAGE("left out: this system does not let the test have names of its own");
+    report_skip("host names", "this system allows no private mount namespace");
     return;
   }
   wrapped_node one{cluster, 1, hosts.words};
@@ -95,7 +96,7 @@ TEST_CASE("a node that is known by a name binds what stands behind it") {
   process_cluster cluster{options};
   const own_hosts hosts{cluster};
   if (hosts.words.empty()) {
-    MESSAGE("left out: this system does not let the test have names of its own");
+    report_skip("host names", "this system allows no private mount namespace");
     return;
   }
   hosts.set({"127.0.0.7 quorate-n1"});

@@ -4,6 +4,7 @@
 #include "protocols/registry.hpp"
 #include "tests/harness/core/suite_time.hpp"
 #include "tests/harness/sim/simulator.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t seeds = 100;
+const std::uint64_t seeds = full_run() ? 100 : 3;
 constexpr std::uint64_t seeds_min = 15;  ///< however long they take: each node is struck five times
 constexpr time_point struck_at = 1s;
 constexpr duration struck_for = 1500ms;

@@ -5,6 +5,7 @@
 #include "tests/simulation/cuts.hpp"
 
 #include "actors/sanitized.hpp"
+#include "tests/tier.hpp"
 
 #include <cstdio>
 #include <string_view>
@@ -19,7 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration election_timeout_max = 300ms;
-constexpr std::uint64_t seeds = 3;
+const std::uint64_t seeds = seeds_for_tier(3);
 
 void cut_between(cut_links& links, std::uint32_t a, std::uint32_t b) {
   links.emplace_back(a, b);

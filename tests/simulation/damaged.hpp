@@ -6,6 +6,7 @@
 #include "protocols/barriers.hpp"
 #include "protocols/command_queue.hpp"
 #include "tests/harness/sim/mutants.hpp"
+#include "tests/simulation/replay_mutants.hpp"
 
 #include <doctest/doctest.h>
 
@@ -71,7 +72,7 @@ inline void see_all(role_kind role, const std::vector<harm>& table, const protoc
                        .defects = h.defects,
                        .plant = [](options& how) { how.verify_every = 1; },
                        .shape = h.shape});
-  const auto captures = hunt(planted, ordering, 200);
+  const auto captures = replay_mutants(planted, ordering, 200);
   for (std::size_t i = 0; i < captures.size(); ++i) {
     std::printf("%s\n", text(captures[i]).c_str());
     CHECK_MESSAGE(captures[i].as_expected(), text(captures[i]));

@@ -5,6 +5,8 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/replica/replica.hpp"
 #include "tests/harness/sim/mutants.hpp"
+#include "tests/simulation/replay_mutants.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -435,7 +437,7 @@ constexpr mutant planted[] = {
 }  // namespace
 
 TEST_CASE("each bug planted in what changes the cluster is caught by its check" * doctest::skip(sanitized)) {
-  for (const auto& c : hunt(planted, *find_protocol("paxos"), 2'000)) {
+  for (const auto& c : replay_mutants(planted, *find_protocol("paxos"), 2'000)) {
     std::printf("%s\n", text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }
@@ -444,7 +446,7 @@ TEST_CASE("each bug planted in what changes the cluster is caught by its check" 
 TEST_CASE("where late comers join, and where an epoch ends unheard, nothing fails when nothing is planted") {
   for (const auto& m : planted)
     if (m.shape == with_late_comers || m.shape == read_across_a_seal)
-      for (const auto& f : false_alarms(m, *find_protocol("paxos"), 100))
+      for (const auto& f : false_alarms(m, *find_protocol("paxos"), seeds_for_tier(100)))
         FAIL_CHECK(m.name << ", seed " << f.seed << ": " << f.failure);
 }
 

@@ -7,6 +7,7 @@
 #include "runtime/messages/clock_messages.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -163,7 +164,7 @@ defect never_speaks() {
 TEST_CASE("keys live for as long as they are to, under faults and with clocks that drift, and end soon "
           "afterwards") {
   for (const auto& p : all_protocols()) {
-    const auto found = explored(p, 60);
+    const auto found = explored(p, full_run() ? 60 : 10);
     CHECK_MESSAGE(found.failures.empty(), p.name << ", seed " << found.failures.front().seed << ": "
                                                  << found.failures.front().failure);
     std::printf("lifetimes, %s: %s\n", p.name.c_str(), text(found).c_str());

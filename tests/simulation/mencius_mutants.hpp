@@ -5,6 +5,7 @@
 #include "protocols/mencius/lanes.hpp"
 #include "protocols/mencius/ports.hpp"
 #include "tests/harness/sim/mutants.hpp"
+#include "tests/simulation/replay_mutants.hpp"
 
 #include <doctest/doctest.h>
 
@@ -47,7 +48,7 @@ inline void much_is_forgotten(scenario& s) {
 
 /// Lets each live until it is caught, and prints the table.
 inline void catch_all(std::span<const mutant> planted, const protocol& ordering) {
-  for (const auto& c : hunt(planted, ordering)) {
+  for (const auto& c : replay_mutants(planted, ordering)) {
     std::printf("%s\n", text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }

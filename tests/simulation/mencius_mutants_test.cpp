@@ -9,6 +9,7 @@
 #include "protocols/mencius/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "tests/simulation/mencius_mutants.hpp"
+#include "tests/tier.hpp"
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -379,7 +380,7 @@ TEST_CASE("each bug planted in an owner, a revoker or a learner of mencius is ca
 TEST_CASE("in the scenarios of planted mencius bugs nothing fails where none is planted") {
   for (const auto shape : {much_is_forgotten, restarts_between_reads}) {
     const mutant none{.name = "none", .shape = shape};
-    for (const auto& f : false_alarms(none, *find_protocol("mencius"), 100))
+    for (const auto& f : false_alarms(none, *find_protocol("mencius"), seeds_for_tier(100)))
       FAIL_CHECK("seed " << f.seed << ": " << f.failure);
   }
 }

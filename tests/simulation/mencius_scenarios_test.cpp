@@ -7,6 +7,7 @@
 #include "protocols/mencius/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/explore.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -171,7 +172,7 @@ TEST_CASE("a member yields and returns at any moment") {
 
 TEST_CASE("ceilings are crossed all the time, under every fault") {
   exploration what;
-  what.seeds = sanitized ? 50 : 400;
+  what.seeds = seeds_for_tier(sanitized ? 50 : 400);
   const auto small = with_small_blocks();
   const auto found = explore(what, small, [](std::size_t members) -> options {
     options how;
@@ -197,7 +198,7 @@ TEST_CASE("members of an earlier version, which tell all votes to all, take part
       return find_protocol("mencius")->make_roles(own);
     };
     exploration what;
-    what.seeds = sanitized ? 20 : 150;
+    what.seeds = seeds_for_tier(sanitized ? 20 : 150);
     const auto found = explore(what, ordering, [](std::size_t members) -> options {
       options how;
       how.checks = checks_of("mencius", members);

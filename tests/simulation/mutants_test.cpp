@@ -7,6 +7,8 @@
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "tests/harness/sim/mutants.hpp"
+#include "tests/simulation/replay_mutants.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -607,7 +609,7 @@ constexpr mutant planted[] = {
 }  // namespace
 
 TEST_CASE("each bug planted in what every node has is caught by its check" * doctest::skip(sanitized)) {
-  for (const auto& c : hunt(planted, *find_protocol("paxos"))) {
+  for (const auto& c : replay_mutants(planted, *find_protocol("paxos"))) {
     std::printf("%s\n", text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }
@@ -619,7 +621,7 @@ TEST_CASE("a client that steps over the bounds of its session's window is refuse
                           .role = role_kind::edge,
                           .defects = numbers_with_gaps,
                           .shape = small_windows};
-  const auto c = hunt({&greedy, 1}, *find_protocol("paxos"), 200).front();
+  const auto c = hunt({&greedy, 1}, *find_protocol("paxos"), seeds_for_tier(200)).front();
   CHECK_MESSAGE(!c.caught, text(c));
 }
 
@@ -627,7 +629,7 @@ TEST_CASE("in the scenarios of planted bugs nothing fails where none is planted"
   std::set<void (*)(scenario&)> seen;
   for (const auto& m : planted)
     if (m.shape != nullptr && seen.insert(m.shape).second)
-      for (const auto& f : false_alarms(m, *find_protocol("paxos"), 100))
+      for (const auto& f : false_alarms(m, *find_protocol("paxos"), seeds_for_tier(100)))
         FAIL_CHECK(m.name << ", seed " << f.seed << ": " << f.failure);
 }
 

@@ -8,6 +8,7 @@
 #include "protocols/paxos/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/mutants.hpp"
+#include "tests/simulation/replay_mutants.hpp"
 
 #include <doctest/doctest.h>
 
@@ -323,7 +324,7 @@ constexpr mutant planted[] = {
 }  // namespace
 
 TEST_CASE("each bug planted in paxos is caught by its check" * doctest::skip(sanitized)) {
-  for (const auto& c : hunt(planted, *find_protocol("paxos"))) {
+  for (const auto& c : replay_mutants(planted, *find_protocol("paxos"))) {
     std::printf("%s\n", text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }

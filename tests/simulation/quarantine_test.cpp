@@ -8,6 +8,7 @@
 #include "sync/messages.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -319,14 +320,14 @@ TEST_CASE("a node whose state differs from a majority's stops serving as soon as
         how.checks = checks_of(protocol, members);
         how.checks.push_back(
             [members](verdict& v) { return std::make_unique<quarantine_check>(v, members); });
-        const auto found = explored(members, how, shaped, seeds / 2, protocol);
+        const auto found = explored(members, how, shaped, seeds_for_tier(seeds / 2), protocol);
         CHECK_MESSAGE(found.failures.empty(), protocol << " " << members << ": " << first_of(found));
         std::printf("quarantine, %s, %zu members: %s\n", protocol, members, text(found).c_str());
       }
 }
 
 TEST_CASE("without any fault beside, the node that differs is in quarantine soon, and no other one") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed)
+  for (std::uint64_t seed = 1; seed <= (full_run() ? 20 : 4); ++seed)
     for (const std::size_t members : {3, 4, 5}) {
       auto s = scenario::from_seed(seed, members, "mencius");
       s.faults.clear();
@@ -345,9 +346,10 @@ TEST_CASE("without any fault beside, the node that differs is in quarantine soon
 
 TEST_CASE("a byte that flips in one node's state is noticed at the next exchange, and that node has a sound "
           "state again") {
+  const std::uint64_t seeds = full_run() ? 40 : 10;
   std::size_t noticed = 0;
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
       CAPTURE(p.name);
       CAPTURE(seed);
       auto s = scenario::from_seed(seed, 3, p.name);
@@ -376,7 +378,7 @@ TEST_CASE("a byte that flips in one node's state is noticed at the next exchange
                                                                                        << result.replay);
       noticed += byte->mended ? 1 : 0;
     }
-  CHECK(noticed > 100);
+  CHECK(noticed > seeds * 5 / 2);
 }
 
 TEST_CASE("a replica that compares nothing or forgets its quarantine is caught" * doctest::skip(sanitized)) {

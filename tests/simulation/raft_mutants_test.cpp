@@ -6,6 +6,8 @@
 #include "protocols/registry.hpp"
 #include "tests/simulation/cuts.hpp"
 #include "tests/simulation/damaged.hpp"
+#include "tests/simulation/replay_mutants.hpp"
+#include "tests/tier.hpp"
 
 #include <map>
 
@@ -328,7 +330,7 @@ protocol raft_with() {
 }  // namespace
 
 TEST_CASE("each bug planted in raft is caught by its check" * doctest::skip(sanitized)) {
-  for (const auto& c : hunt(planted, *find_protocol("raft"), 3'000)) {
+  for (const auto& c : replay_mutants(planted, *find_protocol("raft"), 3'000)) {
     std::printf("%s\n", text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }
@@ -357,7 +359,7 @@ TEST_CASE("a leader that is told to stop has nobody wait for an election timeout
 TEST_CASE("in the scenarios of planted raft bugs nothing fails where none is planted") {
   for (const auto& m : planted)
     if (m.shape == much_happens) {
-      for (const auto& f : false_alarms(m, *find_protocol("raft"), 300))
+      for (const auto& f : false_alarms(m, *find_protocol("raft"), seeds_for_tier(300)))
         FAIL_CHECK("seed " << f.seed << ": " << f.failure);
       break;
     }

@@ -13,6 +13,8 @@
 #include "tests/harness/sim/script.hpp"
 #include "tests/simulation/mencius_mutants.hpp"
 #include "tests/simulation/rare_shapes.hpp"
+#include "tests/simulation/replay_mutants.hpp"
+#include "tests/tier.hpp"
 
 #include <set>
 
@@ -304,7 +306,7 @@ constexpr mutant of_mencius[] = {
 };
 
 void catch_soon(std::span<const mutant> planted, const protocol& ordering) {
-  for (const auto& c : hunt(planted, ordering, seeds_max)) {
+  for (const auto& c : replay_mutants(planted, ordering, seeds_max)) {
     std::printf("%s, %s\n", ordering.name.c_str(), text(c).c_str());
     CHECK_MESSAGE(c.as_expected(), text(c));
   }
@@ -328,7 +330,7 @@ TEST_CASE("in the scenarios of rare paths nothing fails where nothing is planted
        {snapshots_and_restarts, snapshots_in_parts, overtaken_learners, lost_receipts, late_hand_offs})
     for (const auto& p : all_protocols()) {
       const mutant none{.name = "none", .shape = shape};
-      for (const auto& f : false_alarms(none, p, 60)) {
+      for (const auto& f : false_alarms(none, p, seeds_for_tier(60))) {
         auto plan = scenario::from_seed(f.seed, none.members, p.name);
         shape(plan);
         FAIL_CHECK(p.name << ", seed " << f.seed << ": " << f.failure << "\n" << to_text({p.name, plan}));

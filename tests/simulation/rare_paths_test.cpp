@@ -4,8 +4,10 @@
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/script.hpp"
+#include "tests/known_seeds.hpp"
 #include "tests/simulation/rare_shapes.hpp"
 #include "tests/source_dir.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -58,6 +60,25 @@ void shape(scenario& s, std::string_view protocol) {
   tiny_memory(s, protocol);
 }
 
+constexpr std::uint64_t seeds_per_protocol = 600;
+
+/// Whether a run of the full exploration takes `path`. Runs are numbered from 1, alternating between the protocols.
+bool run_takes(std::uint64_t number, const std::string& path) {
+  static std::map<std::uint64_t, paths> runs;
+  if (!runs.contains(number)) {
+    const auto& p = all_protocols()[(number - 1) % all_protocols().size()];
+    const auto seed = (number - 1) / all_protocols().size() + 1;
+    auto plan = scenario::from_seed(seed, scenario::members_of(seed), p.name);
+    options how;
+    how.checks = checks_of(p.name, plan.members);
+    shape(plan, p.name);
+    const auto result = run(plan, p, how);
+    CHECK_MESSAGE(result.ok, p.name << ", seed " << seed << ": " << result.failure);
+    runs[number] = {result.rare.begin(), result.rare.end()};
+  }
+  return runs[number].contains(path);
+}
+
 void check_all_taken(const std::string& folder, const paths& taken) {
   const auto names = named_in(folder);
   CHECK_MESSAGE(!names.empty(), folder);
@@ -65,7 +86,10 @@ void check_all_taken(const std::string& folder, const paths& taken) {
     const auto found = taken.find(name);
     std::printf("%10llu  %s\n", static_cast<unsigned long long>(found == taken.end() ? 0 : found->second),
                 name.c_str());
-    CHECK_MESSAGE(found != taken.end(), "never taken: " << name);
+    const auto reached =
+        found != taken.end() || any_seed("rare path: " + name, seeds_per_protocol * all_protocols().size(),
+                                         [&](std::uint64_t number) { return run_takes(number, name); });
+    CHECK_MESSAGE(reached, "never taken: " << name);
   }
 }
 
@@ -79,7 +103,7 @@ TEST_CASE("with hardly any memory every promise is kept, and every rare path is 
   for (const auto& p : wanted.protocols()) {
     exploration what;
     what.first = wanted.first;
-    what.seeds = wanted.counted ? wanted.seeds : sanitized ? 60 : 600;
+    what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(sanitized ? 60 : seeds_per_protocol);
     what.members = wanted.members.value_or(0);
     what.stop_at_failure = !wanted.all;
     what.shape = [&p](scenario& s) { shape(s, p.name); };

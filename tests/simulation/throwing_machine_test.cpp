@@ -3,6 +3,7 @@
 #include "protocols/registry.hpp"
 #include "runtime/machines/kv/key_value.hpp"
 #include "tests/harness/sim/explore.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -46,7 +47,7 @@ options with_moods(bool may_throw) {
 TEST_CASE("commands at which a machine throws are refused by all replicas alike, under faults") {
   for (const auto& p : all_protocols()) {
     exploration what;
-    what.seeds = 150;
+    what.seeds = seeds_for_tier(150);
     what.members = 0;
     // At the end each node is asked for something, and may be refused as well.
     auto how = with_moods(true);

@@ -12,7 +12,7 @@ import pathlib
 import sys
 import xml.etree.ElementTree
 
-SUMS = {"build": 900, "run": 1500}
+SUMS = {"build": 1500, "run": 1500, "full": 1500}
 # Neither is a test of CTest's: tests/run.sh itself measures them.
 NOT_TESTS = {"fuzzing"}
 
@@ -41,7 +41,7 @@ def read(text, where):
 
 def faults(budget, suites):
     """One line for each suite without a line, each line without a suite, and each sum that is too large."""
-    named = set(budget["run"]) - NOT_TESTS
+    named = set(budget["run"] | budget["full"]) - NOT_TESTS
     out = [f"tests/budget: no line for {name}" for name in sorted(set(suites) - named)]
     out += [f"tests/budget: there is no suite {name}" for name in sorted(named - set(suites))]
     for kind, most in SUMS.items():
@@ -79,7 +79,7 @@ def table(budget, used):
 
 def self_test():
     budget = read("# text\nbuild all 10\n\nrun a 5\nrun fuzzing 7.5\n", "b")
-    assert budget == {"build": {"all": 10}, "run": {"a": 5, "fuzzing": 7.5}}
+    assert budget == {"build": {"all": 10}, "run": {"a": 5, "fuzzing": 7.5}, "full": {}}
     for wrong in ("run a", "walk a 5", "run a x", "run a -1", "run a nan", "run a 5\nrun a 5"):
         try:
             read(wrong, "b")
@@ -107,13 +107,14 @@ def main(words):
         return 0
     path = pathlib.Path(__file__).parent.parent / "budget"
     budget = read(path.read_text(), "tests/budget")
+    expected = budget["run"] | budget["full"]
     match words:
         case ["suites"]:
-            print("\n".join(sorted(set(budget["run"]) - NOT_TESTS)))
+            print("\n".join(sorted(set(expected) - NOT_TESTS)))
         case ["seconds", name]:
-            if name not in budget["run"]:
+            if name not in expected:
                 raise Fault(f"tests/budget: no line for {name}")
-            print(f"{budget['run'][name]:.0f}")
+            print(f"{expected[name]:.0f}")
         case ["check", *suites]:
             self_test()
             found = faults(budget, suites)

@@ -5,11 +5,12 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <fstream>
-#include <random>
 #include <sstream>
 #include <thread>
 
@@ -38,6 +39,23 @@ std::pair<int, std::uint16_t> bind_port(std::uint16_t port) {
     return {fd, ntohs(address.sin_port)};
   ::close(fd);
   return {-1, 0};
+}
+
+constexpr int ports_per_block = 1'000;
+
+/// Claims a block of ports until this process ends, so that a suite running beside it cannot take the port of a stopped
+/// node. The claim is an abstract socket name. Returns the first port, or 0 if no block in the range is free.
+int claim_port_block(int lowest, int beyond) {
+  const auto claim = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  for (auto first = lowest; first + ports_per_block <= beyond; first += ports_per_block) {
+    sockaddr_un name{};
+    name.sun_family = AF_UNIX;
+    std::snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1, "quorate-test-ports-%d", first);
+    if (::bind(claim, reinterpret_cast<sockaddr*>(&name), sizeof(name)) == 0)
+      return first;
+  }
+  ::close(claim);
+  return 0;
 }
 
 template <class Done>
@@ -70,14 +88,14 @@ std::vector<std::uint16_t> free_ports(std::size_t count) {
   constexpr std::uint16_t lowest = 11'000;
   std::uint16_t beyond = 0;
   std::ifstream{"/proc/sys/net/ipv4/ip_local_port_range"} >> beyond;
-  const auto has_range = beyond >= lowest + 1'000;
-  std::random_device random;
-  std::uniform_int_distribution<int> any{lowest, has_range ? beyond - 1 : lowest};
+  static const auto block = claim_port_block(lowest, beyond);
+  static std::atomic<int> next{0};
   std::vector<int> held;
   std::vector<std::uint16_t> ports;
-  for (int attempt = 0; attempt < 1'000 && ports.size() < count; ++attempt) {
+  for (int attempt = 0; attempt < 2 * ports_per_block && ports.size() < count; ++attempt) {
     // 0 as a last resort: whatever the system has.
-    const auto wanted = has_range ? static_cast<std::uint16_t>(any(random)) : std::uint16_t{0};
+    const auto wanted = static_cast<std::uint16_t>(
+        block == 0 || attempt >= ports_per_block ? 0 : block + next++ % ports_per_block);
     const auto [fd, port] = bind_port(wanted);
     if (fd < 0)
       continue;

@@ -9,6 +9,7 @@
 #include "protocols/paxos/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/caf/local_run.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -57,7 +58,8 @@ TEST_CASE("every registered protocol conforms, from thousands of schedules") {
   for (const auto& p : all_protocols()) {
     conformance_options how;
     how.first = wanted.first;
-    how.local_seeds = wanted.seeds;
+    how.simulated_seeds = seeds_for_tier(how.simulated_seeds);
+    how.local_seeds = seeds_for_tier(wanted.seeds);
     how.limit = [&](exploration& what) { wanted.limit(what, 0.2); };
     how.tell = [&p](const std::string& line) { std::printf("%s, %s\n", p.name.c_str(), line.c_str()); };
     for (const auto& failure : conformance(p, how))

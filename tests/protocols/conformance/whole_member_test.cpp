@@ -7,6 +7,7 @@
 #include "protocols/paxos/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/suites/conformance.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -165,8 +166,8 @@ TEST_CASE("a protocol of one role per member conforms, in the simulator and as a
   one.make_roles = &whole::make;
   conformance_options how;
   how.members = {1, 3};
-  how.simulated_seeds = 60;
-  how.local_seeds = 60;
+  how.simulated_seeds = seeds_for_tier(60);
+  how.local_seeds = seeds_for_tier(60);
   for (const auto& failure : conformance(one, how))
     FAIL_CHECK(failure);
 }

@@ -9,6 +9,8 @@
 #include "protocols/paxos/paxos.hpp"
 #include "protocols/paxos/proposer.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
+#include "tests/known_seeds.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -105,18 +107,17 @@ struct repeating_proposer : proposer {
   void recover(const journal_view&) {}
 };
 
-/// How many of the first `tries` seeds catch the mutant.
-std::uint64_t caught(roles_maker make, std::uint64_t tries) {
+/// Whether one of the first `tries` seeds catches the mutant.
+bool caught(const std::string& name, roles_maker make, std::uint64_t tries) {
   const invariant_trap trap;
-  std::uint64_t count = 0;
-  for (std::uint64_t seed = 1; seed <= tries; ++seed) {
+  return any_seed("paxos bag: " + name, tries, [&](std::uint64_t seed) {
     try {
       bag{seed, 3 + 2 * (seed % 2), make}.run(steps);
+      return false;
     } catch (const std::runtime_error&) {
-      ++count;
+      return true;
     }
-  }
-  return count;
+  });
 }
 
 }  // namespace
@@ -127,7 +128,8 @@ TEST_CASE("paxos agrees and ends, whatever happens to messages and nodes") {
   std::uint64_t crashes = 0;
   std::uint64_t fast_forwards = 0;
   time_point longest{};
-  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+  const auto runs = seeds_for_tier(seeds);
+  for (std::uint64_t seed = 1; seed <= runs; ++seed) {
     static constexpr std::size_t sizes[] = {3, 5, 3, 1};
     bag b{seed, sizes[seed % 4],
           seed % 3 ? paxos::make_roles : roles_of<proposer, frugal_acceptor, frugal_learner>};
@@ -141,40 +143,30 @@ TEST_CASE("paxos agrees and ends, whatever happens to messages and nodes") {
     fast_forwards += b.fast_forwards();
     longest = std::max(longest, b.healed_after());
   }
-  MESSAGE(seeds << " seeds: " << delivered << " batches, " << crashes << " crashes, " << fast_forwards
-                << " fast-forwards; all decided within " << longest.count() / 1'000'000 << " ms");
-  CHECK(delivered > 5 * seeds);
-  CHECK(crashes > seeds);
+  MESSAGE(runs << " seeds: " << delivered << " batches, " << crashes << " crashes, " << fast_forwards
+               << " fast-forwards; all decided within " << longest.count() / 1'000'000 << " ms");
+  CHECK(delivered > 5 * runs);
+  CHECK(crashes > runs);
 }
 
 TEST_CASE("the bag catches an acceptor that forgets its promises in a restart") {
-  const auto count = caught(roles_of<proposer, forgetful_acceptor, learner>, mutant_seeds);
-  MESSAGE(count << " seeds");
-  CHECK(count > 0);
+  CHECK(caught("forgetful_acceptor", roles_of<proposer, forgetful_acceptor, learner>, mutant_seeds));
 }
 
 TEST_CASE("the bag catches an acceptor that votes before it saves") {
-  const auto count = caught(roles_of<proposer, hasty_acceptor, learner>, mutant_seeds);
-  MESSAGE(count << " seeds");
-  CHECK(count > 0);
+  CHECK(caught("hasty_acceptor", roles_of<proposer, hasty_acceptor, learner>, mutant_seeds));
 }
 
 TEST_CASE("the bag catches a quorum that is one too small") {
-  const auto count = caught(roles_of<easy_proposer, acceptor, easy_learner>, mutant_seeds);
-  MESSAGE(count << " seeds");
-  CHECK(count > 0);
+  CHECK(caught("easy_proposer", roles_of<easy_proposer, acceptor, easy_learner>, mutant_seeds));
 }
 
 TEST_CASE("the bag catches a proposer that does not take the vote with the highest ballot") {
-  const auto count = caught(roles_of<careless_proposer, acceptor, learner>, seeds);
-  MESSAGE(count << " seeds");
-  CHECK(count > 0);
+  CHECK(caught("careless_proposer", roles_of<careless_proposer, acceptor, learner>, seeds));
 }
 
 TEST_CASE("the bag catches a proposer that uses its ballots again after a restart") {
-  const auto count = caught(roles_of<repeating_proposer, acceptor, learner>, mutant_seeds);
-  MESSAGE(count << " seeds");
-  CHECK(count > 0);
+  CHECK(caught("repeating_proposer", roles_of<repeating_proposer, acceptor, learner>, mutant_seeds));
 }
 
 }  // namespace quorate::testing::bag_test
