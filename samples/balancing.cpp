@@ -92,7 +92,7 @@ int main() {
   };
   local_cluster cluster{system, spec, options};
   if (!balanced_by(cluster, "local", 0)) {
-    std::fprintf(stderr, "the cluster has not come together\n");
+    std::fprintf(stderr, "the cluster did not start\n");
     return 1;
   }
 
@@ -102,7 +102,7 @@ int main() {
     const std::string name{policy.name};
     if (cluster.change_policy(asked, std::get<balancers::chosen_policy>(choose_balancer(name, {}))) ||
         !balanced_by(cluster, name, 0)) {
-      std::fprintf(stderr, "the policy %s has not come into effect\n", name.c_str());
+      std::fprintf(stderr, "the policy %s did not take effect\n", name.c_str());
       return 1;
     }
     const auto begin = std::chrono::steady_clock::now();

@@ -63,7 +63,7 @@ int main() {
   for (std::uint32_t i = 0; i < 30; ++i)
     if (const auto reply = cluster.write(node_id{1 + i % 3}, "visits", for_counters("1")).get();
         reply.code != errc::ok)
-      std::cerr << "not counted: " << reply.body.view() << "\n";
+      std::cerr << "increment failed: " << reply.body.view() << "\n";
   std::cout << "n2 counts " << cluster.read(node_id{2}, for_counters("visits")).get().body.view()
             << " visits\n";
 

@@ -20,8 +20,9 @@ using nlohmann::json;
 
 std::string sentence_of(const reply& r) {
   const auto body = json::parse(r.body, nullptr, false);
-  return body.is_object() && body.contains("message") ? body["message"].get<std::string>()
-                                                      : "the node has answered " + std::to_string(r.status);
+  return body.is_object() && body.contains("message")
+             ? body["message"].get<std::string>()
+             : "the node returned HTTP status " + std::to_string(r.status);
 }
 
 std::string from_base64(const std::string& text) {
@@ -107,7 +108,7 @@ std::string parameters(const std::vector<std::pair<std::string, std::string>>& l
 
 std::string kv(const std::string& key) {
   if (key.empty())
-    throw std::invalid_argument{"a key has at least one byte"};
+    throw std::invalid_argument{"the key must not be empty"};
   return "/kv/" + percent_encoded(key);
 }
 

@@ -32,7 +32,7 @@ std::vector<std::string> hosts_in(const std::string& of) {
     const auto bare = brackets ? host.substr(1, host.size() - 2) : host;
     const auto known = ip_address(bare) ? ip_address(bare) : host_name(bare);
     if (!known)
-      throw std::runtime_error{"\"" + host + "\" in " + of + " is neither an IP address nor a name"};
+      throw std::runtime_error{"\"" + host + "\" in " + of + " is neither an IP address nor a host name"};
     out.push_back(*known);
   }
   return out;
@@ -49,7 +49,8 @@ void check_names(const certificate_options& wanted, bool everything) {
   const auto check = [](const std::string& name) {
     if (name.empty() || name.size() > 32 ||
         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos)
-      throw std::runtime_error{"\"" + name + "\" is no name: it has 1 to 32 of a-z, 0-9, - and _"};
+      throw std::runtime_error{"\"" + name +
+                               "\" is not a valid name: use 1 to 32 characters from a-z, 0-9, - and _"};
   };
   check(wanted.cluster);
   for (const auto& one : wanted.names) {
@@ -70,10 +71,11 @@ void make_certificates(const certificate_options& wanted, bool everything) {
   check_names(wanted, everything);
   std::error_code ignored;
   if (everything && std::filesystem::exists(curl, ignored))
-    throw std::runtime_error{curl.string() + " is there already"};
+    throw std::runtime_error{curl.string() + " already exists"};
   if (const auto whose = authority_of(ca); !everything && whose != wanted.cluster)
-    throw std::runtime_error{whose.empty() ? ca + ".pem is no authority: quorate cert init makes one"
-                                           : ca + ".pem is the authority of the cluster " + whose};
+    throw std::runtime_error{whose.empty()
+                                 ? ca + ".pem is not a CA certificate: create one with quorate cert init"
+                                 : ca + ".pem is the CA of the cluster " + whose};
   std::filesystem::create_directories(place, ignored);
   if (everything) {
     must(make_authority(ca, wanted.cluster));
@@ -101,7 +103,7 @@ void make_certificates(const certificate_options& wanted, bool everything) {
   std::ofstream{curl} << "cacert = \"" << (whole / "ca.pem").string() << "\"\ncert = \""
                       << (whole / "admin.pem").string() << "\"\nkey = \"" << (whole / "admin.key").string()
                       << "\"\n";
-  print("In the spec, inside cluster { … }:\n\n  tls { ca = \"" + ca + ".pem\", certificate = \"" +
+  print("Add to the config file, inside cluster { … }:\n\n  tls { ca = \"" + ca + ".pem\", certificate = \"" +
         (place / "{node}").string() + ".pem\", key = \"" + (place / "{node}").string() + ".key\", crl = \"" +
         (place / "crl.pem").string() + "\" }\n\nThen: curl -K " + curl.string() +
         " https://127.0.0.1:8101/cluster\n");
@@ -113,7 +115,7 @@ void renew_certificates(const certificate_options& wanted) {
     must(renew_certificate(place / "ca", place / name));
     print((place / name).string() + ".pem: " + describe_certificate(place / (name + ".pem")) + "\n");
   }
-  print("Put them where the nodes read them: they count within 5 seconds, or at once after SIGHUP.\n");
+  print("Copy the files to the nodes. They take effect within 5 seconds, or immediately after SIGHUP.\n");
 }
 
 void revoke_certificates(const certificate_options& wanted) {
@@ -125,17 +127,18 @@ void revoke_certificates(const certificate_options& wanted) {
     // Who renews a certificate because its key was stolen, and revokes it then, means this one.
     const auto earlier = file.string() + ".old";
     if (std::filesystem::exists(earlier) && !revoke_certificate(place / "ca", earlier))
-      print(earlier + ": the one before it is revoked, too\n");
+      print(earlier + ": the previous certificate is also revoked\n");
   }
-  print("Give " + (place / "crl.pem").string() +
-        " to every node (cluster.tls.crl): their connections end within 10 seconds.\n");
+  print("Copy " + (place / "crl.pem").string() +
+        " to every node (cluster.tls.crl). Connections that use a revoked certificate close within 10 "
+        "seconds.\n");
 }
 
 void show_certificates(const certificate_options& wanted) {
   for (const auto& file : wanted.names) {
     const auto what = describe_certificate(file);
     if (what.empty())
-      throw std::runtime_error{file + " is no certificate"};
+      throw std::runtime_error{file + " is not a valid certificate"};
     print(file + ": " + what + "\n");
   }
 }
@@ -145,7 +148,7 @@ void change_authority(const certificate_options& wanted, bool forget) {
   const std::string ca = place / "ca";
   if (forget) {
     if (!std::filesystem::exists(ca + ".old.pem"))
-      throw std::runtime_error{ca + ".pem has no earlier authority to forget"};
+      throw std::runtime_error{ca + ".pem has no previous CA to remove"};
     std::string left;
     for (const auto& file : std::filesystem::directory_iterator{place}) {
       const auto name = file.path().stem().string();
@@ -154,14 +157,15 @@ void change_authority(const certificate_options& wanted, bool forget) {
         left += " " + name;
     }
     if (!left.empty())
-      throw std::runtime_error{"the old authority's are still in use: quorate cert renew" + left +
-                               " (or move what nobody needs out of " + place.string() + ")"};
+      throw std::runtime_error{"certificates signed by the old CA are still in use: run quorate cert renew" +
+                               left + " (or move unused certificates out of " + place.string() + ")"};
   }
   must(forget ? forget_authority(ca) : replace_authority(ca));
-  print(forget ? ca + ".pem: what the old authority has signed is good no more where this file is read\n"
-               : ca + ".pem has a new authority beside the old one: give it to every node and client, and "
-                      "when all of them say that they use it (within 5 seconds), renew their certificates; "
-                      "then forget the old one\n");
+  print(forget
+            ? ca + ".pem: removed the old CA; nodes and clients that load this file reject its certificates\n"
+            : ca + ".pem now contains both the new and the old CA. Copy it to every node and client, wait "
+                   "until they reload it (within 5 seconds), renew their certificates, then run quorate cert "
+                   "authority --forget-old\n");
 }
 
 }  // namespace quorate::cli

@@ -86,7 +86,7 @@ void credentials::read(const std::string& file) {
 
 void credentials::use_password(const std::string& user) {
   if (user.find(':') == std::string::npos)
-    throw std::invalid_argument{"a user and his password have a colon between them"};
+    throw std::invalid_argument{"credentials must have the form user:password"};
   std::string encoded((user.size() + 2) / 3 * 4, '\0');
   EVP_EncodeBlock(reinterpret_cast<unsigned char*>(encoded.data()),
                   reinterpret_cast<const unsigned char*>(user.data()), static_cast<int>(user.size()));
@@ -168,12 +168,11 @@ endpoints::endpoints(const std::string& list, std::chrono::milliseconds timeout,
     const auto port = colon == std::string::npos ? std::string{} : node.substr(colon + 1);
     if (colon == 0 || port.empty() || port.size() > 5 ||
         !std::ranges::all_of(port, [](char c) { return c >= '0' && c <= '9'; }))
-      throw std::invalid_argument{"\"" + node + "\" is no endpoint: it must be host:port"};
+      throw std::invalid_argument{"\"" + node + "\" is not a valid endpoint: it must be host:port"};
     const auto host = node.substr(0, colon);
     if (!who_.authorization.empty() && who_.ca.empty() && host != "localhost" && !is_loopback(host))
-      throw std::invalid_argument{
-          "a password or token does not go to " + node +
-          " in the clear: name the cluster's authority with -K (a file with cacert = …)"};
+      throw std::invalid_argument{"refusing to send a password or token to " + node +
+                                  " without TLS: specify the cluster's CA with -K (a file with cacert = …)"};
     nodes_.push_back(node);
     at = end + 1;
   }
@@ -241,11 +240,11 @@ reply endpoints::ask(const request& what) {
   }
   if (refusal && !may_be_done)
     return *refusal;
-  std::string message = "no node has answered within " + std::to_string(timeout_.count()) + " ms";
+  std::string message = "no node responded within " + std::to_string(timeout_.count()) + " ms";
   for (const auto& [node, reason] : why)
     message += "; " + node + ": " + reason;
   if (may_be_done)
-    throw unanswered{message + "; it may have been executed"};
+    throw unanswered{message + "; the request may have been executed"};
   throw unreachable{message};
 }
 
@@ -255,7 +254,7 @@ void endpoints::follow(const std::function<request()>& again,
   std::string why;
   for (;; ++current_) {
     if (clock::now() - heard > timeout_)
-      throw unreachable{"no node has answered within " + std::to_string(timeout_.count()) + " ms; " + why};
+      throw unreachable{"no node responded within " + std::to_string(timeout_.count()) + " ms; " + why};
     const auto& node = nodes_[current_ % nodes_.size()];
     connection c{clock::now() + for_one(), who_};
     error_code failed = c.connect(node);

@@ -106,7 +106,7 @@ void show_history(const common& c, std::uint64_t revisions, std::uint64_t bytes)
   const auto answer = ask(to, {"GET", "/history"});
   if (c.raw)
     return print_value(answer.body);
-  std::vector<std::vector<std::string>> rows{{"WHAT", "VALUE"}};
+  std::vector<std::vector<std::string>> rows{{"FIELD", "VALUE"}};
   const auto page = json::parse(answer.body);
   for (const auto& [name, value] : page.items())
     rows.push_back({name, value.dump()});

@@ -62,7 +62,7 @@ private:
   void renewed(clock::time_point from) { until_ = (from + milliseconds{ttl_}).time_since_epoch().count(); }
   bool take(const std::string& value) {
     if (left() <= milliseconds{0})
-      throw std::runtime_error{"the lease has ended while the key was somebody else's"};
+      throw std::runtime_error{"the lease expired while another client held the key"};
     request r{"PUT", "/kv/" + percent_encoded(key_) + "?lease=" + std::to_string(lease_), value};
     r.fields["If-None-Match"] = "*";
     const auto answer = to_.ask(r);
@@ -108,7 +108,7 @@ int run_locked(const common& c, const std::string& name, std::uint64_t ttl_ms,
   if (!words.empty() && words.front() == "--")
     words.erase(words.begin());
   if (words.empty())
-    throw std::invalid_argument{"a program to run is missing"};
+    throw std::invalid_argument{"no program to run was given"};
   const held_key held{c, name, "held", ttl_ms};
   const auto parent = getpid();
   const auto child = fork();
@@ -135,7 +135,7 @@ int run_locked(const common& c, const std::string& name, std::uint64_t ttl_ms,
       kill(child, which);
     const auto left = held.left();
     if (left < milliseconds{ttl_ms / 4} && !std::exchange(told, true)) {
-      std::fprintf(stderr, "quorate: the lock cannot be renewed: ends %s\n", words[0].c_str());
+      std::fprintf(stderr, "quorate: the lock cannot be renewed; terminating %s\n", words[0].c_str());
       kill(child, SIGTERM);
     }
     if (left < milliseconds{ttl_ms / 20})
@@ -155,7 +155,7 @@ int stand_for(const common& c, const std::string& name, const std::string& value
     std::this_thread::sleep_for(milliseconds{10});
   if (stopped_by != 0)
     return done;
-  std::fprintf(stderr, "quorate: somebody else may be elected now\n");
+  std::fprintf(stderr, "quorate: the lease cannot be renewed; another candidate may be elected now\n");
   return failed;
 }
 

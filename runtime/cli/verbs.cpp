@@ -51,7 +51,7 @@ void show_status(const common& c) {
   if (c.raw)
     return print_value(answer.body);
   const auto page = json::parse(answer.body);
-  std::vector<std::vector<std::string>> rows{{"WHAT", "VALUE"}};
+  std::vector<std::vector<std::string>> rows{{"FIELD", "VALUE"}};
   for (const auto& [name, value] : page.items())
     if (!value.is_structured())
       rows.push_back({name, value.is_string() ? value.get<std::string>() : value.dump()});
@@ -114,8 +114,7 @@ void bench(const common& c, const bench_options& o) {
       {"failed", wrong}};
   if (c.raw)
     return print(result.dump() + "\n");
-  std::printf("%s, %llu clients: %.0f a second; half within %.2f ms, 99 of 100 within %.2f ms, the longest "
-              "%.2f ms; %llu failed\n",
+  std::printf("%s, %llu clients: %.0f requests/s; p50 %.2f ms, p99 %.2f ms, max %.2f ms; %llu failed\n",
               o.what.c_str(), static_cast<unsigned long long>(o.clients),
               result["operations_per_second"].get<double>(), at(0.5), at(0.99), at(1),
               static_cast<unsigned long long>(wrong));
@@ -167,7 +166,7 @@ std::string fault_in(const std::string& text) {
   const auto decimal =
       !digits.empty() && std::ranges::all_of(digits, [](char c) { return c >= '0' && c <= '9'; });
   if (!decimal || (digits.size() > 1 && digits.front() == '0'))
-    return text + " is no whole number in decimal digits";
+    return text + " is not a valid decimal integer";
   const auto* end = text.data() + text.size();
   std::int64_t low = 0;
   std::uint64_t high = 0;
@@ -218,27 +217,26 @@ std::string first_line_of(const std::string& file) {
 }  // namespace
 
 int run(int argc, char** argv) {
-  CLI::App app{"Asks a cluster of Quorate. Exit codes: 0 done, 1 refused or failed, 2 wrong usage, 3 not "
-               "found, 4 it may have "
-               "been executed or not."};
+  CLI::App app{"Command-line client for a Quorate cluster. Exit codes: 0 success, 1 rejected or failed, 2 "
+               "usage error, 3 not found, 4 outcome unknown (the request may have been executed)."};
   app.require_subcommand(1);
   app.fallthrough();
   common c;
-  app.add_option("--endpoints", c.nodes, "nodes to ask, host:port of each, with commas")
+  app.add_option("--endpoints", c.nodes, "Connect to these HTTP addresses (host:port,...)")
       ->envname("QUORATE_ENDPOINTS")
       ->capture_default_str();
-  app.add_option("--timeout", c.timeout_ms, "milliseconds for one answer")
+  app.add_option("--timeout", c.timeout_ms, "Set the request timeout in milliseconds")
       ->capture_default_str()
       ->check(CLI::Range(1, 600'000));
-  app.add_flag("--json", c.raw, "print answers as the node gives them");
+  app.add_flag("--json", c.raw, "Print the node's JSON responses");
   app.add_option_function<std::string>(
          "-K,--config", [&c](const std::string& file) { c.who.read(file); },
-         "who asks, as curl's -K has it: certs/curl.conf")
+         "Read credentials from a curl config file, such as certs/curl.conf")
       ->envname("QUORATE_CURL_CONF");
   app.add_option_function<std::string>(
          "--token-file",
          [&c](const std::string& file) { c.who.authorization = "Bearer " + first_line_of(file); },
-         "a file with a token that speaks for a user")
+         "Read a bearer token from this file")
       ->envname("QUORATE_TOKEN_FILE");
 
   auto code = 0;
@@ -252,22 +250,20 @@ int run(int argc, char** argv) {
     print_value(c.raw ? r.body : text_of(json::parse(r.body), field));
   };
 
-  verb("status", "what a node knows of its cluster")->callback([&] { show_status(c); });
-  verb("members", "the nodes of the cluster")->callback([&] { show_members(c); });
+  verb("status", "Show the cluster status as seen by one node")->callback([&] { show_status(c); });
+  verb("members", "List the nodes of the cluster")->callback([&] { show_members(c); });
 
-  auto* v = verb("protocol",
-                 "how commands are ordered; with a name: another one from now on, in the whole cluster");
+  auto* v = verb("protocol", "Show the consensus protocol, or switch the whole cluster to another");
   v->add_option("name", value);
   v->callback([&] {
     choose(c, "protocol", value, {"PUT", "/cluster/protocol", json{{"name", value}}.dump()});
   });
-  v = verb("balancer",
-           "how a node spreads its clients' commands; with a name: in another way, until it stops");
+  v = verb("balancer", "Show a node's load balancing policy, or change it until the node restarts");
   v->add_option("policy", value);
   v->callback([&] { choose(c, "balancer", value, {"PUT", "/balancer", json{{"policy", value}}.dump()}); });
 
   std::vector<std::string> words;
-  v = verb("append", "append a JSON value to the log; prints its index");
+  v = verb("append", "Append a JSON value to the log and print its index");
   v->add_option("key", key)->required();
   v->add_option("value", value, "JSON, or - for standard input")->required();
   v->callback([&] {
@@ -279,8 +275,8 @@ int run(int argc, char** argv) {
                       (read.is_discarded() ? json(text).dump() : text) + "}"}),
          "index");
   });
-  v = verb("log", "the entries of the log, a line each");
-  v->add_option("--from", revision, "the first index; without it the first that is kept");
+  v = verb("log", "Print the log entries, one per line");
+  v->add_option("--from", revision, "Start at this index (default: the oldest retained entry)");
   v->callback([&] {
     auto to = c.cluster();
     for (auto from = revision;;) {
@@ -295,25 +291,25 @@ int run(int argc, char** argv) {
     }
   });
 
-  v = verb("trim", "forget the entries of the log before an index; prints the first that is kept");
+  v = verb("trim", "Delete log entries before an index and print the first retained index");
   v->add_option("before", revision)->required();
   v->callback([&] {
     auto to = c.cluster();
     show(ask(to, {"POST", "/log/trim", json{{"before", revision}}.dump()}), "first");
   });
 
-  v = verb("get", "the value of a key, to the byte");
+  v = verb("get", "Print the value of a key, byte for byte");
   v->add_option("key", key)->required();
-  v->add_option("--revision", revision, "as it was then")->check(from_one);
+  v->add_option("--revision", revision, "Read at this revision")->check(from_one);
   v->callback([&] {
     auto to = c.cluster();
     print_value(ask(to, {"GET", kv(key) + parameters({{"revision", number(revision)}})}).body);
   });
-  v = verb("put", "set a key; prints the revision");
+  v = verb("put", "Set a key and print the revision");
   v->add_option("key", key)->required();
-  v->add_option("value", value, "- for standard input")->required();
-  v->add_option("--ttl", ttl, "milliseconds to live")->check(from_one);
-  v->add_option("--lease", lease, "ends with this lease")->check(from_one);
+  v->add_option("value", value, "Value, or - for standard input")->required();
+  v->add_option("--ttl", ttl, "Expire the key after this many milliseconds")->check(from_one);
+  v->add_option("--lease", lease, "Attach the key to this lease")->check(from_one);
   v->callback([&] {
     auto to = c.cluster();
     request r{"PUT", kv(key) + parameters({{"ttl_ms", number(ttl)}, {"lease", number(lease)}}),
@@ -321,9 +317,9 @@ int run(int argc, char** argv) {
     show(ask(to, r), "revision");
   });
   auto all = false;
-  v = verb("del", "delete a key; prints how many there were");
+  v = verb("del", "Delete a key and print the number of keys deleted");
   v->add_option("key", key)->required();
-  v->add_flag("--prefix", all, "all keys that begin so");
+  v->add_flag("--prefix", all, "Delete all keys with this prefix");
   v->callback([&] {
     if (all) {
       const auto deleted = delete_prefix(c, key);
@@ -336,7 +332,7 @@ int run(int argc, char** argv) {
     show(answer, "deleted");
     code = json::parse(answer.body)["deleted"] == 0 ? not_found : done;
   });
-  v = verb("incr", "add to a number; prints the sum");
+  v = verb("incr", "Add to an integer value and print the result");
   v->add_option("key", key)->required();
   v->add_option("by", by)->capture_default_str();
   v->callback([&] {
@@ -344,15 +340,15 @@ int run(int argc, char** argv) {
     show(ask(to, {"POST", kv(key) + "/increment", json{{"by", by}}.dump()}), "value");
   });
   scan_options scanning;
-  v = verb("scan", "keys and values in order");
+  v = verb("scan", "List keys and values in key order");
   v->add_option("prefix", scanning.prefix);
-  v->add_option("--from", scanning.from, "the first key");
-  v->add_option("--to", scanning.to, "the first key that is left out");
-  v->add_option("--limit", scanning.limit, "so many at the most")->check(from_one);
-  v->add_flag("--keys-only", scanning.keys_only);
+  v->add_option("--from", scanning.from, "Start at this key (inclusive)");
+  v->add_option("--to", scanning.to, "Stop at this key (exclusive)");
+  v->add_option("--limit", scanning.limit, "List at most this many keys")->check(from_one);
+  v->add_flag("--keys-only", scanning.keys_only, "Omit the values");
   v->callback([&] { scan(c, scanning); });
-  v = verb("txn", "a transaction, as JSON (see the manual of POST /txn)");
-  v->add_option("transaction", value, "- for standard input")->required();
+  v = verb("txn", "Run a transaction, given as the JSON body of POST /txn");
+  v->add_option("transaction", value, "JSON, or - for standard input")->required();
   v->callback([&] {
     auto to = c.cluster();
     const auto answer = ask(to, {"POST", "/txn", read_value(value)});
@@ -360,13 +356,14 @@ int run(int argc, char** argv) {
     code = json::parse(answer.body)["succeeded"].get<bool>() ? done : failed;
   });
   watch_options watching;
-  v = verb("watch", "changes of keys as they happen, a line each");
+  v = verb("watch", "Stream changes to keys, one per line");
   v->add_option("prefix", watching.prefix);
-  v->add_option("--key", watching.key, "this key alone");
-  v->add_option("--from", watching.from, "the first revision; without it: from now on")->check(from_one);
-  v->add_flag("--previous", watching.previous, "with what was there before (with --json)");
+  v->add_option("--key", watching.key, "Watch only this key");
+  v->add_option("--from", watching.from, "Start at this revision (default: new changes only)")
+      ->check(from_one);
+  v->add_flag("--previous", watching.previous, "Include previous values (with --json)");
   v->callback([&] { watch(c, watching); });
-  v = verb("compact", "forget what was before a revision");
+  v = verb("compact", "Discard the key history before a revision");
   v->add_option("revision", revision)->required();
   v->callback([&] {
     auto to = c.cluster();
@@ -374,15 +371,15 @@ int run(int argc, char** argv) {
   });
 
   std::uint64_t bytes = 0;
-  v = verb("history", "how much of the past the key-value store keeps, and has");
-  v->add_option("--revisions", revision, "keep so many from now on")->check(from_one);
-  v->add_option("--bytes", bytes, "keep so many bytes of changes")->check(from_one);
+  v = verb("history", "Show the size of the key history, or set its retention limits");
+  v->add_option("--revisions", revision, "Retain this many revisions")->check(from_one);
+  v->add_option("--bytes", bytes, "Retain this many bytes of changes")->check(from_one);
   v->callback([&] { show_history(c, revision, bytes); });
 
-  auto* leases = verb("lease", "keys that end together, unless somebody renews them");
+  auto* leases = verb("lease", "Grant, renew, revoke and list leases");
   leases->require_subcommand(1);
-  v = leases->add_subcommand("grant", "prints the new lease's number");
-  v->add_option("ttl", ttl, "milliseconds")->required();
+  v = leases->add_subcommand("grant", "Create a lease and print its ID");
+  v->add_option("ttl", ttl, "Time to live in milliseconds")->required();
   v->callback([&] {
     auto to = c.cluster();
     show(ask(to, {"POST", "/leases", json{{"ttl_ms", ttl}}.dump()}), "id");
@@ -396,53 +393,56 @@ int run(int argc, char** argv) {
       show(ask(to, {method, "/leases/" + std::to_string(lease)}), field);
     });
   };
-  of_lease("keep-alive", "renew it once; prints the milliseconds that it lives", "PUT", "ttl_ms");
-  of_lease("revoke", "end it; prints how many keys went with it", "DELETE", "deleted");
-  of_lease("ttl", "the milliseconds that are left", "GET", "ttl_ms");
-  leases->add_subcommand("list", "all of them")->callback([&] {
+  of_lease("keep-alive", "Renew a lease once and print its TTL in milliseconds", "PUT", "ttl_ms");
+  of_lease("revoke", "Revoke a lease and print the number of keys deleted", "DELETE", "deleted");
+  of_lease("ttl", "Print the remaining TTL of a lease in milliseconds", "GET", "ttl_ms");
+  leases->add_subcommand("list", "List all leases")->callback([&] {
     auto to = c.cluster();
     const auto answer = ask(to, {"GET", "/leases"});
     if (c.raw)
       return print_value(answer.body);
     std::vector<std::vector<std::string>> rows{{"LEASE", "LEFT MS", "GRANTED MS"}};
-    for (const auto& l : json::parse(answer.body)["leases"])
+    const auto response = json::parse(answer.body);
+    for (const auto& l : response.at("leases"))
       rows.push_back(
           {l["id"].dump(), l["ttl_ms"].dump(), l.contains("granted_ms") ? l["granted_ms"].dump() : ""});
     print_table(rows);
   });
 
   std::uint64_t hold = 10'000;
-  v = verb("lock", "NAME -- PROGRAM...: run a program while nobody else runs one under this name");
+  v = verb("lock", "Run a program while holding a lock: lock NAME -- PROGRAM...");
   v->add_option("name", key)->required();
   v->add_option("program", words)->required();
-  v->add_option("--ttl", hold, "milliseconds until a holder that is gone has lost it")
+  v->add_option("--ttl", hold, "Release the lock of a failed holder after this many milliseconds")
       ->capture_default_str()
       ->check(CLI::Range(2'000, 86'400'000));
   v->callback([&] {
     // Else its options would be taken for ours.
     if (std::none_of(argv, argv + argc, [](const char* word) { return std::string_view{word} == "--"; }))
-      throw std::invalid_argument{"lock needs -- in front of the program"};
+      throw std::invalid_argument{"lock needs -- before the program"};
     code = run_locked(c, key, hold, words);
   });
-  v = verb("elect", "wait to be the one under this name; then hold it until this program ends");
+  v = verb("elect", "Campaign in an election and remain leader until this process exits");
   v->add_option("name", key)->required();
-  v->add_option("value", value, "what others see there")->required();
-  v->add_option("--ttl", hold, "milliseconds until one that is gone has lost it")
+  v->add_option("value", value, "Value to publish while elected")->required();
+  v->add_option("--ttl", hold, "Replace a failed leader after this many milliseconds")
       ->capture_default_str()
       ->check(CLI::Range(2'000, 86'400'000));
   v->callback([&] { code = stand_for(c, key, value, hold); });
 
   certificate_options certified;
-  auto* certificates = verb("cert", "certificates for a cluster that has none of its own");
+  auto* certificates = verb("cert", "Manage a certificate authority (CA) and TLS certificates");
   certificates->require_subcommand(1);
-  certificates->add_option("--dir", certified.directory, "where they are")->capture_default_str();
-  v = certificates->add_subcommand("init", "an authority, one for each node, and the user admin's");
-  v->add_option("cluster", certified.cluster, "its name in the spec")->required();
-  v->add_option("nodes", certified.names, "NAME or NAME@HOST,HOST: where clients reach it")->required();
+  certificates->add_option("--dir", certified.directory, "Use this certificate directory")
+      ->capture_default_str();
+  v = certificates->add_subcommand("init", "Create a CA and certificates for each node and the user admin");
+  v->add_option("cluster", certified.cluster, "Cluster name, as in the config file")->required();
+  v->add_option("nodes", certified.names, "NAME or NAME@HOST,HOST, with the hosts that clients connect to")
+      ->required();
   v->callback([&] { make_certificates(certified, true); });
   for (const std::string kind : {"node", "user"}) {
-    v = certificates->add_subcommand(kind, "one more, of the authority that is there");
-    v->add_option("cluster", certified.cluster, "its name in the spec")->required();
+    v = certificates->add_subcommand(kind, "Issue a " + kind + " certificate from the existing CA");
+    v->add_option("cluster", certified.cluster, "Cluster name, as in the config file")->required();
     v->add_option("names", certified.names)->required();
     v->callback([&, kind] {
       certified.kind = kind;
@@ -456,38 +456,41 @@ int run(int argc, char** argv) {
     one->add_option(names, certified.names)->required();
     one->callback([&certified, run] { run(certified); });
   };
-  of_names("renew", "a new key and certificate for each of these, for whom and where they were", "names",
+  of_names("renew", "Issue new keys and certificates with the same identities and hosts", "names",
            renew_certificates);
-  of_names("revoke", "nobody accepts these any more", "names", revoke_certificates);
-  of_names("show", "whom a certificate is for, and until when", "files", show_certificates);
+  of_names("revoke", "Add certificates to the revocation list, crl.pem", "names", revoke_certificates);
+  of_names("show", "Show the identity and expiry date of certificates", "files", show_certificates);
   auto forget = false;
-  v = certificates->add_subcommand("authority",
-                                   "another authority, beside the old one until that is forgotten");
-  v->add_flag("--forget-old", forget, "what the old one has signed is good no more");
+  v = certificates->add_subcommand("authority", "Rotate the CA; the old CA stays trusted until --forget-old");
+  v->add_flag("--forget-old", forget, "Stop trusting certificates signed by the old CA");
   v->callback([&] { change_authority(certified, forget); });
 
-  auto* snapshot = verb("snapshot", "copies of the whole state");
+  auto* snapshot = verb("snapshot", "Back up the cluster state");
   snapshot->require_subcommand(1);
-  v = snapshot->add_subcommand("save", "write one into a file");
+  v = snapshot->add_subcommand("save", "Write a snapshot to a file");
   v->add_option("file", file)->required();
   v->callback([&] { save_snapshot(c, file); });
 
   bench_options benching;
-  v = verb("bench", "how fast the cluster is");
+  v = verb("bench", "Measure throughput and latency");
   v->add_option("what", benching.what, "put, get or append")
       ->capture_default_str()
       ->check(CLI::IsMember({"put", "get", "append"}));
-  v->add_option("--clients", benching.clients)->capture_default_str()->check(CLI::Range(1, 1'024));
-  v->add_option("--seconds", benching.seconds)->capture_default_str()->check(CLI::Range(1, 3'600));
-  v->add_option("--bytes", benching.bytes, "of a value")
+  v->add_option("--clients", benching.clients, "Run this many concurrent clients")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 1'024));
+  v->add_option("--seconds", benching.seconds, "Run for this many seconds")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 3'600));
+  v->add_option("--bytes", benching.bytes, "Set the value size in bytes")
       ->capture_default_str()
       ->check(CLI::Range(0, 1'000'000));
   v->callback([&] { bench(c, benching); });
 
-  verb("completion", "completion for bash: source <(quorate completion)")->callback([&] {
+  verb("completion", "Print a bash completion script: source <(quorate completion)")->callback([&] {
     print_completion(app);
   });
-  verb("version", "the version of this program")->callback([] { print("quorate 0.1.0\n"); });
+  verb("version", "Print the version")->callback([] { print("quorate 0.1.0\n"); });
 
   check_numbers(app);
   try {
@@ -495,7 +498,7 @@ int run(int argc, char** argv) {
   } catch (const CLI::ParseError& e) {
     const auto asked = e.get_exit_code() == 0;
     if (const auto rest = app.remaining(); !asked && app.get_subcommands().empty() && !rest.empty()) {
-      std::fprintf(stderr, "quorate: there is no verb \"%s\" (see --help)\n", rest.front().c_str());
+      std::fprintf(stderr, "quorate: unknown subcommand \"%s\" (see --help)\n", rest.front().c_str());
       return misused;
     }
     static_cast<void>(asked ? app.exit(e) : 0);
@@ -520,7 +523,7 @@ int run(int argc, char** argv) {
     return failed;
   }
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
-    std::fprintf(stderr, "quorate: the answer cannot be written\n");
+    std::fprintf(stderr, "quorate: the output cannot be written\n");
     return failed;
   }
   return code;

@@ -57,17 +57,17 @@ constexpr std::uint64_t nodes_max = 1'024;
 std::string sentence_of(errc code) {
   switch (code) {
   case errc::no_quorum:
-    return "no node could have it ordered by its deadline (is a majority of the members up?); it never will "
-           "be";
+    return "the request was not committed before its deadline and will not be executed; check that a "
+           "majority of the members is up";
   case errc::unknown_outcome:
     return "the deadline has passed; the command may or may not have been executed, and may still be";
   case errc::overloaded:
-    return "as many commands or queries wait as may";
+    return "too many pending commands or queries; retry later";
   case errc::shutting_down:
     return "this client is closed";
   case errc::too_large:
-    return "a command may have " + std::to_string(limits::command_bytes_max) + " bytes, its key " +
-           std::to_string(limits::key_bytes_max);
+    return "command too large: the limit is " + std::to_string(limits::command_bytes_max) +
+           " bytes for a command, and for its key " + std::to_string(limits::key_bytes_max);
   default:
     return std::string{to_string(code)};
   }
@@ -196,7 +196,8 @@ struct answerer {
         [this](const client_welcome& msg) { welcome(msg); },
         // The dialler tries again: a node may have been configured anew meanwhile.
         [this](const client_refusal& msg) {
-          know_why(msg.attempt % nodes_max, address_of(msg.attempt % nodes_max) + " refuses: " + msg.reason);
+          know_why(msg.attempt % nodes_max,
+                   address_of(msg.attempt % nodes_max) + " rejected the connection: " + msg.reason);
         },
         [this](const client_results& msg) {
           // Outcomes of any boot are true; which node it is matters for its silence only.
@@ -552,7 +553,7 @@ void answerer::follow(const client_members& now) {
 
 client::client(client_options options) {
   ENSURE(!options.nodes.empty() && options.nodes.size() < nodes_max,
-         "a client must know a node, and not too many");
+         "the client's node list is empty or too long");
   know_messages();
   shared_ = std::make_shared<shared>(std::move(options));
   auto& s = *shared_;
@@ -610,7 +611,8 @@ client_options client_options::to(std::string cluster, std::string_view nodes, s
     const auto end = std::min(nodes.find(',', at), nodes.size());
     const auto one = split_endpoint(nodes.substr(at, end - at));
     if (!one)
-      throw std::invalid_argument{quoted(nodes.substr(at, end - at)) + " is no node: it must be host:port"};
+      throw std::invalid_argument{quoted(nodes.substr(at, end - at)) +
+                                  " is not a valid node address: it must be host:port"};
     out.nodes.push_back({one->first, one->second});
     at = end + 1;
   }

@@ -46,7 +46,7 @@ bool never_ordered(errc code) {
 client_core::client_core(std::size_t nodes, client_limits limits, std::uint64_t seed)
     : limits_(limits), prng_(seed), nodes_(nodes), opening_(client_nonce(prng_.next())),
       window_(limits::session_window / 2) {
-  ENSURE(nodes > 0, "a client must know a node");
+  ENSURE(nodes > 0, "a client needs at least one node address");
   limits_.window = std::clamp<std::size_t>(limits_.window, 1, limits::session_window / 2);
   current_ = static_cast<std::size_t>(prng_.below(nodes));
 }

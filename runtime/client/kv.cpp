@@ -24,7 +24,7 @@ kv::answer<Value> read_answer(const client::answer& from) {
   if (from.code != errc::ok)
     out.why = from.body.view();
   else if (!out.value.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    out = {errc::corrupt, "the store's answer cannot be read", {}};
+    out = {errc::corrupt, "the key-value store's response cannot be parsed", {}};
   return out;
 }
 

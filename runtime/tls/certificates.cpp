@@ -167,7 +167,7 @@ status write_certificates(const std::string& path, std::span<const own_certifica
 status write_both(const std::string& path, const own_certificate& certificate, const own_key& key) {
   for (const auto* end : {".pem", ".key"})
     if (::access((path + end).c_str(), F_OK) == 0)
-      return failure{errc::in_use, path + end + " is there already"};
+      return failure{errc::in_use, path + end + " already exists"};
   if (auto failed = write_key(path + ".key", key))
     return failed;
   auto failed = write_certificates(path + ".pem", {&certificate, 1});
@@ -188,7 +188,7 @@ status make_authority(const std::string& path, const std::string& name) {
   const own_key key{EVP_EC_gen("P-256")};
   const auto made = make_root(key.get(), name);
   if (!made)
-    return failure{errc::io_failed, "the authority cannot be made"};
+    return failure{errc::io_failed, "the CA cannot be created"};
   return write_both(path, made, key);
 }
 
@@ -227,11 +227,11 @@ struct signer {
 std::variant<signer, failure> read_signer(const std::string& ca) {
   signer out{read_certificate(ca + ".pem"), read_key(ca + ".key")};
   if (!out.certificate || !out.key)
-    return failure{errc::io_failed, ca + ".pem and " + ca + ".key are no authority"};
+    return failure{errc::io_failed, ca + ".pem and " + ca + ".key are not a valid CA"};
   // Else nobody would accept what it signs.
   if (X509_check_private_key(out.certificate.get(), out.key.get()) != 1)
     return failure{errc::bad_config, ca + ".key does not belong to " + ca +
-                                         ".pem: a change of authority was interrupted; begin it again"};
+                                         ".pem: a CA rotation was interrupted; run it again"};
   return out;
 }
 
@@ -239,7 +239,7 @@ constexpr std::string_view earlier =
     ".old";  ///< behind the authority's name: the one before, until it is forgotten
 
 failure no_certificate(const std::string& path) {
-  return {errc::io_failed, path + " is no certificate"};
+  return {errc::io_failed, path + " is not a valid certificate"};
 }
 
 using own_revocations = std::unique_ptr<X509_CRL, freed_by<X509_CRL_free>>;
@@ -350,7 +350,8 @@ status replace_authority(const std::string& ca) {
       // The change is made already; this is all that may be missing of it.
       if (auto failed = begin_revocations(ca))
         return failed;
-      return failure{errc::in_use, ca + ".pem has a new authority already: forget the old one first"};
+      return failure{errc::in_use,
+                     ca + ".pem already contains a new CA: run quorate cert authority --forget-old first"};
     }
     if (auto failed = write_key(kept + ".key", old->key))
       return failed;
@@ -360,7 +361,7 @@ status replace_authority(const std::string& ca) {
   const own_key key{EVP_EC_gen("P-256")};
   auto made = make_root(key.get(), authority_of(ca));
   if (!made)
-    return failure{errc::io_failed, "the authority cannot be made"};
+    return failure{errc::io_failed, "the CA cannot be created"};
   if (auto failed = write_key(ca + ".key", key))
     return failed;
   // The first one signs.
@@ -387,10 +388,10 @@ std::string describe_certificate(const std::string& path) {
   if (!one)
     return {};
   const auto what = request_of(one.get());
-  auto out = what.identity.empty() ? "an authority" : what.identity;
+  auto out = what.identity.empty() ? "certificate authority" : what.identity;
   for (const auto& host : what.hosts)
     out += " " + host;
-  return out + ", until " + text_of_time(X509_get0_notAfter(one.get()));
+  return out + ", valid until " + text_of_time(X509_get0_notAfter(one.get()));
 }
 
 std::string authority_of(const std::string& ca) {
@@ -426,7 +427,7 @@ status issue_certificate(const std::string& ca, const std::string& path, const c
       !add_extension(made.get(), issuer.get(), NID_ext_key_usage, uses) ||
       !add_extension(made.get(), issuer.get(), NID_authority_key_identifier, "keyid") ||
       (!names.empty() && !add_extension(made.get(), issuer.get(), NID_subject_alt_name, names)))
-    return failure{errc::bad_config, path + ".pem: these names cannot stand in a certificate: " + names};
+    return failure{errc::bad_config, path + ".pem: these names are not valid in a certificate: " + names};
   X509_sign(made.get(), signs.get(), EVP_sha256());
   return write_both(path, made, key);
 }

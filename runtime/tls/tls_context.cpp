@@ -75,7 +75,7 @@ std::variant<tls_context::renewal, failure> tls_context::renew() {
   // Others know this process by its name.
   if (material->identity() != material_->identity())
     return failure{errc::bad_config, files_.certificate + " is for " + material->identity() +
-                                         ", and this is " + material_->identity()};
+                                         ", but the identity in use is " + material_->identity()};
   material_ = std::move(material);
   seen_ = std::move(seen);
   ++version_;

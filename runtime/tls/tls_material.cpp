@@ -27,7 +27,7 @@ std::string last_error() {
   const auto code = ERR_peek_last_error();
   ERR_clear_error();
   const auto* words = code == 0 ? nullptr : ERR_reason_error_string(code);
-  return words == nullptr ? "it cannot be used" : words;
+  return words == nullptr ? "unknown TLS error" : words;
 }
 
 failure bad(const std::string& what) {
@@ -61,7 +61,7 @@ int judge_revocations(int good, X509_STORE_CTX* asked) {
 status add_revocations(X509_STORE* store, const std::string& path) {
   auto* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
   if (lookup == nullptr || X509_load_crl_file(lookup, path.c_str(), X509_FILETYPE_PEM) < 1)
-    return bad(path + " holds no revocations: " + last_error());
+    return bad(path + " contains no certificate revocation list: " + last_error());
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
   X509_STORE_set_verify_cb(store, judge_revocations);
   return std::nullopt;
@@ -145,7 +145,7 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   if (!files.token.empty()) {
     std::getline(std::ifstream{files.token}, out->token_);
     if (!out->token_.starts_with(token_begin) || out->token_.size() > token_bytes_max)
-      return bad(files.token + " holds no token: one begins with " + std::string{token_begin});
+      return bad(files.token + " holds no token: a token starts with " + std::string{token_begin});
     out->ends_ = std::numeric_limits<std::time_t>::max();
     return std::shared_ptr<const tls_material>{out};
   }
@@ -166,7 +166,7 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   out->identity_ = std::get<std::string>(std::move(identity));
   // Others would refuse it; said here it is understood.
   if (out->ends_ < std::time(nullptr))
-    return bad(files.certificate + " has expired on " + date_of(out->ends_));
+    return bad(files.certificate + " expired on " + date_of(out->ends_));
   STACK_OF(X509)* between = nullptr;
   SSL_CTX_get0_chain_certs(context, &between);
   if (const auto why = out->fault_of(own, between, out->identity_, false); !why.empty()) {
@@ -210,12 +210,12 @@ std::variant<std::string, failure> identity_of(x509_st* certificate, const std::
   }
   GENERAL_NAMES_free(names);
   if (count == 0 || !found.starts_with(scheme))
-    return bad("its certificate names no spiffe:// identity");
+    return bad("its certificate has no spiffe:// identity");
   if (count > 1)
-    return bad("its certificate names more than one identity");
+    return bad("its certificate has more than one identity");
   const auto own = std::string{scheme} + cluster + "/";
   if (!found.starts_with(own))
-    return bad("its certificate is for " + found + ", and this cluster is " + std::string{scheme} + cluster);
+    return bad("its certificate is for " + found + ", but this cluster is " + std::string{scheme} + cluster);
   auto who = found.substr(own.size());
   const auto slash = who.find('/');
   const auto kind = who.substr(0, slash);

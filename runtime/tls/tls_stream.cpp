@@ -113,18 +113,18 @@ std::string tls_stream::refusal() {
   const auto code = ERR_peek_last_error();
   switch (code == 0 ? 0 : ERR_GET_REASON(code)) {
   case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-    return "it has shown no certificate";
+    return "the peer presented no certificate";
   case SSL_R_UNSUPPORTED_PROTOCOL:
   case SSL_R_VERSION_TOO_LOW:
   case SSL_R_WRONG_SSL_VERSION:
-    return "it does not speak TLS 1.3";
+    return "the peer does not speak TLS 1.3";
   case SSL_R_HTTP_REQUEST:
     say_in_the_clear(descriptor_);
-    return "it does not speak TLS";
+    return "the peer does not speak TLS";
   case SSL_R_WRONG_VERSION_NUMBER:
   case SSL_R_BAD_PROTOCOL_VERSION_NUMBER:
   case SSL_R_PACKET_LENGTH_TOO_LONG:
-    return "it does not speak TLS";
+    return "the peer does not speak TLS";
   case 0:
   case SSL_R_UNEXPECTED_EOF_WHILE_READING:
     return {};  // it has just gone
@@ -135,12 +135,12 @@ std::string tls_stream::refusal() {
   case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
   case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
   case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-    return std::string{"it does not accept this node's certificate: "} + ERR_reason_error_string(code);
+    return std::string{"the peer does not accept this node's certificate: "} + ERR_reason_error_string(code);
   case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
-    return "it does not speak TLS 1.3";
+    return "the peer does not speak TLS 1.3";
   default: {
     const auto* words = ERR_reason_error_string(code);
-    return std::string{"hands could not be shaken: "} + (words == nullptr ? "for no known reason" : words);
+    return std::string{"TLS handshake failed: "} + (words == nullptr ? "unknown reason" : words);
   }
   }
 }
@@ -163,7 +163,7 @@ void tls_stream::shake_hands() {
       principal_ = std::get<std::string>(std::move(who));
     // Nobody else than a node is ever dialled.
     if (side_ == stream_side::dialled && wrong.empty() && !principal_.starts_with(node_prefix))
-      wrong = "its certificate is for " + principal_ + ", which is no node";
+      wrong = "its certificate is for " + principal_ + ", which is not a node";
     // Who signs users' certificates may sign no node's.
     if (wrong.empty())
       if (const auto why = material_->fault_of(certificate, SSL_get_peer_cert_chain(ssl_), principal_, false);
@@ -204,7 +204,7 @@ void tls_stream::hear_token() {
     }
     token_ += next;
     if (token_.size() > token_bytes_max || !token_.starts_with(token_begin.substr(0, token_.size())))
-      refuse("it has shown no certificate");
+      refuse("the peer presented no certificate");
   }
 }
 
@@ -218,7 +218,7 @@ void tls_stream::look_again() {
     return;
   if (const auto why = now->fault_of(certificate, SSL_get_peer_cert_chain(ssl_), principal_, true);
       !why.empty())
-    refuse("its certificate is not accepted any more: " + why);
+    refuse("its certificate is no longer accepted: " + why);
 }
 
 void tls_stream::refuse(const std::string& why) {
@@ -284,7 +284,7 @@ transfer tls_stream::read(char* to, std::size_t size) {
   // With TLS 1.3 the one that dials has shaken hands before the other has looked at its certificate.
   if ((got.what == transfer::outcome::failed || got.what == transfer::outcome::closed) && !heard_) {
     if (!material_->token().empty())
-      refuse("it does not accept this token");
+      refuse("the server does not accept this token");
     else if (const auto why = refusal(); !why.empty() && got.what == transfer::outcome::failed)
       refuse(why);
   }

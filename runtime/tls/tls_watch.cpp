@@ -54,7 +54,7 @@ void tls_watch::look_now() {
   const auto now = std::chrono::steady_clock::now();
   if (const auto* wrong = std::get_if<failure>(&found)) {
     if (wrong->message != last_fault_ || now - told_ >= repeat_after) {
-      tell_.bad("goes on with its old certificates: " + wrong->message);
+      tell_.bad("certificate reload failed; keeping the old certificates: " + wrong->message);
       told_ = now;
     }
     last_fault_ = wrong->message;
@@ -62,7 +62,7 @@ void tls_watch::look_now() {
   }
   last_fault_.clear();
   if (std::get<tls_context::renewal>(found) == tls_context::renewal::renewed) {
-    tell_.good("uses new certificates: its own is good for " +
+    tell_.good("certificates reloaded; the local certificate is valid for " +
                std::to_string(std::chrono::floor<days>(context_->left()).count()) + " days");
     warned_at_ = std::chrono::hours::max();
   }
@@ -74,9 +74,9 @@ void tls_watch::mind_end() {
   for (const auto step : warnings)
     if (left < step) {
       if (step < warned_at_)
-        tell_.bad("its certificate ends in " +
+        tell_.bad("the local certificate expires in " +
                   std::to_string(std::chrono::floor<std::chrono::hours>(left).count()) +
-                  " hours: quorate cert renew makes a new one, which needs no restart");
+                  " hours: run quorate cert renew (no restart needed)");
       warned_at_ = step;
       return;
     }

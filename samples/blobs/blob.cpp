@@ -64,7 +64,7 @@ void put(quorate::client& cluster, const std::string& file, const std::string& n
         more, 0,
         static_cast<std::size_t>(in.read(more.data(), static_cast<std::streamsize>(more.size())).gcount()));
     if (text.empty())
-      throw std::runtime_error{file + " has become shorter"};
+      throw std::runtime_error{file + " was truncated during the upload"};
     const auto piece = std::string_view{text}.substr(0, cut(text));
     const auto hash = hash_of(piece);
     // What is there already, of another blob or of an upload that was broken off, is not sent again.
@@ -122,27 +122,27 @@ void collect(quorate::client& cluster) {
 }
 
 int main(int argc, char** argv) try {
-  CLI::App app{"Stores files in a cluster of blob_nodes. GET /blobs/NAME shows them."};
+  CLI::App app{"Store files in a blob_node cluster. GET /blobs/NAME serves them."};
   std::string nodes = "127.0.0.1:7101", cluster = "demo", name, file, type = "application/octet-stream", tags;
-  app.add_option("--nodes", nodes, "where nodes listen for others: host:port,...")->capture_default_str();
+  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
   app.add_option("--cluster", cluster)->capture_default_str();
   app.require_subcommand(1)->fallthrough();
-  auto* store = app.add_subcommand("put", "store a file under a name");
-  auto* load = app.add_subcommand("get", "write a blob into a file; goes on where the file ends");
-  auto* drop = app.add_subcommand("drop", "forget a blob");
-  auto* find = app.add_subcommand("find", "the blobs that have a tag, or all");
-  auto* clean = app.add_subcommand("collect", "forget what nobody needs, of uploads that were broken off");
+  auto* store = app.add_subcommand("put", "Store a file under a name");
+  auto* load = app.add_subcommand("get", "Download a blob to a file, resuming a partial download");
+  auto* drop = app.add_subcommand("drop", "Delete a blob");
+  auto* find = app.add_subcommand("find", "List all blobs, or those with a tag");
+  auto* clean = app.add_subcommand("collect", "Delete unused pieces of interrupted uploads");
   for (auto* one : {store, load, drop})
     one->add_option("name", name)->required();
   for (auto* one : {store, load})
     one->add_option("file", file)->required();
-  store->add_option("--type", type, "its content type")->capture_default_str();
-  store->add_option("--tags", tags, "words, with commas");
+  store->add_option("--type", type, "Set the content type")->capture_default_str();
+  store->add_option("--tags", tags, "Set tags, separated by commas");
   find->add_option("tag", tags);
   CLI11_PARSE(app, argc, argv);
   for (const auto& word : {name, type, tags})
     if (word.find_first_of(" \t\n") != std::string::npos)
-      throw std::invalid_argument{"there is a blank in \"" + word + "\": names, types and tags have none"};
+      throw std::invalid_argument{"whitespace in \"" + word + "\": not allowed in names, types or tags"};
   quorate::client through{quorate::client_options::to(cluster, nodes)};
   if (store->parsed())
     put(through, file, name, type, tags);

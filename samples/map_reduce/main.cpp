@@ -60,7 +60,8 @@ const std::map<std::string, function> functions{
         return out;
       },
       sum}},
-    {"fails", {[](const auto&, const auto&) -> pairs { throw std::runtime_error{"as it is told"}; }, sum}}};
+    {"fails",
+     {[](const auto&, const auto&) -> pairs { throw std::runtime_error{"deliberate failure"}; }, sum}}};
 
 pairs map_file(const function& f, const std::string& file) {
   std::ifstream in{file, std::ios::binary};
@@ -185,8 +186,8 @@ int submit(quorate::client& cluster, const std::string& name, const job& j, bool
   const auto place = "mr/" + name + "/";
   if (!store.commit(kv_txn{}.absent("mr-jobs/" + name).erase_all(place).put("mr-jobs/" + name, text))
            .succeeded())
-    throw std::runtime_error{"there is a job \"" + name + "\" already; quorate del mr-jobs/" + name +
-                             " ends it"};
+    throw std::runtime_error{"job \"" + name + "\" already exists; quorate del mr-jobs/" + name +
+                             " cancels it"};
   const auto begun = std::chrono::steady_clock::now();
   const auto all = j.files.size() + j.parts;
   for (std::size_t done = 0; done < all; std::this_thread::sleep_for(100ms)) {
@@ -196,7 +197,7 @@ int submit(quorate::client& cluster, const std::string& name, const job& j, bool
                 << "] " << done << " of " << all << (done == all ? "\n" : "") << std::flush;
     if (const auto why = store.value(place + "failed")) {
       store.commit(kv_txn{}.erase("mr-jobs/" + name));
-      throw std::runtime_error{"the job has failed at " + *why};
+      throw std::runtime_error{"the job failed at " + *why};
     }
   }
   pairs result;
@@ -211,26 +212,26 @@ int submit(quorate::client& cluster, const std::string& name, const job& j, bool
 }
 
 int main(int argc, char** argv) try {
-  CLI::App app{"Counts words, or finds the files that have them, with as many workers as there are."};
+  CLI::App app{"Count words or build an inverted index with any number of workers."};
   std::string nodes = "127.0.0.1:7101", cluster = "demo", name;
-  app.add_option("--nodes", nodes, "where nodes listen for others: host:port,...")->capture_default_str();
-  app.add_option("--cluster", cluster, "its name")->capture_default_str();
+  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
+  app.add_option("--cluster", cluster, "Set the cluster name")->capture_default_str();
   app.require_subcommand(1)->fallthrough();
   auto json = false;
   job j;
-  const auto* worker = app.add_subcommand("work", "take tasks until the program is ended");
-  auto* run = app.add_subcommand("run", "enter a job, and print its result");
+  const auto* worker = app.add_subcommand("work", "Process tasks until stopped");
+  auto* run = app.add_subcommand("run", "Submit a job and print its result");
   run->add_option("name", name)->required()->check([](const std::string& n) {
-    return n.find('/') == n.npos ? "" : "has a slash";
+    return n.find('/') == n.npos ? "" : "must not contain a slash";
   });
-  auto* alone = app.add_subcommand("alone", "the same in this process, without a cluster");
+  auto* alone = app.add_subcommand("alone", "Run a job in this process, without a cluster");
   for (auto* one : {run, alone}) {
     one->add_option("files", j.files)->required();
     one->add_option("--function", j.function)->check(CLI::IsMember(functions))->capture_default_str();
   }
   run->add_option("--parts", j.parts)->check(CLI::Range(1, 100))->capture_default_str();
-  run->add_option("--wait-ms", j.wait_ms, "that each map step takes longer");
-  run->add_flag("--json", json, "print how long it took instead");
+  run->add_option("--wait-ms", j.wait_ms, "Delay each map step by this many milliseconds");
+  run->add_flag("--json", json, "Print the elapsed time instead of the result");
   CLI11_PARSE(app, argc, argv);
   for (auto& file : j.files)
     file = std::filesystem::absolute(file);

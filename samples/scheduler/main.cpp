@@ -129,7 +129,7 @@ outcome_of_run simulate(const std::string& name, std::uint64_t seed, bool differ
 
 int compare(std::uint64_t seeds, std::uint64_t first) {
   for (const auto differ : {true, false}) {
-    std::cout << (differ ? "workers that differ\n" : "workers that are alike\n");
+    std::cout << (differ ? "workers with different speeds\n" : "workers with equal speeds\n");
     double worst = 0;
     std::vector<std::pair<std::string, outcome_of_run>> rows;
     for (const auto* policy : {"round_robin", "least_connections", "adaptive", "learner"}) {
@@ -206,7 +206,7 @@ double run(client& cluster, const std::string& name, std::uint64_t jobs) {
       nodes[job.worker].latency = std::chrono::steady_clock::now() - job.since;
     }
     if (names.empty() || store.values("scheduler/workers/").size() < names.size())
-      throw std::runtime_error{"there is no worker, or one has gone"};
+      throw std::runtime_error{"no worker is running, or a worker has stopped"};
     while (n < jobs && open.size() < 3 * names.size()) {
       const auto& kind = kinds[random.below(3)];
       const auto worker = chosen.pick(kind, {nodes, open.size()}, random);
@@ -222,19 +222,20 @@ double run(client& cluster, const std::string& name, std::uint64_t jobs) {
 }
 
 int main(int argc, char** argv) try {
-  CLI::App app{"Places jobs on workers, and learns how fast each is at each kind of job."};
+  CLI::App app{"Schedule jobs on workers, learning each worker's speed for each job type."};
   std::string nodes = "127.0.0.1:7101", cluster = "demo", name;
-  app.add_option("--nodes", nodes, "where nodes listen for others: host:port,...")->capture_default_str();
+  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
   app.add_option("--cluster", cluster)->capture_default_str();
   app.require_subcommand(1)->fallthrough();
   std::uint64_t seeds = 50, first = 1'000, jobs = 200, slow = 1;
-  auto* simulated = app.add_subcommand("simulate", "beside the product's policies, in simulated time");
+  auto* simulated =
+      app.add_subcommand("simulate", "Compare with the built-in balancing policies in simulated time");
   simulated->add_option("--seeds", seeds)->capture_default_str();
   simulated->add_option("--first", first)->capture_default_str();
-  auto* worker = app.add_subcommand("work", "take jobs under a name, until the program is ended");
+  auto* worker = app.add_subcommand("work", "Run a named worker until stopped");
   worker->add_option("name", name)->required();
-  worker->add_option("--slow", slow, "so many times as slow as others")->capture_default_str();
-  auto* placing = app.add_subcommand("run", "place jobs on the workers, with each policy in turn");
+  worker->add_option("--slow", slow, "Slow this worker down by this factor")->capture_default_str();
+  auto* placing = app.add_subcommand("run", "Schedule jobs on the workers with each policy in turn");
   placing->add_option("--jobs", jobs)->capture_default_str();
   CLI11_PARSE(app, argc, argv);
   if (simulated->parsed())

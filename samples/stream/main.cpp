@@ -181,7 +181,7 @@ std::map<std::uint64_t, std::map<std::string, long>> result_of(kv& store, const 
   }
   for (const auto& [partition, text] : store.values(place + "state/")) {
     const auto c = counted_of(text);
-    std::cerr << (c.late > 0 ? std::to_string(c.late) + " events of a partition came too late\n" : "");
+    std::cerr << (c.late > 0 ? std::to_string(c.late) + " events of a partition arrived too late\n" : "");
     for (const auto& [start, counts] : c.windows)
       for (const auto& [word, count] : counts)
         all[start][word] += count;
@@ -196,25 +196,29 @@ void print(const std::map<std::uint64_t, std::map<std::string, long>>& all) {
 }
 
 int main(int argc, char** argv) try {
-  CLI::App app{"Counts words by event time, with any number of producers and consumers."};
+  CLI::App app{"Count words by event time, with any number of producers and consumers."};
   settings s;
-  app.add_option("--nodes", s.nodes, "where nodes listen for others: host:port,...")->capture_default_str();
+  app.add_option("--nodes", s.nodes, "Connect to these peer addresses (host:port,...)")
+      ->capture_default_str();
   app.add_option("--cluster", s.cluster)->capture_default_str();
-  app.add_option("--group", s.group, "consumers of one name share the work")->capture_default_str();
+  app.add_option("--group", s.group, "Join this consumer group, whose members share the work")
+      ->capture_default_str();
   app.add_option("--partitions", s.partitions)->check(CLI::Range(1, 64))->capture_default_str();
-  app.add_option("--late-ms", s.late_ms, "that a window waits for events")->capture_default_str();
+  app.add_option("--late-ms", s.late_ms, "Wait this many milliseconds for late events")
+      ->capture_default_str();
   app.require_subcommand(1)->fallthrough();
   std::vector<std::string> names;
   std::uint64_t count = 1'000;
-  auto* producer = app.add_subcommand("produce", "append so many events under a name");
-  auto* alone = app.add_subcommand("alone", "what these producers' events come to, counted here");
+  auto* producer = app.add_subcommand("produce", "Append events as a named producer");
+  auto* alone =
+      app.add_subcommand("alone", "Compute the expected counts for these producers, without a cluster");
   for (auto* one : {producer, alone}) {
     one->add_option("names", names)->required();
     one->add_option("--count", count)->capture_default_str();
   }
-  const auto* consumer = app.add_subcommand("consume", "count, until the program is ended");
-  const auto* result = app.add_subcommand("result", "what was counted so far");
-  const auto* top = app.add_subcommand("top", "the newest windows, while they are counted");
+  const auto* consumer = app.add_subcommand("consume", "Count events until stopped");
+  const auto* result = app.add_subcommand("result", "Print the counts so far");
+  const auto* top = app.add_subcommand("top", "Show the latest windows as they are counted");
   CLI11_PARSE(app, argc, argv);
   if (alone->parsed()) {
     counted c;

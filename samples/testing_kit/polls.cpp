@@ -53,7 +53,7 @@ public:
       const auto found = linearizability_checker<votes_model>{{}, search_steps_max}.check(history);
       searched(found.what == linearizability_result::verdict::gave_up);
       if (found.what == linearizability_result::verdict::not_linearizable)
-        fail("no order explains what was answered about " + name);
+        fail("the history is not linearizable for " + name);
     }
   }
 };

@@ -73,7 +73,7 @@ int main(int argc, char** argv) {
   if (!given.understood() || !known_systems(systems))
     return 2;
   if (*std::max_element(known.begin(), known.end()) > 3) {
-    std::fprintf(stderr, "client_load: there are nodes 1, 2 and 3\n");
+    std::fprintf(stderr, "client_load: a node number must be 1, 2 or 3\n");
     return 2;
   }
   // First, while this process has no other thread: it forks.
@@ -84,16 +84,16 @@ int main(int argc, char** argv) {
                                     .preallocated = true,
                                     .directory = own.path()});
   if (floor.empty()) {
-    std::fprintf(stderr, "client_load: the floor could not be measured\n");
+    std::fprintf(stderr, "client_load: the baseline could not be measured\n");
     return 1;
   }
   std::vector<std::vector<std::string>> rows{{"system", "outstanding", "commands/s", "p50 ms", "p99 ms",
-                                              "p50 by floor's", "CPU s per 10,000, servers", "client",
+                                              "p50 / baseline", "CPU s per 10,000, servers", "client",
                                               "RSS MiB", "errors"}};
   for (const auto& system : systems) {
     quorate_subject cluster{{.system = system}};
     if (!cluster.start()) {
-      std::fprintf(stderr, "%s does not start\n%s\n", system.c_str(), cluster.report().c_str());
+      std::fprintf(stderr, "%s failed to start\n%s\n", system.c_str(), cluster.report().c_str());
       return 1;
     }
     quorate::client_options options{.cluster = "processes", .nodes = {}, .limits = {}};
@@ -106,7 +106,7 @@ int main(int argc, char** argv) {
                   text(r.commands).c_str(), static_cast<unsigned long long>(r.errors));
       std::fflush(stdout);
       if (r.commands.count == 0) {
-        std::fprintf(stderr, "%s answers nothing\n%s\n", system.c_str(), cluster.report().c_str());
+        std::fprintf(stderr, "%s completed no commands\n%s\n", system.c_str(), cluster.report().c_str());
         return 1;
       }
       rows.push_back({system, std::to_string(outstanding[i]), number(r.commands.per_second),
@@ -116,7 +116,7 @@ int main(int argc, char** argv) {
     }
   }
   for (std::size_t i = 0; i < outstanding.size(); ++i)
-    rows.push_back({"the floor", std::to_string(outstanding[i]), number(floor[i].per_second),
+    rows.push_back({"baseline", std::to_string(outstanding[i]), number(floor[i].per_second),
                     number(in_ms(floor[i].p50), 3), number(in_ms(floor[i].p99), 3), "1.00", "", "", "", ""});
   const auto page = "Durable commands of " + std::to_string(bytes) +
                     " bytes through the C++ client: three server processes, one client process.\n\n" +

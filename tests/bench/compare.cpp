@@ -66,7 +66,7 @@ result measure(subject& cluster, std::size_t clients, const plan& p) {
 bool measure(const std::string& system, const plan& p, results& all) {
   const auto cluster = make_subject({.system = system, .nodes = p.members});
   if (!cluster->start()) {
-    std::fprintf(stderr, "%s does not start\n%s\n", system.c_str(), cluster->report().c_str());
+    std::fprintf(stderr, "%s failed to start\n%s\n", system.c_str(), cluster->report().c_str());
     return false;
   }
   for (const auto clients : p.clients) {
@@ -77,7 +77,7 @@ bool measure(const std::string& system, const plan& p, results& all) {
     std::fflush(stdout);
     all[system][clients].push_back(r);
     if (r.writes.count == 0) {
-      std::fprintf(stderr, "%s acknowledges nothing\n%s\n", system.c_str(), cluster->report().c_str());
+      std::fprintf(stderr, "%s acknowledged no writes\n%s\n", system.c_str(), cluster->report().c_str());
       return false;
     }
   }
@@ -93,11 +93,11 @@ const result& middle(std::vector<result>& rounds) {
 
 std::string written(const plan& p, results& all, const std::vector<speed>& floor) {
   std::vector<std::vector<std::string>> rows{{"system", "clients", "writes/s", "p50 ms", "p99 ms",
-                                              "CPU s per 10,000", "RSS MiB", "of etcd", "floor is faster by",
+                                              "CPU s per 10,000", "RSS MiB", "vs etcd", "baseline speedup",
                                               "errors"}};
   // What encryption costs: the same protocol with and without it.
   std::vector<std::vector<std::string>> encrypted{
-      {"system", "clients", "writes/s, of plain", "p50, of plain"}};
+      {"system", "clients", "writes/s vs plaintext", "p50 vs plaintext"}};
   for (const auto& system : p.systems)
     for (std::size_t i = 0; i < p.clients.size(); ++i) {
       const auto clients = p.clients[i];
@@ -116,16 +116,14 @@ std::string written(const plan& p, results& all, const std::vector<speed>& floor
       }
     }
   for (std::size_t i = 0; i < p.clients.size(); ++i)
-    rows.push_back({"the floor", std::to_string(p.clients[i]), number(floor[i].per_second),
+    rows.push_back({"baseline", std::to_string(p.clients[i]), number(floor[i].per_second),
                     number(in_ms(floor[i].p50), 2), number(in_ms(floor[i].p99), 2), "", "", "", "", ""});
   return "Durable writes of " + std::to_string(p.bytes) + " bytes over HTTP, " +
-         (p.one_node ? "all of them to one of " + std::to_string(p.members) +
-                           " nodes, the leader where there is one, "
+         (p.one_node ? "all sent to one of " + std::to_string(p.members) + " nodes (the leader, if any), "
                      : "spread over all " + std::to_string(p.members) + " nodes, ") +
-         number(in_ms(p.length) / 1'000) + " s each, the middle of " + std::to_string(p.rounds) +
-         " round(s). CPU and RSS are those of all nodes together. The floor echoes batches through "
-         "a "
-         "quorum with one append and fdatasync each, and does nothing else.\n\n" +
+         number(in_ms(p.length) / 1'000) + " s each, median of " + std::to_string(p.rounds) +
+         " round(s). CPU and RSS are totals over all nodes. The baseline only echoes batches through a "
+         "quorum, with one append and fdatasync each.\n\n" +
          table(rows) +
          (encrypted.size() > 1
               ? "\nWith TLS between the nodes (+tls), and with clients, too (+https):\n\n" + table(encrypted)
@@ -167,7 +165,7 @@ int main(int argc, char** argv) {
   const auto at = given.word("--at", "all");
   p.one_node = at == "leader";
   if (at != "all" && !p.one_node) {
-    std::fprintf(stderr, "compare: --at is all or leader, not %s\n", at.c_str());
+    std::fprintf(stderr, "compare: --at must be all or leader, not %s\n", at.c_str());
     return 2;
   }
   const auto output = given.word("--output", ".");
@@ -182,7 +180,7 @@ int main(int argc, char** argv) {
                                     .preallocated = true,
                                     .directory = own.path()});
   if (floor.empty()) {
-    std::fprintf(stderr, "compare: the floor could not be measured\n");
+    std::fprintf(stderr, "compare: the baseline could not be measured\n");
     return 1;
   }
   results all;

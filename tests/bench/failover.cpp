@@ -212,12 +212,12 @@ bool measure(const context& around, subject& two, series& all) {
       std::printf("%s, %s n%zu, run %zu: p50 of the others %.2f ms, undisturbed %.2f ms\n",
                   all.system.c_str(), name.c_str(), r.victim, i + 1, in_ms(r.p50), in_ms(r.quiet_p50));
     else
-      std::printf("%s, %s n%zu, run %zu: longest gap %.0f ms, once it is over %.0f ms, undisturbed %.0f ms; "
-                  "meanwhile %.0f/s, of two %.0f/s\n",
+      std::printf("%s, %s n%zu, run %zu: longest gap %.0f ms, after the fault %.0f ms, undisturbed %.0f ms; "
+                  "during the fault %.0f/s, two-node cluster %.0f/s\n",
                   all.system.c_str(), name.c_str(), r.victim, i + 1, in_ms(r.gap), in_ms(r.gap_after),
                   in_ms(r.quiet_gap), r.per_second, r.two_per_second);
     if (r.told_gap)
-      std::printf("  the longest of all as the nodes say: %.1f ms, as their clients have seen it: %.1f ms\n",
+      std::printf("  longest gap reported by the nodes: %.1f ms, observed by clients: %.1f ms\n",
                   in_ms(*r.told_gap), in_ms(std::max(r.gap, r.quiet_gap)));
     std::fflush(stdout);
     if (i > 0)
@@ -226,7 +226,7 @@ bool measure(const context& around, subject& two, series& all) {
     good = whole_again(*cluster);
   }
   if (!good)
-    std::fprintf(stderr, "%s does not start or does not come back\n%s\n", all.system.c_str(),
+    std::fprintf(stderr, "%s failed to start or to recover\n%s\n", all.system.c_str(),
                  cluster->report().c_str());
   return good;
 }
@@ -242,13 +242,13 @@ std::unique_ptr<subject> grown_two(const context& around, const std::string& sys
 }
 
 std::string written(const plan& p, const std::vector<series>& all) {
-  std::vector<std::vector<std::string>> runs{{"system", "what", "victim", "gap ms", "of both ms",
-                                              "undisturbed ms", "more ms", "afterwards/s",
-                                              "of a cluster of two", "p50 ms", "undisturbed p50 ms"}};
+  std::vector<std::vector<std::string>> runs{{"system", "fault", "victim", "gap ms", "joint gap ms",
+                                              "undisturbed ms", "added gap ms", "afterwards/s",
+                                              "vs two-node cluster", "p50 ms", "undisturbed p50 ms"}};
   std::vector<std::vector<std::string>> summary{
-      {"system", "what", "runs", "gap more ms, worst", "middle", "gap of both ms, worst",
-       "afterwards of a cluster of two, worst", "middle", "with the victim's writes",
-       "of the same two undisturbed", "p50 by, worst", "middle"}};
+      {"system", "fault", "runs", "added gap ms, worst", "median", "joint gap ms, worst",
+       "throughput vs two-node cluster, worst", "median", "with the victim's writes",
+       "vs same nodes undisturbed", "p50 ratio, worst", "median"}};
   for (const auto& s : all) {
     std::vector<double> more;
     std::vector<double> both;
@@ -280,10 +280,10 @@ std::string written(const plan& p, const std::vector<series>& all) {
   }
   return "Three processes, " + std::to_string(p.clients) + " clients on each, writes of " +
          std::to_string(p.bytes) +
-         " bytes over HTTP. Gap: the longest time in which one of the two other nodes acknowledged "
-         "nothing; of both: in which neither did. The victim of ours is each node in turn, of etcd its "
-         "leader. The cluster of two is old enough to shorten its log, and measured before and after each "
-         "run.\n\n" +
+         " bytes over HTTP. Gap: the longest time in which one of the two other nodes acknowledged no write. "
+         "Joint gap: the longest time in which neither did. The victim is each node in turn for Quorate, and "
+         "the leader for etcd. The two-node reference cluster has run long enough to truncate its log, and "
+         "is measured before and after each run.\n\n" +
          table(summary) + "\nAll runs:\n\n" + table(runs);
 }
 
@@ -316,11 +316,11 @@ std::string drawn(const plan& p, const std::vector<series>& all) {
 
 bool measure_memory(const context& around, const endurance_plan& e, const std::string& output) {
   std::vector<std::vector<std::string>> rows{
-      {"system", "frozen s", "writes/s", "RSS before MiB", "highest MiB", "more MiB", "caught up after s"}};
+      {"system", "frozen s", "writes/s", "RSS before MiB", "peak MiB", "growth MiB", "caught up after s"}};
   for (const auto& system : around.settings.systems) {
     const auto cluster = around.make(system, 3, false);
     if (!cluster->start()) {
-      std::fprintf(stderr, "%s does not start\n%s\n", system.c_str(), cluster->report().c_str());
+      std::fprintf(stderr, "%s failed to start\n%s\n", system.c_str(), cluster->report().c_str());
       return false;
     }
     const auto r = endure(*cluster, e);
@@ -342,7 +342,7 @@ int measure(const context& around, const std::string& output) {
   for (const auto& system : p.systems) {
     const auto two = grown_two(around, system);
     if (!two) {
-      std::fprintf(stderr, "failover: two nodes of %s do not start\n", system.c_str());
+      std::fprintf(stderr, "failover: the two-node %s cluster failed to start\n", system.c_str());
       return 1;
     }
     for (const auto what : p.what) {
@@ -405,7 +405,7 @@ int main(int argc, char** argv) {
   for (const auto& name : names) {
     const auto what = disturbance_named(name);
     if (!what) {
-      std::fprintf(stderr, "failover: there is no disturbance \"%s\"\n", name.c_str());
+      std::fprintf(stderr, "failover: unknown fault \"%s\"\n", name.c_str());
       return 2;
     }
     p.what.push_back(*what);
@@ -417,7 +417,7 @@ int main(int argc, char** argv) {
   if (alone.empty())
     network.emplace(3 + 2);  // and the cluster of two
   if (!network || !network->trouble().empty()) {
-    std::printf("failover: no links are cut here: %s\n",
+    std::printf("failover: skipping network partitions: %s\n",
                 network ? network->trouble().c_str() : alone.c_str());
     network.reset();
     std::erase(p.what, disturbance::cut);

@@ -23,10 +23,10 @@ int main(int argc, char** argv) {
     return 2;
   const auto results = measure_floor(plan);
   for (std::size_t i = 0; i < results.size(); ++i)
-    std::printf("floor, %s files, %zu outstanding: %s\n", plan.preallocated ? "preallocated" : "growing",
+    std::printf("baseline, %s files, %zu outstanding: %s\n", plan.preallocated ? "preallocated" : "growing",
                 plan.outstanding[i], text(results[i]).c_str());
   if (results.empty())
-    std::fprintf(stderr, "floor: no file in %s or no loopback connection could be had\n",
+    std::fprintf(stderr, "floor: cannot create a file in %s or open a loopback connection\n",
                  plan.directory.c_str());
   return results.empty() ? 1 : 0;
 }

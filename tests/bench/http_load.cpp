@@ -58,7 +58,7 @@ int main(int argc, char** argv) {
   std::printf("connections %zu, value bytes %zu: %s, longest gap of a node %.2f ms, acknowledged %zu\n",
               plan.clients, plan.bytes, text(all).c_str(), in_ms(gap), seen.acknowledged.size());
   for (const auto& [status, count] : seen.errors)
-    std::printf("  %s: %llu\n", status == 0 ? "no answer" : ("status " + std::to_string(status)).c_str(),
+    std::printf("  %s: %llu\n", status == 0 ? "no response" : ("status " + std::to_string(status)).c_str(),
                 static_cast<unsigned long long>(count));
   return seen.acknowledged.empty() ? 1 : 0;
 }

@@ -212,7 +212,7 @@ figure through_client(quorate_subject& cluster, std::size_t outstanding, const p
 bool measure(const std::string& system, const plan& p, figures& all, std::vector<std::string>& order) {
   const auto cluster = make_subject({.system = system});
   if (!cluster->start()) {
-    std::fprintf(stderr, "%s does not start\n%s\n", system.c_str(), cluster->report().c_str());
+    std::fprintf(stderr, "%s failed to start\n%s\n", system.c_str(), cluster->report().c_str());
     return false;
   }
   const auto etcd = cluster->kind() == service::etcd;
@@ -256,8 +256,8 @@ bool measure(const std::string& system, const plan& p, figures& all, std::vector
 }
 
 std::string written(const plan& p, const figures& all, const std::vector<std::string>& order) {
-  std::vector<std::vector<std::string>> rows{
-      {"what, clients", "system", "per second", "p50 ms", "p99 ms", "CPU s per 10,000", "of etcd", "errors"}};
+  std::vector<std::vector<std::string>> rows{{"operation, clients", "system", "per second", "p50 ms",
+                                              "p99 ms", "CPU s per 10,000", "vs etcd", "errors"}};
   for (const auto& what : order)
     for (const auto& system : p.systems) {
       const auto found = all.at(what).find(system);
@@ -281,9 +281,8 @@ std::string written(const plan& p, const figures& all, const std::vector<std::st
     }
   return "Three nodes on one machine, " + std::to_string(p.keys) + " keys with values of " +
          std::to_string(p.bytes) + " bytes, " + number(in_ms(p.length) / 1'000, 1) +
-         " s each. etcd is asked through its JSON interface. Of a watch, \"per second\" are events that "
-         "have come to somebody, the times are from asking for a change to hearing of it, and errors are "
-         "events that never came.\n\n" +
+         " s each. etcd is measured through its JSON gateway. For watches, \"per second\" counts delivered "
+         "events, latency runs from the write request to delivery, and errors are undelivered events.\n\n" +
          table(rows);
 }
 

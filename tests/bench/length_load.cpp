@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
     return 1;
   };
   if (!start_first(cluster, members))
-    return fail("the cluster does not start");
+    return fail("the cluster failed to start");
   std::vector<std::vector<std::string>> rows{{"", "figure", "unit"}};
   const auto row = [&](const std::string& what, const std::string& figure, const std::string& unit) {
     rows.push_back({what, figure, unit});
@@ -137,7 +137,7 @@ int main(int argc, char** argv) {
   const auto empty = mib(1);
   const auto filled = fill(cluster, p);
   if (!filled)
-    return fail("for a minute nothing was appended");
+    return fail("no append succeeded for a minute");
   const auto [first, last] = *filled;
   row("appended, first tenth", number(first), "entries/s");
   row("appended, last tenth", number(last), "entries/s");
@@ -148,26 +148,26 @@ int main(int argc, char** argv) {
   const auto end = read_pages(cluster, p, p.entries - p.entries / 10);
   if (!middle || !end)
     return fail("the log cannot be read");
-  row("100 entries of the middle, p50", number(in_ms(middle->p50), 2), "ms");
-  row("100 entries of the middle, p99", number(in_ms(middle->p99), 2), "ms");
-  row("100 entries of the end, p50", number(in_ms(end->p50), 2), "ms");
+  row("read 100 entries from the middle, p50", number(in_ms(middle->p50), 2), "ms");
+  row("read 100 entries from the middle, p99", number(in_ms(middle->p99), 2), "ms");
+  row("read 100 entries from the end, p50", number(in_ms(end->p50), 2), "ms");
 
   const auto there = applied_at(cluster, 1).value_or(0);
   cluster.kill9(2);
   const auto one = start_again(cluster, 2, there, milliseconds{120'000});
   if (!one)
-    return fail("the killed node does not come back");
-  row("a killed node is back after", number(*one, 2), "s");
+    return fail("the killed node did not recover");
+  row("recovery of one killed node", number(*one, 2), "s");
   for (std::size_t n = 1; n <= members; ++n)
     cluster.kill9(n);
   const auto begin = steady::now();
   if (!start_first(cluster, members, milliseconds{120'000}))
-    return fail("the cluster does not come back");
-  row("all killed, all back after", number(seconds_since(begin), 2), "s");
+    return fail("the cluster did not recover");
+  row("recovery after killing all nodes", number(seconds_since(begin), 2), "s");
   const auto fresh = start_again(cluster, newcomer, there, milliseconds{600'000});
   if (!fresh)
-    return fail("an empty node does not catch up");
-  row("an empty node has all after", number(*fresh, 2), "s");
+    return fail("the empty node did not catch up");
+  row("catch-up of an empty node", number(*fresh, 2), "s");
 
   const auto said = std::to_string(p.entries) + " entries of " + std::to_string(p.bytes) +
                     " bytes, three nodes.\n\n" + table(rows);

@@ -39,7 +39,7 @@ struct plan {
 
 void start(subject& cluster) {
   if (!cluster.start())
-    throw std::runtime_error{"the cluster does not start\n" + cluster.report()};
+    throw std::runtime_error{"the cluster failed to start\n" + cluster.report()};
 }
 
 double rate_of(const load_plan& load, milliseconds length) {
@@ -81,7 +81,7 @@ std::string tail(const plan& p) {
   const auto floor =
       measure_floor({.outstanding = {p.outstanding}, .length = p.tail / 4, .directory = own.path()});
   if (floor.empty())
-    throw std::runtime_error{"the floor could not be measured"};
+    throw std::runtime_error{"the baseline could not be measured"};
   quorate_subject cluster{{.system = p.system}};
   start(cluster);
   quorate::client client{
@@ -93,7 +93,7 @@ std::string tail(const plan& p) {
   std::this_thread::sleep_for(3 * p.sample);
   loop.stop();
   const auto full = loop.between(from, steady::now());
-  rows out{{"load", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "p99.9 by p50"}};
+  rows out{{"load", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "p99.9 / p50"}};
   const auto add = [&](const char* name, const speed& s) {
     out.push_back({name, number(s.per_second), number(in_ms(s.p50), 2), number(in_ms(s.p99), 2),
                    number(in_ms(s.p999), 2), number(in_ms(s.max), 1),
@@ -101,7 +101,7 @@ std::string tail(const plan& p) {
   };
   add("full, closed loop", full);
   add("half, open loop", paced(client, full.per_second / 2, p.tail));
-  add("the floor, closed loop", floor.front());
+  add("baseline, closed loop", floor.front());
   return "Latency through the C++ client; full load is " + std::to_string(p.outstanding) +
          " outstanding.\n\n" + table(out);
 }
@@ -143,12 +143,12 @@ std::string freezes(const plan& p) {
     by_age.push_back(rate[&twin] / rate[&fresh]);
   }
   rows out{{"writes/s", "median", "lowest", "highest"}};
-  for (const auto& [name, ratios] : {std::pair{"after freezes, of a twin without", by_freezes},
-                                     std::pair{"that twin, of a new cluster", by_age}})
+  for (const auto& [name, ratios] : {std::pair{"after freezes vs control cluster", by_freezes},
+                                     std::pair{"control cluster vs new cluster", by_age}})
     out.push_back({name, number(median(ratios), 2), number(std::ranges::min(ratios), 2),
                    number(std::ranges::max(ratios), 2)});
   return std::to_string(p.freezes) + " short freezes, then " + std::to_string(p.pairs) +
-         " pairs in turns.\n\n" + table(out);
+         " alternating pairs of runs.\n\n" + table(out);
 }
 
 // --- local reads ---------------------------------------------------------------------------------
@@ -171,7 +171,7 @@ std::string reads(const plan& p) {
       load.question = [request = http_request("GET", target)](std::size_t, std::uint64_t) { return request; };
       rates[target].push_back(rate_of(load, p.sample));
     }
-  rows out{{"GET", "answers/s", "of /livez"}};
+  rows out{{"GET", "responses/s", "vs /livez"}};
   for (const auto& target : targets)
     out.push_back({target, number(median(rates[target])),
                    number(median(rates[target]) / median(rates[targets.back()]), 2)});
@@ -198,8 +198,7 @@ int main(int argc, char** argv) {
     return 2;
   for (const auto& name : wanted)
     if (!parts.contains(name)) {
-      std::fprintf(stderr, "steady_load: there is no part \"%s\", but tail, freezes and reads\n",
-                   name.c_str());
+      std::fprintf(stderr, "steady_load: unknown part \"%s\"; use tail, freezes or reads\n", name.c_str());
       return 2;
     }
   std::string page;

@@ -102,8 +102,8 @@ int main(int argc, char** argv) {
   if (!given.understood())
     return 2;
   auto ok = true;
-  std::vector<std::vector<std::string>> rows{{"strategy", "members", "without a vote", "sync at rest",
-                                              "positions at rest", "sync under load",
+  std::vector<std::vector<std::string>> rows{{"strategy", "members", "non-voting", "sync when idle",
+                                              "positions when idle", "sync under load",
                                               "positions under load"}};
   for (const auto& one : quorate::sync::all_strategies())
     for (const auto m : members)
@@ -116,7 +116,7 @@ int main(int argc, char** argv) {
                         number(load.sync), number(load.applied)});
       }
   const auto said = table(rows);
-  std::printf("Messages a second between nodes; load: %zu writes a second at each member.\n\n%s", writes,
+  std::printf("Messages per second between nodes; load: %zu writes per second at each member.\n\n%s", writes,
               said.c_str());
   std::ofstream{std::filesystem::path{output} / "sync-costs.md"} << said;
   return ok ? 0 : 1;

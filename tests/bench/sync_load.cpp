@@ -215,7 +215,7 @@ int main(int argc, char** argv) {
   const auto load = load_of(cluster, half_of(cluster, p), p.bytes);
   const auto empty = bring_up(cluster, load, p);
   if (!empty) {
-    std::fprintf(stderr, "the new node does not catch up\n%s\n", cluster.report().c_str());
+    std::fprintf(stderr, "the new node did not catch up\n%s\n", cluster.report().c_str());
     return 1;
   }
   http_load beside{load};
@@ -230,14 +230,14 @@ int main(int argc, char** argv) {
   std::this_thread::sleep_for(smoke ? milliseconds{500} : milliseconds{12'000});
   const auto again = bring_up(cluster, load, p);
   if (!again) {
-    std::fprintf(stderr, "the node does not come back\n%s\n", cluster.report().c_str());
+    std::fprintf(stderr, "the node did not recover\n%s\n", cluster.report().c_str());
     return 1;
   }
   const auto said =
-      table({{"node", "state MiB", "received MiB", "% of it", "seconds", "MiB/s", "plain copy MiB/s",
-              "% of that", "p99 before ms", "p99 meanwhile ms", "ratio"},
+      table({{"node", "state MiB", "received MiB", "% of state", "seconds", "MiB/s", "plain copy MiB/s",
+              "% of plain copy", "p99 before ms", "p99 during sync ms", "ratio"},
              row_of("empty", *empty, state, copy),
-             row_of("away, " + std::to_string(p.changed_percent) + " % added", *again, state, 0)});
+             row_of("offline, " + std::to_string(p.changed_percent) + " % added", *again, state, 0)});
   std::printf("%s", said.c_str());
   std::ofstream{std::filesystem::path{output} / "sync.md"} << said;
   return 0;

@@ -57,7 +57,7 @@ void ask_for_change(subject& cluster, std::size_t at, std::string_view method, c
       return;
     std::this_thread::sleep_for(milliseconds{20});
   }
-  std::fprintf(stderr, "failover: %s of the cluster does not happen\n", target.c_str());
+  std::fprintf(stderr, "failover: the reconfiguration %s did not complete\n", target.c_str());
 }
 
 std::optional<disturbance> disturbance_named(std::string_view name) {

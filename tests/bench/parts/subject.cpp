@@ -90,7 +90,7 @@ std::vector<std::string> all_systems() {
   for (const auto& p : all_protocols())
     out.push_back(p.name);
   if (etcd_path().empty())
-    std::printf("etcd is left out: there is no such program (Debian's package etcd-server)\n");
+    std::printf("skipping etcd: program not found (install the Debian package etcd-server)\n");
   else
     out.emplace_back("etcd");
   return out;
@@ -103,7 +103,7 @@ bool known_systems(const std::vector<std::string>& systems) {
   };
   for (const auto& s : systems)
     if (s == "etcd" ? etcd_path().empty() : !known(s)) {
-      std::fprintf(stderr, "there is no system \"%s\" here\n", s.c_str());
+      std::fprintf(stderr, "unknown or unavailable system \"%s\"\n", s.c_str());
       return false;
     }
   return !systems.empty();

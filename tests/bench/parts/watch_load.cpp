@@ -104,7 +104,7 @@ watch_results run_watchers(const watch_plan& plan) {
         asked[i] = steady::now();
       }
       if (!write_key(to, plan.what, key_of(i)))
-        std::fprintf(stderr, "a change is refused\n");
+        std::fprintf(stderr, "a write was rejected\n");
     }
   }};
 

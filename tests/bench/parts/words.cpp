@@ -55,7 +55,7 @@ bool command_words::understood() {
   for (const auto& one : given_) {
     if (used_.contains(one))
       continue;
-    std::fprintf(stderr, "%s: cannot use \"%s\"; there are", program_.c_str(), one.c_str());
+    std::fprintf(stderr, "%s: invalid argument \"%s\"; the options are", program_.c_str(), one.c_str());
     for (const auto& name : names_)
       std::fprintf(stderr, " %s", name.c_str());
     std::fprintf(stderr, "\n");
