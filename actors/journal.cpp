@@ -32,7 +32,7 @@ public:
     });
     // A role that starts without something it has saved would break its promises.
     if (failed)
-      fatal_storage_error("what a role has saved cannot be read: " + failed->message);
+      fatal_storage_error("cannot read a role's saved state: " + failed->message);
   }
 
 private:
@@ -41,6 +41,10 @@ private:
 };
 
 }  // namespace
+
+std::string role_address::prefix() const {
+  return key_prefix_of(*this);
+}
 
 std::string key_prefix_of(const role_address& role) {
   std::string out;

@@ -41,8 +41,8 @@ template <named_row Row>
 [[nodiscard]] status add_row(std::vector<Row>& rows, Row own, std::string_view what) {
   const std::string name{own.name};
   if (name.empty() || find_row(std::span<const Row>{rows}, name) != nullptr)
-    return failure{errc::bad_config, "this program brings " + std::string{what} + " of its own called \"" +
-                                         name + "\", and there is one of that name, or it has none"};
+    return failure{errc::bad_config, "cannot register " + std::string{what} + " named \"" + name +
+                                         "\": the name is empty or already in use"};
   rows.push_back(std::move(own));
   return std::nullopt;
 }

@@ -46,15 +46,15 @@ balancer_policy with_options(std::string_view name, std::string_view summary) {
 
 std::vector<balancer_policy>& all() {
   static std::vector<balancer_policy> table{
-      plain<local>("local", "the node that a client speaks to (clients spread themselves)"),
-      plain<random_choice>("random", "any node"),
-      plain<round_robin>("round_robin", "one node after the other"),
+      plain<local>("local", "the node that the client is connected to (clients spread the load)"),
+      plain<random_choice>("random", "a random node"),
+      plain<round_robin>("round_robin", "each node in turn"),
       plain<least_connections>("least_connections", "the node with the fewest outstanding commands"),
-      plain<power_of_two>("power_of_two", "of two nodes drawn at random the less loaded one"),
+      plain<power_of_two>("power_of_two", "the less loaded of two random nodes"),
       with_options<consistent_hash, consistent_hash_options>(
           "consistent_hash", "the same node for the same key, unless it is much busier than the others"),
       plain<rendezvous>("rendezvous", "the same node for the same key"),
-      with_options<adaptive, adaptive_options>("adaptive", "less for nodes that are slow or fail"),
+      with_options<adaptive, adaptive_options>("adaptive", "fewer commands for slow or failing nodes"),
   };
   return table;
 }
@@ -77,7 +77,7 @@ std::variant<chosen_policy, failure> choose_balancer(const std::string& name, co
   const auto* found = find_balancer(name);
   if (!found)
     return failure{errc::bad_config,
-                   "there is no policy \"" + name + "\"; known: " + listed(names_of(all_balancers()))};
+                   "unknown policy \"" + name + "\"; known: " + listed(names_of(all_balancers()))};
   if (auto wrong = found->check_options(given))
     return std::move(*wrong);
   return chosen_policy{name, given, [found, given] { return found->make(given); }};

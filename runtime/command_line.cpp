@@ -12,80 +12,80 @@ namespace quorate {
 
 namespace {
 
-constexpr std::string_view help = R"(node_runtime: runs one node of a leaderless replicated cluster.
+constexpr std::string_view help = R"(node_runtime: run one node of a leaderless replicated cluster.
 
   node_runtime --config-file=cluster.conf --node=n1 --data-dir=data/n1 [--log-level=info]
 
 Options (--option=value or --option value):
-  --config-file=FILE  the cluster's description, the same file on every machine; required
-  --node=NAME         which of its nodes this process is; required
-  --data-dir=DIR      where this node keeps its data, made if it does not exist; it belongs
-                      to this node of this cluster for ever; required
-  --join=HOST:PORT    join the cluster that a node belongs to which serves clients there, instead of founding
-                      one; counts where the data directory is new
-  --restore=FILE      begin a cluster of this node alone with the state in FILE, a snapshot that
-                      GET /snapshot gave; the data directory has to be new
-  --show              print what the data directory holds, and end; needs --data-dir alone
-  --force-new-epoch   where a majority of the disks is lost for good: have the cluster go on with
-                      this data directory alone, after a question; needs --data-dir alone
-  --log-level=LEVEL   trace, debug, info, warn, error or off; default info; trace logs
-                      every message that a role of this node takes, and all that it does
-  --log-format=FORMAT text, or json: an object a line; default text
-  --log-file=FILE     where the log goes instead of stderr; five files of 64 MiB, and SIGHUP begins
-                      a new one where somebody has moved it away
-  --core-dumps        let a crash leave a core dump, also with cluster.tls, whose keys it would hold
-  --help              prints this
-  --version           prints the version
+  --config-file=FILE  Read the cluster configuration from FILE, the same on every machine; required
+  --node=NAME         Run as the node with this name in the config file; required
+  --data-dir=DIR      Store data in DIR, which is created if missing and permanently tied to
+                      this node and cluster; required
+  --join=HOST:PORT    Join a cluster through a member's HTTP address instead of bootstrapping
+                      one; takes effect if the data directory is new
+  --restore=FILE      Start a single-node cluster from a snapshot saved with GET /snapshot;
+                      the data directory must be new
+  --show              Print a summary of the data directory and exit; use with --data-dir only
+  --force-new-epoch   Recover from the permanent loss of a majority by making this node the only
+                      member; asks for confirmation; use with --data-dir only
+  --log-level=LEVEL   Set the log level: trace, debug, info, warn, error or off; default info;
+                      trace logs every message that a role receives and every action it takes
+  --log-format=FORMAT Log as text or json (one object per line); default text
+  --log-file=FILE     Log to FILE instead of stderr, rotating through five files of 64 MiB;
+                      SIGHUP reopens the file if it was moved
+  --core-dumps        Allow core dumps even with cluster.tls; they contain the private keys
+  --help              Print this help
+  --version           Print the version
 
-Keys of the cluster's description (* required):
-  cluster.name*                       name of the cluster: a-z, 0-9, - and _
-  cluster.protocol*                   how commands are ordered, by name
-  cluster.<protocol>.<option>         options of that protocol; see its documentation
-  cluster.balancer                    which node a command goes to; default "local"
-  cluster.<balancer>.<option>         options of that balancer; see its documentation
-  cluster.sync                        how a node catches up; default "push-pull"
-  cluster.machine                     the state machine; default "services"
-  cluster.nodes*                      1 to 9 of { name, host, port, http, listen }:
-      name*   name of the node
-      host*   IP address or name at which the other nodes reach it
-      port*   TCP port at which they do
-      http*   "host:port" that it binds for clients
-      listen  "host:port" that it binds for the other nodes; default is host and port
-      votes   false: it follows the cluster and is no member
-      standby true: the same, until it takes the place of a member that stays away
-  cluster.replace_after               for how long, at the least; default is never
-  cluster.timeouts.request            longest wait of a client that names none; default 5s
-  cluster.timeouts.heartbeat          between two signs of life; default 100ms
-  cluster.timeouts.suspect            silence after which a node counts as unreachable; default 1s
-  cluster.limits.link-bytes           on their way to one other node; default 16777216
-  cluster.limits.requests-in-flight   of clients; default 4096
-  cluster.limits.connections          of clients; default 4096
-  cluster.limits.log-entries          batches kept for nodes that are behind; default 20000
-  cluster.limits.log-bytes            their bytes; default 268435456
-  cluster.limits.disk-reserve         free bytes below which a disk takes no more writes
-  cluster.tls.ca, .certificate, .key  files in PEM that encrypt connections; see "quorate cert"
-  cluster.tls.clients                 false: HTTP is not encrypted
-  cluster.tls.crl, .users-ca          revoked certificates; who signs those of users
-  cluster.access                      "users": each may do what his roles allow, the usual thing with
-                                      cluster.tls; "open": everybody may do everything
-  cluster.insecure                    true: it may listen beyond loopback without cluster.tls
-  cluster.observe.console             false: no page at /console/
-  cluster.observe.metrics-open        true: GET /metrics needs no user
-  cluster.observe.slow-request        a request that takes as long is a line in the log; default 250ms
-  cluster.observe.trace-ratio         of the requests, 0 to 1: traced, though nobody asked; default 0
-  cluster.observe.traces              "http://…": a collector of traces
-  cluster.observe.shutdown-delay      while /readyz says that the node stops, before it does
-  cluster.audit.writes, .reads        true: write these down in the data directory's audit.log, too
+Config file keys (* required):
+  cluster.name*                       cluster name: a-z, 0-9, - and _
+  cluster.protocol                    consensus protocol; default "mencius"
+  cluster.<protocol>.<option>         options for that protocol; see its documentation
+  cluster.balancer                    policy that routes commands to nodes; default "local"
+  cluster.<balancer>.<option>         options for that balancer; see its documentation
+  cluster.sync                        catch-up strategy for lagging nodes; default "push-pull"
+  cluster.machine                     state machine; default "services"
+  cluster.nodes*                      list of { name, host, port, http, listen }; 1 to 9 voting nodes:
+      name*   node name
+      host*   IP address or host name that peers connect to
+      port*   TCP port that peers connect to
+      http*   "host:port" to bind for clients
+      listen  "host:port" to bind for peers; defaults to host and port
+      votes   false: replicate the data without voting
+      standby true: replicate without voting until promoted to replace an unreachable member
+  cluster.replace_after               minimum downtime before a standby replaces a member; default never
+  cluster.timeouts.request            timeout for requests that do not set one; default 5s
+  cluster.timeouts.heartbeat          heartbeat interval; default 100ms
+  cluster.timeouts.suspect            silence after which a node is considered unreachable; default 1s
+  cluster.limits.link-bytes           maximum bytes in flight to one peer; default 16777216
+  cluster.limits.requests-in-flight   maximum concurrent client requests; default 4096
+  cluster.limits.connections          maximum client connections; default 4096
+  cluster.limits.log-entries          batches retained for lagging nodes; default 20000
+  cluster.limits.log-bytes            bytes retained for lagging nodes; default 268435456
+  cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
+  cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
+  cluster.tls.clients                 false: serve HTTP without TLS
+  cluster.tls.crl, .users-ca          certificate revocation list; CA for user certificates
+  cluster.access                      "users": role-based access control (RBAC), the usual mode with
+                                      cluster.tls; "open": no access control
+  cluster.insecure                    true: allow listening beyond loopback without cluster.tls
+  cluster.observe.console             false: disable the web console at /console/
+  cluster.observe.metrics-open        true: allow GET /metrics without authentication
+  cluster.observe.slow-request        log requests that take at least this long; default 250ms
+  cluster.observe.trace-ratio         fraction of requests sampled for tracing, 0 to 1; default 0
+  cluster.observe.traces              "http://…": URL of a trace collector
+  cluster.observe.shutdown-delay      how long /readyz reports the shutdown before the node stops
+  cluster.audit.writes, .reads        true: also record these in audit.log in the data directory
 
 Exit codes:
-  0  stopped as asked
-  1  could not start or go on: port or data directory in use, disk failed
-  2  the command line or the cluster's description is wrong
+  0  clean shutdown
+  1  could not start or continue: port or data directory in use, disk failure
+  2  invalid command line or config file
 
 Signals:
-  SIGTERM, SIGINT  stop cleanly
+  SIGTERM, SIGINT  shut down cleanly
 
-The log goes to stderr, unless --log-file says otherwise.
+The log goes to stderr unless --log-file is set.
 )";
 
 const std::vector<std::string> valued = {"--config-file", "--node",      "--data-dir",   "--join",
@@ -112,7 +112,7 @@ std::variant<std::map<std::string, std::string>, failure> values_of(std::span<co
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string argument = arguments[i];
     if (!argument.starts_with('-') || argument == "-" || argument == "--")
-      return wrong("stray word " + quoted(argument));
+      return wrong("unexpected argument " + quoted(argument));
     const auto equals = argument.find('=');
     const auto name = argument.substr(0, equals);
     const auto alone = name == "--show" || name == "--force-new-epoch" || name == "--core-dumps";
@@ -157,7 +157,7 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     out.what = values.contains("--show") ? options::task::show : options::task::force;
     if (values.size() != 2 || !values.contains("--data-dir"))
       return wrong(std::string{values.contains("--show") ? "--show" : "--force-new-epoch"} +
-                   " goes with --data-dir, and with nothing else");
+                   " requires --data-dir and accepts no other option");
     out.data_dir = values["--data-dir"];
     return out;
   }
@@ -170,7 +170,7 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
   out.restore = values["--restore"];
   out.core_dumps = values.contains("--core-dumps");
   if (!out.restore.empty() && values.contains("--join"))
-    return wrong("--restore begins a cluster, and --join enters one: one of them");
+    return wrong("--restore and --join cannot be used together");
   if (const auto found = values.find("--join"); found != values.end()) {
     const auto colon = found->second.rfind(':');
     const auto port = colon == std::string::npos ? "" : found->second.substr(colon + 1);
@@ -178,7 +178,7 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     if (host.empty() || host == "[]" || host.find('/') != std::string::npos || port.empty() ||
         port.size() > 5 || port.find_first_not_of("0123456789") != std::string::npos ||
         std::stoul(port) == 0 || std::stoul(port) > 65'535)
-      return wrong("--join: " + quoted(found->second) + " is no HOST:PORT");
+      return wrong("--join: " + quoted(found->second) + " is not a valid HOST:PORT");
     out.join = found->second;
   }
   out.log.file = values["--log-file"];
@@ -191,7 +191,7 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     const auto level = log_level_of(found->second);
     if (!level)
       return wrong("--log-level: " + quoted(found->second) +
-                   " is none of trace, debug, info, warn, error, off");
+                   " is not one of trace, debug, info, warn, error, off");
     out.level = *level;
   }
   return out;
@@ -212,7 +212,7 @@ status check_encryption(const cluster_spec& spec, const node_spec& node) {
                                          (peers ? node.listen_host : node.http_host) +
                                          " without cluster.tls" +
                                          (spec.tls.ca.empty() ? "" : " for clients") +
-                                         "; add it (quorate cert init), or write insecure = true"};
+                                         "; configure TLS (quorate cert init) or set insecure = true"};
   return {};
 }
 

@@ -40,8 +40,8 @@ std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const 
   const auto set_aside = out.storage + out.nodes + out.own + out.turned_away;
   if (granted < set_aside + connections_min)
     return failure{errc::io_failed, "only " + std::to_string(granted) +
-                                        " open files are allowed (ulimit -n), and this node needs " +
-                                        std::to_string(set_aside + connections_min) + " at the least"};
+                                        " open files are allowed (ulimit -n), but this node needs at least " +
+                                        std::to_string(set_aside + connections_min) + "; raise the limit"};
   out.connections = std::min(spec.limits.connections, granted - set_aside);
   return out;
 }

@@ -28,7 +28,7 @@ void add(std::string& line, const std::string& part) {
 
 /// `key`: what was founded, what the spec says.
 std::string differing(const std::string& key, const std::string& founded, const std::string& spec) {
-  return key + " is " + founded + " (the spec says " + spec + ")";
+  return key + " is " + founded + " (the config file says " + spec + ")";
 }
 
 std::string protocol_differences(const cluster_spec& spec, const wire::Founding& list) {
@@ -42,7 +42,7 @@ std::string protocol_differences(const cluster_spec& spec, const wire::Founding&
     const auto found = founded.find(name);
     if (found == founded.end() || found->second != value)
       add(out, differing("cluster." + spec.protocol + "." + name,
-                         found == founded.end() ? "as it is by default" : found->second, value));
+                         found == founded.end() ? "the default" : found->second, value));
   }
   return out;
 }
@@ -58,10 +58,10 @@ std::string node_differences(const std::vector<node_spec>& nodes) {
   }
   std::string out;
   if (!unfounded.empty())
-    add(out, "cluster.nodes names " + listed(unfounded) + ", not founded and no member");
+    add(out, "cluster.nodes lists " + listed(unfounded) + ", not among the bootstrapped members");
   if (!silent.empty())
-    add(out, "cluster.nodes does not name " + listed(silent) +
-                 ", a member still, which this node cannot connect to by itself");
+    add(out, "cluster.nodes omits " + listed(silent) +
+                 ", still a member, so this node cannot initiate a connection to it");
   return out;
 }
 
@@ -95,8 +95,8 @@ status check_known(const wire::Founding& list, const known_names& known) {
     if (std::find(names.begin(), names.end(), name) != names.end())
       return status{};
     return status{
-        failure{errc::bad_config, "the cluster was founded with cluster." + what + " = " + quoted(name) +
-                                      ", which this program does not know; it knows: " + listed(names)}};
+        failure{errc::bad_config, "the cluster was bootstrapped with cluster." + what + " = " + quoted(name) +
+                                      ", which this program does not support; supported: " + listed(names)}};
   };
   if (auto problem = check("protocol", list.protocol(), known.protocols))
     return problem;
@@ -105,8 +105,8 @@ status check_known(const wire::Founding& list, const known_names& known) {
   if (known.check_options)
     if (const auto problem = known.check_options(list.protocol(), options_of(list)))
       return failure{errc::bad_config,
-                     "the cluster was founded with options of cluster." + list.protocol() +
-                         " that this program does not take: " + printable(problem->message)};
+                     "the cluster was bootstrapped with options for cluster." + list.protocol() +
+                         " that this program does not accept: " + printable(problem->message)};
   return {};
 }
 
@@ -118,8 +118,8 @@ founded_spec_result spec_as_founded(cluster_spec spec, const std::string& node, 
     return *problem;
   if (!joined && std::none_of(list.members().begin(), list.members().end(),
                               [&](const auto& m) { return m.name() == node; }))
-    return failure{errc::corrupt,
-                   "this disk holds a founding without " + quoted(node) + ": it is another node's"};
+    return failure{errc::corrupt, "the bootstrap record in this data directory does not list " +
+                                      quoted(node) + ": the directory belongs to another node"};
   founded_spec result;
   add(result.warning, protocol_differences(spec, list));
   if (spec.named.contains("machine") && spec.machine != list.machine())
@@ -136,7 +136,9 @@ founded_spec_result spec_as_founded(cluster_spec spec, const std::string& node, 
   spec.machine = list.machine();
   spec.users = list.users();
   if (!result.warning.empty())
-    result.warning = "the spec differs from what was founded, which holds: " + result.warning;
+    result.warning =
+        "the config file differs from the settings fixed at bootstrap, which remain in effect: " +
+        result.warning;
   result.spec = std::move(spec);
   return result;
 }
@@ -145,7 +147,7 @@ founded_spec_result spec_as_founded(cluster_spec spec, const std::string& node, 
                                     const known_names& known) {
   const auto state = founding::saved_in(*saved.view(lasting_role(founding::kind)));
   if (!state)
-    return failure{errc::corrupt, "what the journal holds of the cluster's founding cannot be read"};
+    return failure{errc::corrupt, "the bootstrap record in the journal cannot be read"};
   if (state->phase() == wire::Hello::BLANK)
     return founded_spec{std::move(spec), {}};
   auto result = spec_as_founded(std::move(spec), node, state->founding(), known, state->admitted() != 0);

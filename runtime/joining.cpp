@@ -129,20 +129,20 @@ std::variant<wire::Hello, failure> join_cluster(const member_to_ask& member, con
     // Before it is asked for anything: a wish would stay there.
     if (const auto name = ask(member, "GET /cluster", {}).text("name"); !name.empty() && name != cluster)
       return failure{errc::bad_config, "--join: " + at + " belongs to the cluster " + quorate::quoted(name) +
-                                           ", and the spec describes " + quorate::quoted(cluster)};
+                                           ", but the config file describes " + quorate::quoted(cluster)};
     const auto asked = ask(member, "POST /cluster/nodes?timeout_ms=300", wish);
     // Nobody can mend these by waiting.
     if (asked.status == 400 || asked.status == 404 || asked.text("error") == "address_in_use")
-      return failure{errc::bad_config, "--join: " + at + " refuses: " + asked.text("message")};
+      return failure{errc::bad_config, "--join: " + at + " rejected the request: " + asked.text("message")};
     if (auto found = fetch_welcome(member, self.disk))
       return *std::move(found);
-    const auto why = asked.status == 0     ? "nobody answers at " + at
-                     : asked.status >= 300 ? at + " says: " + asked.text("message")
+    const auto why = asked.status == 0     ? "no response from " + at
+                     : asked.status >= 300 ? at + " responded: " + asked.text("message")
                                            : std::string{};
     if (!why.empty() && std::exchange(told, why) != why)
-      tell("waits to join: " + why);
+      tell("waiting to join: " + why);
   } while (wait(300ms));
-  return failure{errc::shutting_down, "stopped before the cluster has taken this node in"};
+  return failure{errc::shutting_down, "stopped before this node joined the cluster"};
 }
 
 }  // namespace quorate

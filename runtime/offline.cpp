@@ -38,7 +38,7 @@ status stopped_node::open(const std::string& path) {
     return std::move(*failed);
   disk = std::move(std::get<std::unique_ptr<data_directory>>(found));
   if (disk->fresh())
-    return failure{errc::bad_config, path + " holds nothing yet"};
+    return failure{errc::bad_config, path + " contains no data yet"};
   auto s = rocks_store::open(disk->state_path(), database::must_exist);
   if (auto* failed = std::get_if<failure>(&s))
     return std::move(*failed);
@@ -49,7 +49,7 @@ status stopped_node::open(const std::string& path) {
   journal = std::move(std::get<std::unique_ptr<segment_journal>>(j));
   const auto saved = founding::saved_in(*journal->view(lasting_role(founding::kind)));
   if (!saved)
-    return failure{errc::corrupt, path + ": what it holds of the cluster's founding cannot be read"};
+    return failure{errc::corrupt, path + ": the bootstrap record cannot be read"};
   cluster = *saved;
   if (cluster.phase() != wire::Hello::FOUNDED)
     return std::nullopt;
@@ -57,7 +57,7 @@ status stopped_node::open(const std::string& path) {
   const auto* machine = find_machine(list.machine());
   if (machine == nullptr)
     return failure{errc::bad_config, "the cluster runs the state machine " + quorate::quoted(list.machine()) +
-                                         ", which this program does not know"};
+                                         ", which this program does not support"};
   replica_setup r;
   for (const auto& m : list.members())
     r.members.push_back(member_of(m));
@@ -78,22 +78,22 @@ void print(const stopped_node& node) {
               disk.cluster().c_str(), static_cast<unsigned long long>(disk.disk().value),
               static_cast<unsigned long long>(disk.boot().value - 1));
   if (!node.log) {
-    std::puts("it belongs to no cluster yet");
+    std::puts("this node does not belong to a cluster yet");
     return;
   }
   const auto& record = node.log->newest();
-  std::printf("epoch %llu from index %llu on: members %s; protocol %s; level %u\n",
+  std::printf("epoch %llu from index %llu on: members %s; protocol %s; feature level %u\n",
               static_cast<unsigned long long>(record.number()),
               static_cast<unsigned long long>(record.start()), names_of(record).c_str(),
               record.protocol().c_str(), record.level());
   std::printf("this node: #%u, %s\n", founding::number_in(node.cluster, disk.node()).value,
-              find_disk(record, disk.disk()) == nullptr                           ? "no member any more"
+              find_disk(record, disk.disk()) == nullptr                           ? "no longer a member"
               : is_member(record, founding::number_in(node.cluster, disk.node())) ? "a member"
-                                                                                  : "without a vote");
-  std::printf("durably applied: all below index %llu\n",
+                                                                                  : "non-voting");
+  std::printf("durably applied: all entries below index %llu\n",
               static_cast<unsigned long long>(node.log->stands_at().value));
   if (const auto why = node.log->quarantine(); !why.empty())
-    std::printf("NOT to be gone on with: %s\n", why.c_str());
+    std::printf("do NOT recover from this data directory: %s\n", why.c_str());
 }
 
 }  // namespace
@@ -112,17 +112,18 @@ status force_new_epoch(const std::string& data_dir) {
     return failed;
   print(node);
   if (!node.log)
-    return failure{errc::bad_config, "there is no epoch to follow"};
+    return failure{errc::bad_config, "the data directory has no epoch to continue from"};
   if (!node.log->quarantine().empty())
-    return failure{errc::bad_config, "this state is in quarantine: take another disk"};
+    return failure{errc::bad_config, "this state is in quarantine: use another node's data directory"};
   const auto& name = node.disk->cluster();
   const auto at = node.log->stands_at();
-  std::printf("\nThe cluster would go on with this disk alone. Whatever others have acknowledged beyond "
-              "index %llu is lost.\n"
-              "If a majority of the others still runs, there are two clusters from then on.\n"
-              "Look at all disks with --show first: the one with the highest index has most.\n"
-              "To go on, type the cluster's name: ",
-              static_cast<unsigned long long>(at.value));
+  std::printf(
+      "\nThe cluster will continue from this data directory alone. Writes that other nodes acknowledged "
+      "beyond index %llu will be lost.\n"
+      "If a majority of the other nodes is still running, this creates two separate clusters.\n"
+      "Inspect every data directory with --show first: the one with the highest index is the most complete.\n"
+      "To continue, type the cluster's name: ",
+      static_cast<unsigned long long>(at.value));
   std::fflush(stdout);
   std::string answer;
   std::getline(std::cin, answer);
@@ -135,14 +136,15 @@ status force_new_epoch(const std::string& data_dir) {
   // Options that end every node at its start may be why a majority is gone.
   if (const auto* protocol = find_protocol(next.protocol());
       protocol != nullptr && protocol->check_options(quorate::options_of(next))) {
-    std::puts("the protocol does not take its options: it begins with its default ones");
+    std::puts("the protocol rejects its stored options; using the defaults");
     next.clear_options();
   }
   std::random_device device;
   const auto lineage = (std::uint64_t{device()} << 32) | device();
   if (auto failed = node.journal->commit(rows_by_force(next, node.cluster, lineage), true))
     return failed;
-  std::printf("\nDone. Start the node as always; add the others again on empty directories.\n");
+  std::printf(
+      "\nDone. Start this node as usual, then add the other nodes again with empty data directories.\n");
   return std::nullopt;
 }
 

@@ -58,8 +58,8 @@ int await_stop(running_node& running) {
     running.look_at_files();
     reopen_log();
     log(severity::info, "node",
-        "goes on after SIGHUP: a log file that was moved away is made anew, the spec is read at a start "
-        "only, and new certificates count");
+        "received SIGHUP: reopening the log file if it was moved and reloading changed certificates; the "
+        "config file is read only at startup");
   }
 }
 
@@ -68,7 +68,8 @@ void warn_of_loose_directory(const std::string& path) {
   struct stat about = {};
   if (::stat(path.c_str(), &about) == 0 && (about.st_mode & (S_IRWXG | S_IRWXO)) != 0)
     log(severity::warning, "node",
-        "the data directory " + path + " is open to other users of this machine: chmod -R go= it");
+        "the data directory " + path +
+            " is accessible to other users of this machine; restrict it with chmod -R go=");
 }
 
 /// \returns the exit code; nothing where the node has to start anew, under the number that its disk has got
@@ -99,12 +100,11 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
   warn_of_loose_directory(opts.data_dir);
   if (spec.insecure)
     log(severity::warning, "node",
-        "may listen beyond loopback without encryption (cluster.insecure): anybody who reaches these ports "
-        "can "
-        "read and write everything");
+        "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach these ports "
+        "can read and write all data");
   else if (spec.tls.ca.empty())
     log(severity::info, "node",
-        "speaks without encryption, to this machine alone (quorate cert init makes certificates)");
+        "listening on loopback only, without encryption (quorate cert init creates certificates)");
 
   failed = r.start();
   if (failed) {
@@ -121,7 +121,7 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
   r.stopping = true;
   // Whoever sends clients here has to notice first.
   if (const auto delay = spec.observe.shutdown_delay; !again && delay > duration{0}) {
-    log(severity::info, "node", "stops in " + std::to_string(delay / std::chrono::seconds{1}) + " s");
+    log(severity::info, "node", "stopping in " + std::to_string(delay / std::chrono::seconds{1}) + " s");
     // Whoever asks a second time does not want to wait.
     sigset_t signals;
     sigemptyset(&signals);
@@ -131,13 +131,12 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     static_cast<void>(sigtimedwait(&signals, nullptr, &most));
   }
   log(severity::info, "node",
-      again              ? "starts anew, under the number that the cluster has given to its disk"
-      : signal == SIGINT ? "stops: SIGINT"
-                         : "stops: SIGTERM");
+      again              ? "restarting with the node ID that the cluster assigned to this data directory"
+      : signal == SIGINT ? "stopping: SIGINT"
+                         : "stopping: SIGTERM");
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since
   // what was acknowledged is durable already.
-  end_after(stop_within_seconds, "has not stopped in time, and ends now",
-            static_cast<int>(exit_code::stopped));
+  end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
   r.stop();
   if (!again)
     return static_cast<int>(exit_code::stopped);

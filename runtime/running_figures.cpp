@@ -87,7 +87,7 @@ std::vector<health_check> running_node::checks(bool alive, const status_board::c
     const auto most = std::max<duration>(loop_silent_max, 3 * spec.timeouts.heartbeat);
     health_check loop{"node loop"};
     if (board.founded && board.peers_at.time_since_epoch().count() != 0 && silent > most)
-      loop.fault = "The node's event loop has not turned for " +
+      loop.fault = "The node's event loop has been stalled for " +
                    std::to_string(std::chrono::floor<std::chrono::seconds>(silent).count()) + " s.";
     return {{"client loop"}, loop};
   }
@@ -108,7 +108,7 @@ std::vector<health_check> running_node::checks(bool alive, const status_board::c
         errc::not_caught_up};
   out.push_back({"disk"});
   if (board.peers.disk >= disk_level::full)
-    out.back() = {"disk", "This node's disk is below its reserve.", errc::disk_full};
+    out.back() = {"disk", "This node's free disk space is below the reserve.", errc::disk_full};
   else if (journal->syncing_for() > sync_max)
     out.back() = {
         "disk",
@@ -315,7 +315,7 @@ status running_node::set_log(const log_request& wanted) {
   const auto areas = log_areas();
   if (!wanted.area.empty() && std::ranges::find(areas, wanted.area) == areas.end())
     return failure{errc::bad_config,
-                   "There is no area \"" + wanted.area + "\"; known: " + listed(areas) + "."};
+                   "Unknown log area \"" + wanted.area + "\"; known: " + listed(areas) + "."};
   set_log_level(*level, wanted.area, std::chrono::seconds{wanted.for_s});
   node->set_trace(log_enabled(severity::trace));
   return std::nullopt;

@@ -43,16 +43,16 @@ std::string fault_of(const wire::SnapshotHead& head, const std::optional<applied
                      bool has_record) {
   const auto* protocol = find_protocol(head.epoch().protocol());
   if (!point || !has_record || point->next.value != head.next())
-    return "the file is no whole state";
+    return "the snapshot is incomplete";
   if (head.epoch().next_node() == 0 || head.epoch().next_node() >= limits::node_numbers_max - 1'000)
-    return "no number is left for this node";
+    return "no node ID is left for this node";
   if (protocol == nullptr || protocol->check_options(quorate::options_of(head.epoch())))
-    return "this program does not know the protocol " + quorate::quoted(head.epoch().protocol()) +
+    return "this program does not support the protocol " + quorate::quoted(head.epoch().protocol()) +
            " with its options";
   if (find_machine(head.founding().machine()) == nullptr)
-    return "this program does not know the state machine " + quorate::quoted(head.founding().machine());
+    return "this program does not support the state machine " + quorate::quoted(head.founding().machine());
   if (head.epoch().level() > level_newest)
-    return "it is of a newer program: update this one";
+    return "the snapshot was created by a newer version; upgrade this program";
   return {};
 }
 
@@ -69,7 +69,7 @@ status running_node::join(const std::string& at) {
     return std::move(*failed);
   else if (const auto& tls = std::get<std::shared_ptr<tls_context>>(made); tls && spec.tls.clients)
     host.streams = tls->streams([&](const std::string&, const std::string& why) {
-      log(severity::warning, "node", "does not trust " + at + ": " + why);
+      log(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
     });
   const auto place = lasting_role(founding::kind);
   const auto saved = founding::saved_in(*journal->view(place));
@@ -96,7 +96,7 @@ status running_node::join(const std::string& at) {
       return save(*now);
     }
   }
-  log(severity::info, "node", "asks " + at + " to join its cluster");
+  log(severity::info, "node", "contacting " + at + " to join its cluster");
   const auto joined = [&] {
     waiting_room waits{for_clients.share(), spec_facts()};
     return join_cluster(host, spec.name, own, go_on_for, [&](const std::string& why) {
@@ -108,16 +108,16 @@ status running_node::join(const std::string& at) {
     return *failed;
   const auto& welcome = std::get<wire::Hello>(joined);
   if (welcome.admitted() >= limits::node_numbers_max)
-    return failure{errc::bad_config, "--join: " + at + " gives this node a number that none can have"};
+    return failure{errc::bad_config, "--join: " + at + " assigned this node an invalid ID"};
   if (welcome.founding().cluster() != spec.name)
     return failure{errc::bad_config, "--join: " + at + " belongs to the cluster " +
                                          quorate::quoted(welcome.founding().cluster()) +
-                                         ", and the spec describes " + quorate::quoted(spec.name)};
+                                         ", but the config file describes " + quorate::quoted(spec.name)};
   if (founded) {
     if (node_id{welcome.admitted()} == founding::number_in(*saved, self.name))
       return save(welcome);
     return failure{errc::bad_config,
-                   "--join: the cluster has forgotten this disk, and its data are another node's: empty " +
+                   "--join: this data directory belongs to a node that the cluster no longer knows; empty " +
                        disk->path().string() + " to join again"};
   }
   return save(welcome);
@@ -128,16 +128,16 @@ status running_node::restore(const std::string& file) {
   const auto saved = founding::saved_in(*journal->view(place));
   if (!saved || saved->phase() != wire::Hello::BLANK)
     return failure{errc::bad_config, "--restore: " + disk->path().string() +
-                                         " belongs to a cluster already: it needs an empty one"};
+                                         " already belongs to a cluster; use an empty data directory"};
   auto opened = snapshot_file::open(file);
   if (auto* failed = std::get_if<failure>(&opened))
     return failure{errc::bad_config, "--restore: " + failed->message};
   auto& from = std::get<snapshot_file>(opened);
   const auto& head = from.head();
   if (head.founding().cluster() != spec.name)
-    return failure{errc::bad_config, "--restore: " + file + " is of the cluster " +
+    return failure{errc::bad_config, "--restore: " + file + " is a snapshot of the cluster " +
                                          quorate::quoted(head.founding().cluster()) +
-                                         ", and the spec describes " + quorate::quoted(spec.name)};
+                                         ", but the config file describes " + quorate::quoted(spec.name)};
   // Whoever starts this node without --restore after a failure must not found an empty cluster.
   const auto mark = key_prefix_of(place) + std::string{restore_begun};
   if (auto failed = journal->commit({{mark, file, std::nullopt, false}}, true))
@@ -182,8 +182,7 @@ status running_node::restore(const std::string& file) {
   cluster.set_admitted(alone.id());
   *cluster.mutable_epoch() = record;
   log(severity::warning, "node",
-      "begins a cluster of this node alone with " + file + ", the state at index " +
-          std::to_string(head.next()));
+      "restoring a single-node cluster from " + file + ", the state at index " + std::to_string(head.next()));
   // What was written after the snapshot is lost: its state machine and the clients' sessions go on as where a majority is.
   auto rows = rows_by_force(record, cluster, random_number());
   rows.push_back({mark, mark + '\0', std::nullopt, true});

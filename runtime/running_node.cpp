@@ -76,7 +76,7 @@ status running_node::count_files() {
   files = std::get<file_budget>(counted);
   if (files.connections < spec.limits.connections)
     log(severity::warning, "node",
-        "takes " + std::to_string(files.connections) + " connections of clients, not " +
+        "accepting at most " + std::to_string(files.connections) + " client connections instead of " +
             std::to_string(spec.limits.connections) + " (cluster.limits.connections): only " +
             std::to_string(files.granted) + " open files are allowed (ulimit -n)");
   return std::nullopt;
@@ -154,17 +154,16 @@ status running_node::settle() {
       (state->get(store_keys::applied) || saved->get(restore_begun)))
     return failure{errc::corrupt,
                    disk->path().string() +
-                       ": a restore was interrupted here: ask for it again with --restore, or empty "
-                       "the directory"};
+                       ": a restore was interrupted here; run --restore again or empty the directory"};
   wire::Epoch record;
   if (const auto row = state->get(store_keys::epoch); row && record.ParseFromString(*row)) {
     if (find_protocol(record.protocol()) == nullptr)
-      return failure{errc::bad_config, "the cluster runs " + quorate::quoted(record.protocol()) +
-                                           " by now, which this program does not know: update it"};
+      return failure{errc::bad_config, "the cluster now runs " + quorate::quoted(record.protocol()) +
+                                           ", which this program does not support; upgrade this program"};
     if (record.level() > level_newest)
-      return failure{errc::bad_config, "the cluster is at level " + std::to_string(record.level()) +
-                                           ", and this program knows " + std::to_string(level_newest) +
-                                           " at the most: update it"};
+      return failure{errc::bad_config, "the cluster is at feature level " + std::to_string(record.level()) +
+                                           ", but this program supports at most " +
+                                           std::to_string(level_newest) + "; upgrade this program"};
   }
   // Clients may be served before the replica has read its state: until then nobody may more than the rules on the disk say.
   auto known = access_rules::load(*state->view(), record.members_size() > 0 ? record.users() : spec.users);
@@ -190,7 +189,7 @@ tls_context::result tls_context_of(const cluster_spec& spec, const std::string& 
   if (const auto* tls = std::get_if<std::shared_ptr<tls_context>>(&made);
       tls != nullptr && (*tls)->identity() != std::string{node_prefix} + node)
     return failure{errc::bad_config,
-                   files.certificate + " is for " + (*tls)->identity() + ", and this is " + node};
+                   files.certificate + " is for " + (*tls)->identity() + ", but this node is " + node};
   return made;
 }
 

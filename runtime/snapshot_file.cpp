@@ -73,19 +73,19 @@ std::variant<snapshot_file, failure> snapshot_file::open(const std::string& path
     return failure{errc::io_failed, path + " cannot be opened"};
   std::string begin(magic.size(), '\0');
   if (!out.in_.read(begin.data(), static_cast<std::streamsize>(begin.size())) || begin != magic)
-    return out.damaged("this is no snapshot of a cluster");
+    return out.damaged("not a valid snapshot file");
   auto first = out.frame();
   if (auto* failed = std::get_if<failure>(&first))
     return std::move(*failed);
   if (!out.head_.ParseFromString(std::get<std::string>(first)))
-    return out.damaged("its head cannot be read");
+    return out.damaged("the header cannot be read");
   return out;
 }
 
 std::variant<std::string, failure> snapshot_file::frame() {
   std::string head(8, '\0');
   if (!in_.read(head.data(), 8))
-    return damaged("the file ends too early");
+    return damaged("the file is truncated");
   byte_reader reader{head};
   const auto size = reader.little<std::uint32_t>();
   const auto sum = reader.little<std::uint32_t>();
@@ -93,10 +93,10 @@ std::variant<std::string, failure> snapshot_file::frame() {
     return damaged("the file is damaged");
   std::string content(size, '\0');
   if (size > 0 && !in_.read(content.data(), size))
-    return damaged("the file ends too early");
+    return damaged("the file is truncated");
   sum_ = crc32c(content, sum_);
   if (sum_ != sum)
-    return damaged("the file is damaged: a checksum differs");
+    return damaged("the file is damaged: checksum mismatch");
   return content;
 }
 
@@ -106,9 +106,9 @@ std::variant<std::vector<snapshot_file::row>, failure> snapshot_file::next() {
     return std::move(*failed);
   wire::SnapshotRows rows;
   if (!rows.ParseFromString(std::get<std::string>(content)) || rows.keys_size() != rows.values_size())
-    return damaged("rows of it cannot be read");
+    return damaged("the file contains unreadable rows");
   if (rows.keys_size() == 0 && in_.peek() != std::ifstream::traits_type::eof())
-    return damaged("something follows behind its end");
+    return damaged("unexpected data after the end of the snapshot");
   std::vector<row> out;
   for (int i = 0; i < rows.keys_size(); ++i)
     out.emplace_back(rows.keys(i), rows.values(i));

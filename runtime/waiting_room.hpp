@@ -29,7 +29,7 @@ private:
 
   page_facts facts_;
   mutable std::mutex mutex_;
-  std::string reason_ = "this node waits to join";
+  std::string reason_ = "this node is waiting to join";
   std::unique_ptr<http_gateway> http_;
 };
 

@@ -41,8 +41,7 @@ void exchange::adopt(const epoch_view& newest, out& o) {
   for (const auto& name : preferred_)
     if (std::ranges::none_of(setup_.members, is_called(name)) &&
         std::ranges::none_of(observers_, is_called(name)))
-      o.note(severity::warning,
-             "the option sources names " + name + ", and no node of the cluster is called so");
+      o.note(severity::warning, "option sources lists " + name + ", which is not a node of this cluster");
   // Members hear of batches from their protocol.
   if (getting_ && getting_->follow && !has_no_vote())
     getting_.reset();

@@ -107,8 +107,8 @@ void exchange::begin(const catch_up& msg, out& o) {
           : severity::debug;
   getting_->told = level == severity::info;
   o.note(level,
-         "asks " + name_of(getting_->peers.front(), setup_.members, observers_) + " for " +
-             (msg.whole ? "a whole state" : "everything from index " + std::to_string(msg.next.value)));
+         "asking " + name_of(getting_->peers.front(), setup_.members, observers_) + " for " +
+             (msg.whole ? "a full snapshot" : "all entries from index " + std::to_string(msg.next.value)));
   ask(o);
 }
 
@@ -387,8 +387,8 @@ void exchange::on(node_id, const other_begun& msg, out& o) {
 void exchange::refuse_part(node_id from, const std::string& why, out& o) {
   ++figures_.wrong_parts;
   figures_changed_ = true;
-  o.note(severity::warning, "a part of the state of " + name_of(from, setup_.members, observers_) +
-                                " is damaged (" + why + "): asks another node");
+  o.note(severity::warning, "a snapshot chunk from " + name_of(from, setup_.members, observers_) +
+                                " is damaged (" + why + "); trying another node");
   give_up_peer(*getting_);
   begin_anew(*getting_);
   ask(o);
@@ -397,7 +397,7 @@ void exchange::refuse_part(node_id from, const std::string& why, out& o) {
 void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& msg, out& o) {
   auto& t = *getting_;
   if (crc32c(msg.body.view()) != msg.head.checksum()) {
-    refuse_part(from, "its checksum differs", o);
+    refuse_part(from, "checksum mismatch", o);
     return;
   }
   figures_.received_bytes += msg.body.size();
@@ -474,7 +474,7 @@ void exchange::on(node_id, const came_to& msg, out& o) {
     ask(o);
   } else if (t.question == 0 && t.applied >= t.end && !t.follow) {
     o.note(t.told ? severity::info : severity::debug,
-           "has caught up to index " + std::to_string(t.applied.value));
+           "caught up to index " + std::to_string(t.applied.value));
     finish(o);
   } else {
     give_credit(o);

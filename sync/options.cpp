@@ -64,10 +64,9 @@ status read(std::string_view strategy, std::span<const std::string_view> known, 
   if (const auto sources = from.extract("sources")) {
     out.sources = read_names(sources.mapped());
     if (out.sources.empty() && sources.mapped() != "any")
-      return failure{errc::bad_config,
-                     "option sources of " + std::string{strategy} +
-                         " must be \"any\" or names of nodes with commas between them, not " +
-                         quoted(sources.mapped())};
+      return failure{errc::bad_config, "option sources of " + std::string{strategy} +
+                                           " must be \"any\" or a comma-separated list of node names, not " +
+                                           quoted(sources.mapped())};
   }
   std::vector<number_option> numbers;
   if (knows("jitter_percent"))

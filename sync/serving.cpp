@@ -246,7 +246,7 @@ void exchange::on(node_id, const log_gone& msg, out& o) {
     s.answers = std::make_shared<state_answers>(msg.view, leaves_);
     s.at = msg.at;
     s.view = offered.head.view();
-    o.note(severity::info, "has a frozen state of index " + std::to_string(msg.at.value) + " for " +
+    o.note(severity::info, "created a snapshot at index " + std::to_string(msg.at.value) + " for " +
                                name_of(msg.peer, setup_.members, observers_));
   }
   o.send(msg.peer, std::move(offered));

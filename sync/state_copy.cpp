@@ -66,7 +66,7 @@ status state_copy::take(std::string_view bytes, bool last, std::uint64_t digest)
   if (!last)
     return std::nullopt;
   if (digest_of(answer_) != digest)
-    return wrong("what has come is not what was sent");
+    return wrong("the received data does not match the sender's digest");
   if (asked_.what == state_question::kind::leaves) {
     auto list = decode_leaves(answer_);
     return list ? compare(std::move(*list)) : wrong("a list of hashes cannot be read");
@@ -80,7 +80,7 @@ status state_copy::take_rows(bool last, std::uint64_t digest) {
   std::string_view rest{answer_};
   while (auto row = take_row(rest)) {
     if (row->key < at_)
-      return wrong("its pairs are not in order");
+      return wrong("its keys are out of order");
     sum_ += hash_of_row(row->key, row->value);
     at_ = row->key;
     at_.push_back('\0');
@@ -93,13 +93,14 @@ status state_copy::take_rows(bool last, std::uint64_t digest) {
     return std::nullopt;
   hash_ += sum_;
   whole_ = true;
-  return answer_.empty() && sum_ == digest ? std::nullopt
-                                           : status{wrong("what has come is not what was sent")};
+  return answer_.empty() && sum_ == digest
+             ? std::nullopt
+             : status{wrong("the received data does not match the sender's digest")};
 }
 
 status state_copy::compare(leaf_list list) {
   if (!list.leaves.empty() && list.leaves.front().last < at_)
-    return wrong("it tells hashes of what was not asked for");
+    return wrong("it contains hashes of a range that was not requested");
   stretch s;
   s.list = std::move(list);
   const auto& leaves = s.list.leaves;
@@ -149,17 +150,17 @@ status state_copy::compare(leaf_list list) {
 status state_copy::take_differences(std::vector<leaf_difference> found) {
   const auto& asked = stretch_->asked;
   if (found.size() != asked.size())
-    return wrong("it does not say what differs");
+    return wrong("it does not contain the requested differences");
   for (std::size_t i = 0; i < found.size(); ++i) {
     if (found[i].place != asked[i].place || found[i].right.size() != asked[i].rows.size())
-      return wrong("it says what differs elsewhere");
+      return wrong("it contains differences outside the requested ranges");
     std::uint64_t sum = 0;
     for (std::size_t r = 0; r < found[i].right.size(); ++r)
       sum += found[i].right[r] ? asked[i].rows[r] : 0;
     for (const auto& row : found[i].rows)
       sum += hash_of_row(row.key, row.value);
     if (sum != stretch_->list.leaves[found[i].place].hash)
-      return wrong("what differs does not make a range what it is to be");
+      return wrong("range hash mismatch after applying the differences");
   }
   return end_stretch(std::move(found));
 }

@@ -159,7 +159,7 @@ status memory_store::take_other(log_index index) {
 
 status memory_store::keep_copy(const std::string& name) {
   if (!copies_.emplace(name, *current_.now()).second)
-    return failure{errc::io_failed, name + " is there already"};
+    return failure{errc::io_failed, name + " already exists"};
   return std::nullopt;
 }
 

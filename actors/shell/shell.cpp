@@ -87,11 +87,11 @@ bool shell_core::accepts(const origin& from, std::size_t wire_size) {
   const auto verdict = filter_.check(from);
   if (verdict == origin_filter::verdict::pass)
     return true;
-  note({severity::debug, "drops a message of " + text(from.node) + " boot " +
+  note({severity::debug, "dropped a message from " + text(from.node) + " boot " +
                              std::to_string(from.boot.value) +
                              (verdict == origin_filter::verdict::old_boot     ? ": an earlier boot"
                               : verdict == origin_filter::verdict::other_disk ? ": another disk"
-                                                                              : ": of no member")});
+                                                                              : ": not a member")});
   return false;
 }
 

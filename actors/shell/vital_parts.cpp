@@ -29,7 +29,7 @@ vital_parts::vital_parts(fatal_function fatal) : shared_(std::make_shared<shared
 void vital_parts::watch(const caf::strong_actor_ptr& part, const std::string& name) const {
   part->get()->attach_functor([shared = shared_, name, id = part->id()](const caf::error& reason) {
     if (!shared->expects_end_of(id) && shared->fatal)
-      shared->fatal(name + " has ended, which nobody has asked for: " + to_string(reason));
+      shared->fatal(name + " exited unexpectedly: " + to_string(reason));
   });
 }
 

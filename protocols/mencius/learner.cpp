@@ -462,7 +462,7 @@ void learner::on(node_id from, const fast_forward& msg, out& o) {
     rare(o, msg.at.value < ledger_.past_from() ? "mencius learner: goes back behind what it remembers"
                                                : "mencius learner: goes back");
     o.note(severity::info,
-           "goes back from slot " + std::to_string(ledger_.next()) + " to " + std::to_string(msg.at.value));
+           "rewinding from slot " + std::to_string(ledger_.next()) + " to " + std::to_string(msg.at.value));
   }
   // Of what was delivered a ledger that goes back may know nothing any more: its votes are counted anew.
   tallies_.drop_below(std::max(msg.at.value, ledger_.next()));

@@ -134,7 +134,7 @@ void learner::check_behind(out& o) {
   if (duty.begins) {
     rare(o, "mencius learner: is too far behind");
     o.note(severity::info,
-           "is too far behind at slot " + std::to_string(ledger_.next()) + ": sync has to help");
+           "too far behind at slot " + std::to_string(ledger_.next()) + ": catching up through sync");
   }
   if (duty.complains)
     o.send(self_, fell_behind{});

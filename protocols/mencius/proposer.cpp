@@ -260,8 +260,8 @@ void proposer::on(node_id from, const Nack& msg, out& o) {
   hear(msg.high(), o);
   next_round_ = std::max(next_round_, msg.promised().round() + 1);
   if (msg.has_ballot() || msg.lane() != lanes_.of(self_)) {
-    o.note(severity::debug, "ballot " + text(quorate::from_wire(msg.ballot())) + " is below what " +
-                                text(from) + " has promised over lane " + std::to_string(msg.lane()));
+    o.note(severity::debug, "ballot " + text(quorate::from_wire(msg.ballot())) + " is below the promise of " +
+                                text(from) + " for lane " + std::to_string(msg.lane()));
     // What one says who has heard of it late, when the range is decided, is no news.
     const auto asked = revocations_.find(msg.lane());
     if (msg.moved() == 0 || asked == revocations_.end() || asked->second.decided() ||

@@ -25,7 +25,7 @@ void proposer::on(node_id from, const Revoke& msg, out& o) {
   const auto at = next_ballot(o);
   revocations_.insert_or_assign(range.which, revocation{lanes_, range, at});
   o.count("mencius_revocations", lanes_.owner(range.which));
-  o.note(severity::debug, "revokes [" + std::to_string(range.from) + ", " + std::to_string(range.to) +
+  o.note(severity::debug, "revoking [" + std::to_string(range.from) + ", " + std::to_string(range.to) +
                               ") of " + text(lanes_.owner(range.which)) + " with " + text(at));
   Prepare ask;
   ask.set_lane(range.which);
@@ -102,7 +102,7 @@ void proposer::on(node_id from, const Slow&, out& o) {
     slow_for_ = o.now() < slow_until_ + slow_for ? std::min(slow_for_ * 2, slow_for_max) : slow_for;
     faster_ = useless_ != from ? from : usable->first;
     o.note(severity::info,
-           "holds up the others: " + text(faster_) + " orders this node's commands for a while");
+           "this node is delaying its peers: " + text(faster_) + " orders this node's commands for a while");
     o.count("mencius_yields", faster_);
     proven_ = false;
     slow_until_ = o.now() + slow_for_;
@@ -129,7 +129,7 @@ void proposer::hand_off(out& o) {
 void proposer::take_back_handed(out& o) {
   // Nobody says that they were ordered: from now on they are our own business again. They may still be ordered
   // there.
-  o.note(severity::info, text(faster_) + " does not order what was handed to it");
+  o.note(severity::info, text(faster_) + " is not ordering the commands handed off to it");
   slow_until_ = o.now();
   useless_ = faster_;
   complaints_.clear();

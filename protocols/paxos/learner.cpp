@@ -238,7 +238,7 @@ void learner::check_behind(out& o) {
   const auto duty = lag_.notice(o.now());
   if (duty.begins) {
     rare(o, "paxos learner: is too far behind");
-    o.note(severity::info, "is too far behind at slot " + std::to_string(next_) + ": sync has to help");
+    o.note(severity::info, "too far behind at slot " + std::to_string(next_) + ": catching up through sync");
   }
   if (duty.complains)
     o.send(self_, fell_behind{});
@@ -292,7 +292,7 @@ void learner::on(node_id from, const fast_forward& msg, out& o) {
   if (msg.at.value + 1 < next_) {
     rare(o, "paxos learner: goes back");
     o.note(severity::info,
-           "goes back from slot " + std::to_string(next_) + " to " + std::to_string(msg.at.value + 1));
+           "rewinding from slot " + std::to_string(next_) + " to " + std::to_string(msg.at.value + 1));
   }
   next_ = msg.at.value + 1;
   drop(slots_.begin(), slots_.lower_bound(next_));

@@ -247,7 +247,7 @@ void proposer::on(node_id from, const Takeover& msg, out& o) {
   a.takeover = true;
   if (!fresh)
     return;
-  o.note(severity::debug, "takes over slot " + std::to_string(s));
+  o.note(severity::debug, "taking over slot " + std::to_string(s));
   o.count("paxos_takeovers");
   prepare(s, a, o);
 }

@@ -26,8 +26,8 @@ status read_options(const std::map<std::string, std::string>& from, options& out
   // Members that wait equally long stand against one another, again and again.
   if (5 * out.election_timeout_max < 6 * out.election_timeout)
     return failure{errc::bad_config, "raft: election_timeout_max_ms (" + text(out.election_timeout_max) +
-                                         ") must be a fifth above election_timeout_ms (" +
-                                         text(out.election_timeout) + ") at least"};
+                                         ") must be at least 20% above election_timeout_ms (" +
+                                         text(out.election_timeout) + ")"};
   if (2 * out.heartbeat > out.election_timeout)
     return failure{errc::bad_config, "raft: heartbeat_ms (" + text(out.heartbeat) +
                                          ") must not be above half of election_timeout_ms (" +

@@ -90,7 +90,7 @@ void server::fall_back(out& o) {
   if (was == standing::follower)
     return;
   if (was == standing::leader) {
-    o.note(severity::info, "leads no more, in term " + std::to_string(term_));
+    o.note(severity::info, "stepped down as leader in term " + std::to_string(term_));
     o.set_level("raft_is_leader", 0);
     o.cancel_timer(heartbeat_timer);
     followers_.clear();

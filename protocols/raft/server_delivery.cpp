@@ -51,7 +51,8 @@ void server::complain(out& o) {
     return;
   complain_at_ = o.now() + complain_every;
   rare(o, "raft: is too far behind");
-  o.note(severity::debug, "is too far behind at entry " + std::to_string(delivered_) + ": sync has to help");
+  o.note(severity::debug,
+         "too far behind at entry " + std::to_string(delivered_) + ": catching up through sync");
   o.send_now(self_, fell_behind{});  // a call for help
 }
 

@@ -128,13 +128,13 @@ void server::on(node_id from, const TimeoutNow& msg, out& o) {
   if (msg.term() != term_ || from != leader_ || now_ != standing::follower ||
       from_wire(msg.last()) != log_.end())
     return;
-  o.note(severity::debug, "is to lead after " + text(from));
+  o.note(severity::debug, "taking over leadership from " + text(from));
   handed_ = true;
   campaign(false, o);
 }
 
 void server::lead(out& o) {
-  o.note(severity::info, "leads in term " + std::to_string(term_));
+  o.note(severity::info, "became leader in term " + std::to_string(term_));
   o.count("raft_elections");
   o.set_level("raft_is_leader", 1);
   now_ = standing::leader;
@@ -163,7 +163,7 @@ void server::check_quorum(out& o) {
   const auto heard = std::ranges::count_if(
       followers_, [&](const follower& f) { return o.now() - f.heard <= options_.election_timeout; });
   if (!quorum_.reached(static_cast<std::size_t>(heard) + 1)) {
-    o.note(severity::info, "hears no majority any more");
+    o.note(severity::info, "lost contact with the majority");
     fall_back(o);
     return;
   }

@@ -101,6 +101,8 @@ void check(const cluster_spec& spec, const local_options& options) {
 
 local_cluster::local_cluster(caf::actor_system& system, const cluster_spec& spec, local_options options)
     : system_(system), spec_(spec), options_(std::move(options)) {
+  if (detail::adapt_local_cluster != nullptr)
+    detail::adapt_local_cluster(spec_, options_);
   check(spec_, options_);
   if (!options_.logger)
     options_.logger = &print_warning;
@@ -278,8 +280,7 @@ void local_cluster::crash(node_id node, std::size_t keep) {
     s.roles.clear();
     unanswered.swap(s.waiting);
   }
-  s.keep = keep;
-  for (auto& [id, done] : unanswered)
+  s."the node was stopped before it could respond"ered)
     done({id, errc::unknown_outcome, payload{"the node was stopped before it could answer"}});
 }
 
@@ -355,10 +356,12 @@ void local_cluster::ask_for(cluster_wish wish, changed done) {
       done(std::move(reply), record);
     };
     lock.unlock();
-    host->change({{id, std::move(wish), goes_on_for}});
-    return;
-  }
-  done({token{}, errc::no_quorum, payload{"no member of this cluster runs"}}, {});
+    host->change({
+      "no member of this cluster is running" r}
+  });
+  return;
+}
+done({token{}, errc::no_quorum, payload{"no member of this cluster runs"}}, {});
 }
 
 std::optional<node_id> local_cluster::welcome(site& newcomer, const wire::Epoch& record) {

@@ -130,22 +130,22 @@ void out_of_memory() {
     end_process("out of memory");
   } catch (const std::system_error& e) {
     if (e.code() == std::errc::resource_unavailable_try_again)
-      end_process("the system gives no more threads: ", e.what());
-    end_process("an error that nobody expected: ", e.what());
+      end_process("cannot create a thread: ", e.what());
+    end_process("unexpected error: ", e.what());
   } catch (const std::exception& e) {
-    end_process("an error that nobody expected: ", e.what());
+    end_process("unexpected error: ", e.what());
   } catch (...) {
-    end_process("an error that nobody expected, of an unknown kind");
+    end_process("unexpected error of unknown type");
   }
   end_for_library("std::terminate was called: ");
 }
 
 void aborted(int) {
-  end_for_library("a library has aborted: ");
+  end_for_library("a library aborted: ");
 }
 
 void used_up_time(int) {
-  end_process("the limit of processor time (RLIMIT_CPU) is reached");
+  end_process("CPU time limit (RLIMIT_CPU) exceeded");
 }
 
 void broken(std::string_view condition, std::string_view place, const std::string& message) {
@@ -165,7 +165,7 @@ void is_late(int) {
 
 void exited() {
   if (!exit_expected.load())
-    end_for_library("a library has ended the process: ");
+    end_for_library("a library terminated the process: ");
 }
 
 /// Says so, and lets the signal end the process, so that there is a core file where the system keeps these.
@@ -173,7 +173,7 @@ void crashed(int signal) {
   // Says it once, whatever crashes while it does.
   pid_t nobody = 0;
   if (ending.compare_exchange_strong(nobody, ::gettid()))
-    say("ends by a signal: ", ::sigdescr_np(signal), line_form::of_log);
+    say("terminated by signal: ", ::sigdescr_np(signal), line_form::of_log);
   ::raise(signal);
 }
 

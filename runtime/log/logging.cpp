@@ -84,8 +84,8 @@ std::string formatted(spdlog::formatter& formatter, const spdlog::details::log_m
 /// Stands in the place of lines that nobody has taken.
 std::string missing_line(spdlog::formatter& formatter, log_format format, std::size_t count) {
   const auto text = composed("log",
-                             std::to_string(count) + (count == 1 ? " line is" : " lines are") +
-                                 " missing here: whoever reads the log did not take them",
+                             std::to_string(count) + (count == 1 ? " line was" : " lines were") +
+                                 " dropped here: the log reader did not keep up",
                              format);
   return formatted(formatter, {"", spdlog::level::warn, text});
 }

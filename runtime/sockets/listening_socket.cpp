@@ -43,12 +43,12 @@ std::string reason(int error) {
   case EADDRINUSE:
     return "it is in use by another process";
   case EADDRNOTAVAIL:
-    return "the address is not one of this machine";
+    return "the address does not belong to this machine";
   case EACCES:
   case EPERM:
-    return "this user may not use the port";
+    return "permission denied for this port";
   case EAFNOSUPPORT:
-    return "this machine does not speak IPv6";
+    return "this machine does not support IPv6";
   default:
     return std::strerror(error);
   }
@@ -71,7 +71,7 @@ std::variant<listening_socket, failure> listening_socket::open(const std::string
   if (fd >= 0)
     return listening_socket{fd, address};
   const auto error = at ? errno : EINVAL;
-  const auto which = address == host ? std::string{} : host + " is " + address + " here: ";
+  const auto which = address == host ? std::string{} : host + " resolves to " + address + " here: ";
   return cannot(which + reason(error), error == EADDRINUSE ? errc::in_use : errc::io_failed);
 }
 

@@ -42,7 +42,7 @@ host_addresses ask_system(const std::string& host) {
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const auto error = ::getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0)
-    return failure{errc::io_failed, std::string{"cannot be looked up: "} +
+    return failure{errc::io_failed, std::string{"cannot be resolved: "} +
                                         (error == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(error))};
   std::vector<std::string> addresses;
   for (const auto* one = found; one != nullptr; one = one->ai_next)
@@ -92,8 +92,8 @@ host_addresses name_lookup::find(const std::string& host, std::chrono::milliseco
   }
   std::unique_lock own{asked->mutex};
   if (!asked->changed.wait_for(own, within, [&] { return asked->result.has_value(); }))
-    return failure{errc::io_failed, "is not known yet: no name server has answered in " +
-                                        std::to_string(within.count()) + " ms"};
+    return failure{errc::io_failed,
+                   "is not resolved yet: no DNS response within " + std::to_string(within.count()) + " ms"};
   auto result = *asked->result;
   own.unlock();
   // The next one asks anew.

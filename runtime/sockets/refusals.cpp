@@ -10,7 +10,7 @@
 namespace quorate {
 
 void refusals::add(const std::string& address, const std::string& why) {
-  auto line = "refuses a connection of " + address + ": " + why;
+  auto line = "refused a connection from " + address + ": " + why;
   const std::lock_guard lock{mutex_};
   const auto now = clock::now();
   const auto found = kinds_.find(line);

@@ -126,7 +126,7 @@ bool is_of(const caf::config_value& value, value_kind kind) {
 std::string_view described(value_kind kind) {
   switch (kind) {
   case value_kind::text:
-    return "a text in quotes";
+    return "a quoted string";
   case value_kind::number:
     return "a whole number";
   case value_kind::fraction:
@@ -145,7 +145,7 @@ std::string_view described(value_kind kind) {
 
 std::string_view described(const caf::config_value& value) {
   if (is_of(value, value_kind::text))
-    return "a text";
+    return "a string";
   if (is_of(value, value_kind::number))
     return "a whole number";
   if (is_of(value, value_kind::duration))

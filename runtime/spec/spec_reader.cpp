@@ -131,7 +131,7 @@ status spec_reader::unknown_key(const std::string& path) const {
   else if (!elsewhere.empty())
     hint = "; did you mean " + elsewhere + "?";
   else if (!siblings.empty())
-    hint = "; known here: " + listed(siblings);
+    hint = "; valid keys: " + listed(siblings);
   return fail(path, "unknown key" + hint);
 }
 
@@ -166,7 +166,7 @@ status spec_reader::read_name(const std::string& path, std::string& out) const {
     return fail(path, "missing");
   out = caf::get<std::string>(*value);
   if (!is_name(out))
-    return fail(path, quoted(out) + " is not a name: 1 to 32 of a-z, 0-9, - and _");
+    return fail(path, quoted(out) + " is not a valid name: use 1 to 32 characters from a-z, 0-9, - and _");
   return {};
 }
 
@@ -176,7 +176,7 @@ status spec_reader::read_nodes() {
     return fail("cluster.nodes", "missing");
   const auto count = caf::get<caf::config_value::list>(*value).size();
   if (count == 0)
-    return fail("cluster.nodes", "there is no node");
+    return fail("cluster.nodes", "at least one node is required");
   std::size_t voting = 0;
   for (std::size_t i = 0; i < count; ++i) {
     const auto is = [&](const char* key, bool wanted) {
@@ -187,14 +187,14 @@ status spec_reader::read_nodes() {
     voting += is(".votes", false) || is(".standby", true) ? 0 : 1;
   }
   if (voting == 0)
-    return fail("cluster.nodes", "there is no node that votes");
+    return fail("cluster.nodes", "at least one voting node is required");
   if (voting > limits::members_max)
-    return fail("cluster.nodes", "there are " + std::to_string(voting) + " nodes, and " +
-                                     std::to_string(limits::members_max) + " are the most");
+    return fail("cluster.nodes", "there are " + std::to_string(voting) + " voting nodes, but at most " +
+                                     std::to_string(limits::members_max) + " are allowed");
   if (count - voting > limits::observers_max)
     return fail("cluster.nodes", "there are " + std::to_string(count - voting) +
-                                     " nodes without a vote, and " + std::to_string(limits::observers_max) +
-                                     " are the most");
+                                     " non-voting nodes, but at most " +
+                                     std::to_string(limits::observers_max) + " are allowed");
   for (std::size_t i = 0; i < count; ++i)
     if (auto problem = read_node(i))
       return problem;
@@ -211,8 +211,8 @@ status spec_reader::read_node(std::size_t at) {
   if (auto problem = read_name(path + ".name", node.name))
     return problem;
   if (const auto* twin = spec_.find(node.name))
-    return fail(path + ".name", quoted(node.name) + " is the name of cluster.nodes[" +
-                                    std::to_string(twin - spec_.nodes.data()) + "] too");
+    return fail(path + ".name", quoted(node.name) + " is already the name of cluster.nodes[" +
+                                    std::to_string(twin - spec_.nodes.data()) + "]");
   for (const auto* key : {".host", ".port", ".http"})
     if (value_at(path + key) == nullptr)
       return fail(path + key, "missing");
@@ -220,9 +220,9 @@ status spec_reader::read_node(std::size_t at) {
   if (auto problem = read_host(path + ".host", host, node.host))
     return problem;
   if (is_wildcard(node.host))
-    return fail(path + ".host", quoted(host) +
-                                    " is not an address that other nodes can reach; what is bound is " +
-                                    "said by listen");
+    return fail(path + ".host",
+                quoted(host) +
+                    " is not an address that other nodes can reach; use listen to set the bind address");
   std::uint64_t port = 0;
   if (auto problem = read_number(path + ".port", 1, port_max, port))
     return problem;
@@ -241,7 +241,7 @@ status spec_reader::read_node(std::size_t at) {
   read_flag(".votes", node.votes);
   read_flag(".standby", node.standby);
   if (node.standby && value_at(path + ".votes") != nullptr && node.votes)
-    return fail(path + ".standby", "a standby has no vote until it takes a member's place");
+    return fail(path + ".standby", "a standby cannot vote until it replaces a member");
   node.votes = node.votes && !node.standby;
   spec_.nodes.push_back(std::move(node));
   return {};
@@ -252,7 +252,7 @@ status spec_reader::read_host(const std::string& path, std::string_view text, st
   if (!host)
     host = host_name(text);
   if (!host)
-    return fail(path, quoted(text) + " is neither an IP address nor the name of a host");
+    return fail(path, quoted(text) + " is neither an IP address nor a host name");
   out = std::move(*host);
   return {};
 }
@@ -289,7 +289,7 @@ status spec_reader::check_addresses() const {
   const auto take = [&](const std::string& address, std::uint16_t port, const std::string& path) {
     const auto place = endpoint(address, port);
     const auto [first, fresh] = taken.emplace(place, path);
-    return fresh ? status{} : status{fail(path, place + " belongs to " + first->second + " too")};
+    return fresh ? status{} : status{fail(path, place + " is already used by " + first->second)};
   };
   for (std::size_t i = 0; i < spec_.nodes.size(); ++i) {
     const auto& node = spec_.nodes[i];
@@ -304,8 +304,8 @@ status spec_reader::check_addresses() const {
     // Behind a translation of addresses the port that others dial need not be free on this machine.
     if (node.listen_port == node.http_port &&
         (node.listen_host == node.http_host || is_wildcard(node.listen_host) || is_wildcard(node.http_host)))
-      return fail(path + ".http", endpoint(node.http_host, node.http_port) +
-                                      " is what the node listens on for other " + "nodes too");
+      return fail(path + ".http",
+                  endpoint(node.http_host, node.http_port) + " is already this node's peer address");
   }
   return {};
 }
@@ -343,7 +343,7 @@ status spec_reader::read_options_of(const std::string& what, const std::string& 
                             std::string{described(*value)});
     if (one != used)
       return fail(path,
-                  "options of a " + what + " that is not in use; cluster." + what + " is " + quoted(used));
+                  "options for a " + what + " that is not in use; cluster." + what + " is " + quoted(used));
     for (const auto& [name, option] : *options) {
       auto text = option_text(option);
       if (!text)
@@ -402,7 +402,7 @@ status spec_reader::read_tls() {
     }
   for (const auto& [path, to] : files)
     if (to->empty() && (named > 0 || value_at("cluster.tls") != nullptr))
-      return fail(path, "missing; ca, certificate and key go together");
+      return fail(path, "missing; ca, certificate and key must be set together");
   read_flag("cluster.tls.clients", out.clients);
   for (const auto& [path, to] :
        {std::pair{"cluster.tls.crl", &out.crl}, std::pair{"cluster.tls.users-ca", &out.users_ca}})

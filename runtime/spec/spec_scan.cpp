@@ -63,7 +63,7 @@ std::optional<text_fault> spec_scan::run() {
       const auto line = static_cast<std::size_t>(
           std::count(text_.begin(), text_.begin() + static_cast<std::ptrdiff_t>(i), '\n'));
       return text_fault{{line + 1, i - line_start + 1},
-                        "byte " + std::to_string(c) + " does not belong into a text"};
+                        "byte " + std::to_string(c) + " is not allowed in a config file"};
     }
   stack_.emplace_back();
   while (next_ < text_.size())
@@ -171,7 +171,7 @@ std::optional<text_fault> spec_scan::quote() {
     }
     token_.push_back(c);
   }
-  return at("the text that begins here has no closing quote on its line");
+  return at("the string that begins here has no closing quote on its line");
 }
 
 std::optional<text_fault> spec_scan::word() {
@@ -195,7 +195,7 @@ std::optional<text_fault> spec_scan::check_value(std::string_view word) const {
   const auto digits =
       static_cast<std::size_t>(std::find_if_not(rest.begin(), rest.end(), is_digit) - rest.begin());
   if (digits == 0)
-    return at(quoted(word) + " is not a value (a text needs quotes)");
+    return at(quoted(word) + " is not a valid value (strings need quotes)");
   // CAF would read it as an octal number.
   if (digits > 1 && rest.starts_with('0'))
     return at(quoted(word) + ": a number must not begin with 0");
@@ -229,7 +229,8 @@ std::optional<text_fault> spec_scan::key() {
     return at("stray " + quoted(token_));
   // Dots would be a second way to write a path, in which CAF's parser recurses for the rest of the text.
   if (!std::all_of(token_.begin(), token_.end(), is_key_char) || token_.empty())
-    return at(quoted(token_) + " cannot be a key: letters, digits, - and _ (and braces instead of dots)");
+    return at(quoted(token_) +
+              " is not a valid key: use letters, digits, - and _ (nest with braces, not dots)");
   value_path_ = top.path.empty() ? token_ : top.path + "." + token_;
   has_token_ = false;
   if (top.names.insert(token_).second) {
@@ -237,8 +238,8 @@ std::optional<text_fault> spec_scan::key() {
   } else if (!duplicate_) {
     const auto first =
         std::find_if(keys_.begin(), keys_.end(), [&](const auto& k) { return k.path == value_path_; });
-    duplicate_ =
-        at(shortened(value_path_) + ": stands twice, first in line " + std::to_string(first->place.line));
+    duplicate_ = at(shortened(value_path_) + ": duplicate key, first set on line " +
+                    std::to_string(first->place.line));
   }
   return {};
 }
@@ -266,7 +267,7 @@ std::optional<text_fault> spec_scan::open(char bracket) {
     return fault;
   if (stack_.size() > depth_max) {
     token_place_ = place_;
-    return at("brackets stand more than " + std::to_string(depth_max) + " deep in one another");
+    return at("brackets are nested more than " + std::to_string(depth_max) + " levels deep");
   }
   stack_.push_back(std::move(inner));
   advance();
@@ -276,9 +277,9 @@ std::optional<text_fault> spec_scan::open(char bracket) {
 std::optional<text_fault> spec_scan::close(char bracket) {
   if (const auto& top = stack_.back(); top.close != bracket) {
     auto fault = fault_here(bracket);
-    fault->what += top.close == 0
-                       ? std::string{": nothing is open"}
-                       : ": what line " + std::to_string(top.opened.line) + " opens is not closed yet";
+    fault->what += top.close == 0 ? std::string{": no matching opening bracket"}
+                                  : ": the bracket opened on line " + std::to_string(top.opened.line) +
+                                        " is not closed yet";
     return fault;
   }
   if (auto fault = end_item())

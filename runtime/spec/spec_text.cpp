@@ -60,7 +60,7 @@ text_fault fault_of(const caf::error& error, std::string_view text) {
       return {place, "unexpected " + quoted(line.substr(place.column - 1, 1))};
     return {place, "unexpected end of line"};
   case caf::pec::invalid_escape_sequence:
-    return {place, "unknown escape sequence in a text"};
+    return {place, "unknown escape sequence in a string"};
   default:
     return {place, printable(caf::to_string(code))};
   }
@@ -92,7 +92,7 @@ std::optional<text_fault> disagreement(const spec_text& parsed) {
     if (paths.erase(key.path) == 0)
       return text_fault{key.place, shortened(key.path) + ": has no value"};
   if (!paths.empty())
-    return text_fault{{}, shortened(*paths.begin()) + ": is not written clearly"};
+    return text_fault{{}, shortened(*paths.begin()) + ": ambiguous syntax"};
   return {};
 }
 

@@ -45,7 +45,7 @@ status refuse_without_identity(const fs::path& path, const std::set<std::string>
   for (const auto& name : names)
     if (!is_of_file_system(name))
       return failure{errc::bad_config,
-                     path.string() + " is not empty and not a data directory: it holds " + name};
+                     path.string() + " is not empty and not a data directory: it contains " + name};
   return std::nullopt;
 }
 
@@ -87,7 +87,7 @@ data_directory::opened data_directory::open_any(const fs::path& path, system_cal
     return std::move(*failed);
   const auto& found = std::get<std::optional<std::string>>(text);
   if (!found)
-    return failure{errc::bad_config, path.string() + " is no data directory: it has no identity"};
+    return failure{errc::bad_config, path.string() + " is not a data directory: it has no identity file"};
   auto parsed = parse(*found, (path / identity_file).string());
   if (auto* failed = std::get_if<failure>(&parsed))
     return std::move(*failed);
@@ -99,7 +99,7 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
                                             const std::string& node, system_calls& calls) {
   if (!is_plain(cluster) || !is_plain(node))
     return failure{errc::bad_config,
-                   "a cluster's and a node's name must not be empty nor hold control characters"};
+                   "cluster and node names must not be empty or contain control characters"};
   std::unique_ptr<data_directory> result{new data_directory{path, calls}};
   if (auto failed = result->files_.make_directories(path))
     return std::move(*failed);
@@ -214,9 +214,9 @@ data_directory::loaded data_directory::parse(const std::string& text, const std:
   if (!read_number(field(rest, "format").value_or(""), 10, version))
     return damaged;
   if (version != format)
-    return failure{errc::bad_config, file + " is of format " + std::to_string(version) + ", made by " +
+    return failure{errc::bad_config, file + " has format " + std::to_string(version) + ", written by " +
                                          (version < format ? "an older" : "a newer") +
-                                         " version; this one knows format " + std::to_string(format) +
+                                         " version; this version supports format " + std::to_string(format) +
                                          " only: use another data directory"};
   identity id;
   id.cluster = field(rest, "cluster").value_or("");

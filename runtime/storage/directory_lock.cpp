@@ -71,7 +71,7 @@ directory_lock::taken directory_lock::take(const std::string& what, const std::f
       return failure{
           errc::io_failed,
           what + " " + directory.string() +
-              " cannot be locked, as its file system must allow for directories: " + std::strerror(errno)};
+              " cannot be locked (the file system must support directory locks): " + std::strerror(errno)};
   }
   return lock;
 }

@@ -77,7 +77,7 @@ void disk_watch::look() {
   if (level_ == disk_level::roomy && level != disk_level::roomy)
     setup_.log(severity::warning, "the disk is nearly full: " + mebibytes(fullest->free) +
                                       " are free; below " + mebibytes(fullest->reserve) +
-                                      " (cluster.limits.disk-reserve) this node takes no writes");
+                                      " (cluster.limits.disk-reserve) this node rejects writes");
   untold_ += setup_.every;
   if (level == level_ && untold_ < tell_every)
     return;

@@ -44,7 +44,7 @@ status durable_files::write(const file_descriptor& to, const fs::path& path, std
     if (done < 0)
       return cannot(path, "written");
     if (done == 0)
-      return failure{errc::io_failed, path.string() + " cannot be written: the system takes nothing more"};
+      return failure{errc::io_failed, path.string() + " cannot be written: the write made no progress"};
     at += static_cast<std::uint64_t>(done);
     bytes.remove_prefix(static_cast<std::size_t>(done));
   }
@@ -97,10 +97,10 @@ status durable_files::make_directories(const fs::path& path) const {
   for (; !error && !p.empty() && !fs::exists(p, error); p = p.parent_path())
     missing.push_back(p);
   if (error)
-    return failure{errc::io_failed, path.string() + " cannot be reached: " + error.message()};
+    return failure{errc::io_failed, path.string() + " cannot be accessed: " + error.message()};
   for (auto it = missing.rbegin(); it != missing.rend(); ++it) {
     if (calls_->mkdir(*it) != 0 && errno != EEXIST)
-      return cannot(*it, "made");
+      return cannot(*it, "created");
     if (auto failed = sync_directory(it->parent_path()))
       return failed;
   }
@@ -113,7 +113,7 @@ status durable_files::sync_way_to(const fs::path& path) const {
   std::error_code error;
   auto p = fs::canonical(path, error);
   if (error)
-    return failure{errc::io_failed, path.string() + " cannot be reached: " + error.message()};
+    return failure{errc::io_failed, path.string() + " cannot be accessed: " + error.message()};
   for (; p.has_relative_path(); p = p.parent_path()) {
     const auto directory = open(p.parent_path(), O_RDONLY | O_DIRECTORY);
     // One that we may not read was not made by us, nor does every file system know how to sync one.
@@ -130,7 +130,7 @@ status durable_files::replace(const fs::path& path, std::string_view bytes) cons
   const auto make = [&]() -> status {
     const auto file = open(whole_later, O_WRONLY | O_CREAT | O_TRUNC);
     if (!file.is_open())
-      return cannot(whole_later, "made");
+      return cannot(whole_later, "created");
     if (auto failed = write(file, whole_later, 0, bytes))
       return failed;
     return sync(file, whole_later);
@@ -183,15 +183,15 @@ std::optional<std::string> durable_files::note_of_strange(const fs::path& direct
     list += (list.empty() ? "" : ", ") + name;
     --left;
   }
-  return directory.string() + " holds what is not this node's own, which is left alone: " + list;
+  return directory.string() + " contains unrecognized files, which are ignored: " + list;
 }
 
 std::variant<std::uint64_t, failure> durable_files::random_number() const {
   std::uint64_t number = 0;
   const auto got = until_done([&] { return calls_->getrandom(&number, sizeof(number)); });
   if (got != static_cast<ssize_t>(sizeof(number)))
-    return failure{errc::io_failed, std::string{"the system gives no random numbers: "} +
-                                        (got < 0 ? std::strerror(errno) : "fewer bytes than were asked for")};
+    return failure{errc::io_failed, std::string{"cannot get random bytes from the system: "} +
+                                        (got < 0 ? std::strerror(errno) : "short read")};
   return number;
 }
 

@@ -40,7 +40,7 @@ rocks_database::opened rocks_database::open(const std::string& what, const std::
   std::error_code error;
   // CURRENT names the newest manifest: without it RocksDB would take whatever is there for nothing.
   if (presence == database::must_exist && !std::filesystem::exists(directory / "CURRENT", error))
-    return failure{errc::corrupt, name + " is missing: what this node has promised is lost"};
+    return failure{errc::corrupt, name + " is missing: this node's durable data is lost"};
   options.create_if_missing = presence == database::may_be_new;
   options.create_missing_column_families = true;
   rocksdb::DB* db = nullptr;

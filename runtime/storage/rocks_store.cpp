@@ -129,7 +129,7 @@ status rocks_store::load() {
     const auto generation = static_cast<char>(in.little<std::uint8_t>());
     const auto index = in.little<std::uint64_t>();
     if (!in.ok() || !in.at_end() || version != system_version || (generation != 1 && generation != 2))
-      return failure{errc::corrupt, "the state holds a system row that is none"};
+      return failure{errc::corrupt, "the state contains an invalid system row"};
     generation_ = generation;
     // There is no write-ahead log: whatever is there has been flushed.
     newest_ = log_index{index};
@@ -313,7 +313,7 @@ store::begun rocks_store::begin_other() {
   std::error_code error;
   std::filesystem::create_directories(folder, error);
   if (error)
-    return failure{errc::io_failed, folder.string() + " cannot be made: " + error.message()};
+    return failure{errc::io_failed, folder.string() + " cannot be created: " + error.message()};
   // A node that is being brought up serves nobody, and waits for flushes.
   pacer_->watch(nullptr);
   other_begun_ = true;
@@ -353,7 +353,7 @@ status rocks_store::keep_copy(const std::string& name) {
   if (s.ok())
     s = copy->CreateCheckpoint(folder.string());
   return s.ok() ? std::nullopt
-                : status{failure{errc::io_failed, folder.string() + " cannot be made: " + s.ToString()}};
+                : status{failure{errc::io_failed, folder.string() + " cannot be created: " + s.ToString()}};
 }
 
 rocks_figures rocks_store::figures() const {

@@ -96,7 +96,7 @@ segment_file::opened segment_file::prepare(const durable_files& files, const std
   const auto make = [&]() -> opened {
     auto file = files.open(unfinished, O_RDWR | O_CREAT | O_TRUNC);
     if (!file.is_open())
-      return durable_files::cannot(unfinished, "made");
+      return durable_files::cannot(unfinished, "created");
     // Zeros, not a hole: otherwise each sync would have to note that blocks have come into use.
     const std::string zeros(std::min(bytes, zeros_at_once), '\0');
     for (std::size_t at = 0; at < bytes; at += zeros.size()) {
@@ -155,9 +155,10 @@ status segment_file::adopt(const std::string& header) {
   generation_.salt = in.little<std::uint64_t>();
   const auto sum = in.little<std::uint32_t>();
   if (magic == (magic_without_format | std::uint64_t{'1'} << 56))
-    return failure{errc::bad_config, "the journal's file " + path_.string() +
-                                         " is of format 1, made by an older version; this one knows format " +
-                                         std::to_string(format) + " only: use another data directory"};
+    return failure{errc::bad_config,
+                   "the journal's file " + path_.string() +
+                       " has format 1, written by an older version; this version supports format " +
+                       std::to_string(format) + " only: use another data directory"};
   if (magic != header_magic || generation_.number == 0 || header_sum(header) != sum ||
       header.find_first_not_of('\0', header_summed + 4) != std::string::npos)
     return damaged("its header cannot be read");
@@ -172,7 +173,7 @@ status segment_file::read(std::size_t at, std::size_t bytes, std::string& out) c
   if (auto failed = files_.read(file_, path_, at, bytes, out))
     return failed;
   if (out.size() < bytes)
-    return damaged("it is shorter than what it holds");
+    return damaged("it is truncated");
   return std::nullopt;
 }
 
@@ -243,7 +244,7 @@ segment_file::replay(std::uint64_t until, const std::function<bool(std::size_t, 
     if (!h || h->seq != found.next_seq || h->previous_sum != last_sum_ || !whole(*h))
       break;
     if (!record(end_ + record_head_bytes, bytes.substr(end_ + record_head_bytes, h->size)))
-      return damaged("it holds a record that is none, at byte " + std::to_string(end_));
+      return damaged("invalid record at byte " + std::to_string(end_));
     places.push_back(end_);
     found.synced = std::max(found.synced, h->synced);
     last_sum_ = h->sum;

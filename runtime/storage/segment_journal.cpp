@@ -111,7 +111,7 @@ std::variant<segment_file::replayed, failure> segment_journal::replay(const file
     // A file that was followed by another one had been synced up to where that one goes on.
     if (until != to_the_end ? next_seq_ != until : found->damaged)
       return damaged_journal(from->path().string() + " has a record that cannot be read at byte " +
-                             std::to_string(from->end()) + ", and whole ones behind it");
+                             std::to_string(from->end()) + ", followed by valid records");
   }
   return result;
 }
@@ -429,7 +429,7 @@ std::variant<std::string, failure> segment_journal::body_of(const stored_batch& 
     return std::move(*failed);
   if (crc32c(bytes) != b.sum)
     return damaged_journal("the bytes of batch " + text(id) + " in " + b.home->path().string() +
-                           " are not what was written");
+                           " do not match their checksum");
   return bytes;
 }
 

@@ -24,12 +24,12 @@ std::variant<caf::strong_actor_ptr, failure> dial_peer(caf::actor_system& system
   // CAF's own way to connect blocks its one middleman actor, so the connection is made here.
   const auto socket = connect_to(host, port, connect_timeout);
   if (socket < 0)
-    return failure{errc::io_failed, "nobody answers at " + where};
+    return failure{errc::io_failed, "no response from " + where};
   std::set<std::string> interface;
   auto handshake = guard.shake_hands(socket, port, dial_timeout, interface);
   if (!handshake || !system.assignable(interface, system.message_types<peer_handshake_actor>()))
     return failure{errc::bad_config,
-                   where + " does not speak as the port of a node does (the port of `http` is another one)"};
+                   where + " is not a peer port (use the node's `port`, not its `http` address)"};
   return handshake;
 }
 

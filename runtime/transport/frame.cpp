@@ -8,8 +8,8 @@ namespace quorate {
 namespace {
 
 std::string too_long(std::uint32_t bytes, std::uint32_t most) {
-  return "it announces a frame of " + std::to_string(bytes) + " bytes, and at most " + std::to_string(most) +
-         " are taken";
+  return "it announced a frame of " + std::to_string(bytes) + " bytes, but at most " + std::to_string(most) +
+         " are allowed";
 }
 
 /// How long a frame behind the handshake may be; nothing where no node sends one with such a head. Messages
@@ -81,14 +81,14 @@ std::optional<std::string> fault_of(const frame_head& head, frame_place place) {
     // The version stands where other frames have their message's number.
     if (head.operation != wanted || head.flags != 0 || head.source != 0 || head.destination != 0 ||
         (head.data == 0) != (wanted == client_handshake) || head.payload_bytes == 0)
-      return "what it says first is not a node's handshake";
+      return "its first frame is not a peer handshake";
     if (head.payload_bytes > handshake_bytes_max)
       return too_long(head.payload_bytes, handshake_bytes_max);
     return std::nullopt;
   }
   const auto most = most_bytes_of(head);
   if (!most)
-    return "it sends a frame that no node sends";
+    return "it sent an invalid frame";
   if (head.payload_bytes > *most)
     return too_long(head.payload_bytes, *most);
   return std::nullopt;

@@ -130,7 +130,7 @@ void transport_guard::sweep() {
 void transport_guard::arrived(scribe_handle scribe) {
   if (silent_.size() >= silent_max) {
     const auto oldest = silent_.front();
-    complain(oldest->address(), "too many connections without a handshake, and it is the oldest of them");
+    complain(oldest->address(), "too many connections without a handshake; closing the oldest");
     forget(*oldest);
     oldest->end();
   }
@@ -198,7 +198,7 @@ bool transport_guard::may_be(const std::string& node, std::string_view principal
       return true;
     other = who->scribe;
   }
-  complain(other->address(), "it says that it is a node whose certificate somebody else has");
+  complain(other->address(), "it claims the identity of a node that has a different certificate");
   other->end();
   return true;
 }

@@ -91,7 +91,7 @@ void peer_handshake::send_roles(const caf::strong_actor_ptr& handshake,
 }
 
 void peer_handshake::refuse(const peer_hello& msg, const std::string& why) {
-  const auto line = "refuses a connection of \"" + msg.name + "\": " + why;
+  const auto line = "refused a connection from \"" + msg.name + "\": " + why;
   if (refusals_.size() < refusals_max && refusals_.insert(line).second)
     shared_->setup.log(severity::warning, line);
 }
@@ -102,31 +102,29 @@ void peer_handshake::on(const peer_hello& msg) {
   if (!msg.handshake)
     return;
   if (msg.version != wire_version)
-    return refuse(msg, "it speaks version " + std::to_string(msg.version) + " and this node version " +
-                           std::to_string(wire_version));
+    return refuse(msg, "it uses wire version " + std::to_string(msg.version) +
+                           ", but this node uses version " + std::to_string(wire_version));
   const auto principal = shared_->guard->principal_of(msg.handshake->node());
   // Whoever has gone can prove nothing any more, and his last words must not stand in another's way.
   if (!principal)
     return;
   if (!principal->empty() && *principal != std::string{node_prefix} + msg.name)
-    return refuse(msg, "its certificate is for " + *principal + ", and it says it is node " + msg.name);
+    return refuse(msg, "its certificate is for " + *principal + ", but it claims to be node " + msg.name);
   if (msg.cluster != s.cluster)
-    return refuse(msg,
-                  "it belongs to cluster \"" + msg.cluster + "\", and this node to \"" + s.cluster + "\"");
+    return refuse(msg, "it belongs to cluster \"" + msg.cluster + "\", but this node belongs to \"" +
+                           s.cluster + "\"");
   if (!expected)
     return refuse(
-        msg,
-        "the spec of this node has no such node (cluster.nodes), and none has joined; start it with --join");
+        msg, "it is not in this node's config file (cluster.nodes) and has not joined; start it with --join");
   const auto node = *expected;
   const auto found = peers_.find(node);
   // An earlier process's last words, or a data directory that was put back from a copy: it has forgotten
   // votes.
   if (const auto newest = newest_.find(node);
       newest != newest_.end() && newest->second.first == msg.disk && msg.boot < newest->second.second)
-    return refuse(msg, "this is start " + std::to_string(msg.boot.value) +
-                           " of its data directory, and start " +
-                           std::to_string(newest->second.second.value) +
-                           " has been here: is the directory an old copy?");
+    return refuse(msg, "it reports boot " + std::to_string(msg.boot.value) +
+                           " of its data directory, but boot " + std::to_string(newest->second.second.value) +
+                           " has already connected: is the directory an old copy?");
   // Before it hears of our roles.
   auto account = shared_->guard->vouch(msg.handshake->node(), peer_standing::member, *principal);
   if (!account && !principal->empty())

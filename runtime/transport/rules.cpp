@@ -127,10 +127,10 @@ frame_verdict own_handles_only(byte_reader in, const frame_parties& parties) {
   caf::binary_deserializer source{nullptr, bytes.data(), bytes.size()};
   Text message;
   if (!source.apply(message))
-    return refuse("it sends a message that cannot be read");
+    return refuse("it sent a message that cannot be read");
   for (const auto& handle : handles_of(message))
     if (handle.node && wire_text(handle.node) != parties.peer)
-      return refuse("it names an actor of another node than the one it began as");
+      return refuse("it referenced an actor on a node other than the one in its handshake");
   return {};
 }
 
@@ -154,7 +154,7 @@ constexpr bool is(caf::type_id_t type) {
 }
 
 frame_verdict not_for_unidentified(caf::type_id_t type) {
-  return refuse("it sends a message " + name_of(type) + " before it has introduced itself");
+  return refuse("it sent a message " + name_of(type) + " before identifying itself");
 }
 
 /// A message of one value: what the two ends of a connection say to each other.
@@ -167,7 +167,7 @@ frame_verdict judge_single(caf::type_id_t type, byte_reader in, const frame_head
     if (is<client_refusal>(type) || is<client_results>(type) || is<client_answers>(type) ||
         is<client_members>(type) || is<client_rows>(type))
       return {};
-    return refuse("it sends a message " + name_of(type) + ", which no client takes");
+    return refuse("it sent a message " + name_of(type) + ", which clients do not accept");
   }
   if (is<client_commands>(type) || is<client_queries>(type) || is<client_withdraw>(type) ||
       is<client_follow>(type))
@@ -175,9 +175,9 @@ frame_verdict judge_single(caf::type_id_t type, byte_reader in, const frame_head
   const auto introduces =
       is<peer_hello>(type) || is<peer_roles>(type) || is<peer_received>(type) || is<client_hello>(type);
   if (!introduces || head.destination != parties.handshake)
-    return refuse("it sends a message " + name_of(type) + ", which no node sends there");
+    return refuse("it sent a message " + name_of(type) + ", which is not allowed for that recipient");
   if (!whole)
-    return refuse("it introduces itself with " + std::to_string(head.payload_bytes) + " bytes");
+    return refuse("it sent an oversized handshake of " + std::to_string(head.payload_bytes) + " bytes");
   if (is<peer_hello>(type))
     return own_handles_only<hello_text>(in, parties);
   if (is<peer_roles>(type))
@@ -193,25 +193,25 @@ frame_verdict judge_message(const frame_head& head, byte_reader in, const frame_
     // CAF asks for each new node's spawn server by itself. Nothing may be spawned here.
     if (head.destination == config_server || head.destination == spawn_server)
       return {fate::swallow, {}};
-    return refuse("it sends a message to a server that no node has");
+    return refuse("it sent a message to an unknown server");
   }
   const auto stages = short_count(in);
   if (stages != 0)
-    return refuse(in.ok() ? "it sends a message that is to be forwarded"
-                          : "it sends a message that cannot be read");
+    return refuse(in.ok() ? "it sent a message to be forwarded, which is not allowed"
+                          : "it sent a message that cannot be read");
   const auto count = short_count(in);
   if (count == 0)
     return {fate::swallow, {}};
   if (!count || *count > 2)
-    return refuse("it sends a message of more values than a node does");
+    return refuse("it sent a message with an invalid number of values");
   const auto first = in.big<caf::type_id_t>();
   const auto second = *count == 2 ? in.big<caf::type_id_t>() : caf::type_id_t{0};
   if (!in.ok())
-    return refuse("it sends a message that cannot be read");
+    return refuse("it sent a message that cannot be read");
   if (first < caf::first_custom_type_id || (*count == 2 && second < caf::first_custom_type_id))
-    return refuse("it sends a message " + name_of(first) + ", which no node sends");
+    return refuse("it sent a message " + name_of(first) + ", which is not allowed on the peer port");
   if (head.data != async_message)
-    return refuse("it sends a request, which no node does");
+    return refuse("it sent a request, which is not allowed on the peer port");
   if (*count == 1)
     return judge_single(first, in, head, parties, standing);
   // What roles say to each other: who sends it stands in front.
@@ -221,16 +221,16 @@ frame_verdict judge_message(const frame_head& head, byte_reader in, const frame_
        second < caf::id_block::quorate_client_more::end);
   if (!is<origin>(first) || introduction || caf::detail::global_meta_object(second) == nullptr ||
       parties.side != transport_side::node || head.destination == parties.handshake)
-    return refuse("it sends a message " + name_of(second) + ", which no node sends there");
+    return refuse("it sent a message " + name_of(second) + ", which is not allowed for that recipient");
   return standing == peer_standing::member ? frame_verdict{} : not_for_unidentified(second);
 }
 
 /// That an actor is watched, or has ended: each side speaks for its own node, to ours.
 frame_verdict judge_notice(const frame_head& head, byte_reader in, const frame_parties& parties) {
   if (in.take(node_id_bytes) != parties.peer || in.take(node_id_bytes) != parties.self || !in.ok())
-    return refuse("it speaks for another node than the one it began as");
+    return refuse("it sent a frame on behalf of a node other than the one in its handshake");
   if (head.operation == monitor_message)
-    return in.at_end() ? frame_verdict{} : refuse("it sends a notice that cannot be read");
+    return in.at_end() ? frame_verdict{} : refuse("it sent a notification that cannot be read");
   // The reason: present, code, category, and a message of texts.
   const auto present = in.big<std::uint8_t>();
   if (present == 1) {
@@ -238,12 +238,12 @@ frame_verdict judge_notice(const frame_head& head, byte_reader in, const frame_p
     static_cast<void>(in.big<caf::type_id_t>());
     const auto contexts = short_count(in);
     if (!contexts || *contexts > down_contexts_max)
-      return refuse("it sends a notice that cannot be read");
+      return refuse("it sent a notification that cannot be read");
     for (std::uint8_t i = 0; i < *contexts; ++i)
       if (!is<std::string>(in.big<caf::type_id_t>()))
-        return refuse("it sends a notice that cannot be read");
+        return refuse("it sent a notification that cannot be read");
   }
-  return in.ok() && present <= 1 ? frame_verdict{} : refuse("it sends a notice that cannot be read");
+  return in.ok() && present <= 1 ? frame_verdict{} : refuse("it sent a notification that cannot be read");
 }
 
 }  // namespace
@@ -287,7 +287,7 @@ frame_verdict judge(const frame_head& head, std::string_view prefix, const frame
   case down_message:
     return judge_notice(head, in, parties);
   default:
-    return refuse("it sends a frame that no node sends");
+    return refuse("it sent an invalid frame");
   }
 }
 

@@ -122,14 +122,14 @@ peer_standing guarded_scribe::standing() const {
 
 bool guarded_scribe::consume_head(caf::execution_unit* context, std::string_view bytes) {
   if (bytes.size() != frame_head_bytes)
-    return refuse("its frames are out of step");
+    return refuse("its frames are out of sequence");
   const auto head = read_frame_head(bytes);
   if (const auto fault = fault_of(head, place()))
     return refuse(*fault);
   switch (head.operation) {
   case operation::taken:
     if (!queue_.acknowledged(head.data, now()))
-      return refuse("it acknowledges what it was not sent");
+      return refuse("it acknowledged data that was never sent");
     publish_account();
     pump();
     return sign_of_life(context);
@@ -138,7 +138,7 @@ bool guarded_scribe::consume_head(caf::execution_unit* context, std::string_view
   case operation::piece:
     // All that a stranger may say is short.
     if (standing() == peer_standing::unidentified)
-      return refuse("it sends a long message before it has introduced itself");
+      return refuse("it sent a fragmented message before identifying itself");
     piece_ = head;
     piece_left_ = head.payload_bytes;
     read_on(piece_left_);
@@ -182,13 +182,13 @@ bool guarded_scribe::consume_piece(caf::execution_unit* context, std::string_vie
       if (const auto fault = fault_of(head, frame_place::later))
         return refuse(*fault);
       if (head.operation != operation::direct_message)
-        return refuse("its frames are out of step");
+        return refuse("its frames are out of sequence");
       frame.begin(head, piece_frame_);
       piece_frame_.clear();
     }
   }
   if (bytes.size() > frame.missing())
-    return refuse("its frames are out of step");
+    return refuse("its frames are out of sequence");
   if (!bytes.empty())
     if (const auto fault = fill(frame, bytes))
       return refuse(*fault);
@@ -204,7 +204,7 @@ bool guarded_scribe::consume_piece(caf::execution_unit* context, std::string_vie
   const auto last = (piece_->flags & last_piece_flag) != 0;
   piece_.reset();
   if (!frame.head() || last != (frame.missing() == 0))
-    return refuse("its frames are out of step");
+    return refuse("its frames are out of sequence");
   write_taken();
   read_head();
   publish_account();
@@ -213,7 +213,7 @@ bool guarded_scribe::consume_piece(caf::execution_unit* context, std::string_vie
 
 std::optional<std::string> guarded_scribe::fill(incoming_frame& frame, std::string_view bytes) {
   if (!frame.add(bytes, standing()))
-    return "all frames that are being received take as much memory as they may";
+    return "the memory limit for incoming frames is reached";
   if (frame.what == incoming_frame::plan::undecided &&
       (frame.missing() == 0 || frame.payload().size() >= frame_prefix_bytes))
     return decide(frame);
@@ -246,11 +246,11 @@ std::optional<std::string> guarded_scribe::begin(std::string_view handshake) {
   const auto may = guard_->may_be(*node, bytes_->principal());
   const auto accepted = side_ == stream_side::accepted;
   if (accepted && (*node == parties_.self || guard_->is_connected(parent(), *node)))
-    return "it says that it is a node that is connected already";
+    return "it claims to be a node that is already connected";
   if (!may)
-    return "it says that it is a node whose certificate somebody else has";
+    return "it claims the identity of a node that has a different certificate";
   if (accepted && !guard_->admit(*this, bytes_->principal()))
-    return "as many nodes are connected as this node takes";
+    return "the limit on connected peers is reached";
   return std::nullopt;
 }
 
