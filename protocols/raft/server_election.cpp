@@ -134,7 +134,7 @@ void server::on(node_id from, const TimeoutNow& msg, out& o) {
 }
 
 void server::lead(out& o) {
-  o.note(severity::info, "became leader in term " + std::to_string(term_));
+  o.note(severity::info, "leads in term " + std::to_string(term_));
   o.count("raft_elections");
   o.set_level("raft_is_leader", 1);
   now_ = standing::leader;

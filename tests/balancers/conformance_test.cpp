@@ -113,9 +113,8 @@ TEST_CASE("options out of range, and names that are not known, are refused") {
     const auto* wrong = std::get_if<failure>(&chosen);
     return wrong ? wrong->message : std::string{};
   };
-  CHECK(message("dice", {}) ==
-        "there is no policy \"dice\"; known: local, random, round_robin, least_connections, power_of_two, "
-        "consistent_hash, rendezvous, adaptive");
+  CHECK(message("dice", {}) == "unknown policy \"dice\"; known: local, random, round_robin, "
+                               "least_connections, power_of_two, consistent_hash, rendezvous, adaptive");
   CHECK(message("consistent_hash", {{"virtual_nodes", "0"}}) ==
         "consistent_hash: option virtual_nodes must be a number from 1 to 1000, not \"0\"");
   CHECK(message("consistent_hash", {{"load_percent", "100"}}) != "");

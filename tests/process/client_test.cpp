@@ -212,10 +212,9 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
     std::uint16_t port;
     std::string words;
   };
-  for (const auto& m :
-       {mistake{"other", cluster.peer_port(1), "this node belongs to cluster \"processes\""},
-        mistake{"processes", cluster.http_port(1), "does not speak as the port of a node does"},
-        mistake{"processes", dead, "nobody answers at 127.0.0.1:" + std::to_string(dead)}}) {
+  for (const auto& m : {mistake{"other", cluster.peer_port(1), "this node belongs to cluster \"processes\""},
+                        mistake{"processes", cluster.http_port(1), "is not a peer port"},
+                        mistake{"processes", dead, "no response from 127.0.0.1:" + std::to_string(dead)}}) {
     client c{{.cluster = m.cluster, .nodes = {{"127.0.0.1", m.port}}, .limits = {.deadline = 60s}}};
     const auto began = std::chrono::steady_clock::now();
     for (const auto reads : {false, true}) {

@@ -64,7 +64,8 @@ void stop_all(process_cluster& cluster) {
       REQUIRE(cluster.stop(n));
 }
 
-constexpr const char* differs = "the spec differs from what was founded, which holds";
+constexpr const char* differs =
+    "the config file differs from the settings fixed at bootstrap, which remain in effect";
 
 TEST_CASE("blank directories found a cluster from specs that list the nodes in different orders") {
   process_cluster cluster;
@@ -101,7 +102,7 @@ TEST_CASE("after founding the order of the nodes means nothing, and nodes more o
   for (std::size_t n = 1; n <= 3; ++n) {
     CHECK(log_of(cluster, n) == "a b c ");
     CHECK(cluster.log_lines(n, differs).size() == 1);
-    CHECK(cluster.log_lines(n, "names n9, not founded").size() == 1);
+    CHECK(cluster.log_lines(n, "lists n9, not among the bootstrapped members").size() == 1);
     CHECK(page_of(cluster, n)["members"].size() == 3);
   }
   // Without one, which is dead.
@@ -112,7 +113,7 @@ TEST_CASE("after founding the order of the nodes means nothing, and nodes more o
   REQUIRE(cluster.wait_healthy(1));
   REQUIRE(cluster.wait_healthy(2));
   append(cluster, 1, "d");
-  CHECK(cluster.log_lines(1, "does not name n3").size() == 1);
+  CHECK(cluster.log_lines(1, "omits n3").size() == 1);
   CHECK(log_of(cluster, 2) == "a b c d ");
   // Whoever dials needs the address of the other, and no more: n1 and n2 dial n3.
   REQUIRE(cluster.stop(1));
@@ -137,8 +138,8 @@ TEST_CASE("founded protocol and machine run, whatever the spec says later, and t
     CHECK(log_of(cluster, n) == "a b ");
     const auto lines = cluster.log_lines(n, differs);
     REQUIRE(lines.size() == 1);
-    for (const auto* part : {"cluster.protocol is \"mencius\" (the spec says \"paxos\")",
-                             "cluster.machine is \"services\" (the spec says \"key_value\")"})
+    for (const auto* part : {"cluster.protocol is \"mencius\" (the config file says \"paxos\")",
+                             "cluster.machine is \"services\" (the config file says \"key_value\")"})
       CHECK_MESSAGE(lines.front().find(part) != std::string::npos, "not named: " << part);
     const auto page = page_of(cluster, n);
     CHECK(page["protocol"] == "mencius");
@@ -212,7 +213,7 @@ TEST_CASE("what was founded and this program does not know is refused by its nam
   const auto line = run.errors.rfind("node_runtime: ");
   REQUIRE(line != std::string::npos);
   CHECK(run.errors.find("abacus", line) != std::string::npos);
-  CHECK(run.errors.find("was founded with", line) != std::string::npos);
+  CHECK(run.errors.find("was bootstrapped with", line) != std::string::npos);
   CHECK(std::ranges::count(run.errors.substr(line), '\n') == 1);
 }
 

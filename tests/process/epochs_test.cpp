@@ -106,11 +106,11 @@ TEST_CASE("a node that waits to join says so to its clients") {
   process_cluster cluster{{.nodes = 2, .founders = 1}};
   INFO(cluster.report());
   cluster.join(2, 1);
-  REQUIRE(cluster.wait_log(2, "nobody answers at"));
+  REQUIRE(cluster.wait_log(2, "no response from"));
   for (const auto* target : {"/healthz", "/cluster", "/log"}) {
     const auto reply = cluster.client(2).get(target);
     REQUIRE(reply);
-    CHECK_MESSAGE(reply->body.find("nobody answers at") != std::string::npos, reply->body);
+    CHECK_MESSAGE(reply->body.find("no response from") != std::string::npos, reply->body);
   }
   cluster.launch(1);
   REQUIRE(wait_page(cluster, 2, R"("member":true)"));
@@ -335,7 +335,7 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   std::ofstream{file, std::ios::binary} << saved->body.substr(0, saved->body.size() - 9);
   cluster.launch(2, {"--restore=" + file.string()});
   CHECK(cluster.await_end(2, 10s) == process_end{2, 0});
-  CHECK(cluster.log_lines(2, "ends too early").size() == 1);
+  CHECK(cluster.log_lines(2, "is truncated").size() == 1);
   REQUIRE(cluster.trouble() == "");
 }
 

@@ -150,7 +150,7 @@ TEST_CASE("random bytes on the port of the nodes are refused in one line") {
       CHECK((noise.size() < 32 || socket.closed_within(5s)));
     }
   }
-  b.expect_said_once("refuses a connection of 127.0.0.1: what it says first is not a node's handshake");
+  b.expect_said_once("refused a connection from 127.0.0.1: its first frame is not a peer handshake");
 }
 
 TEST_CASE("a frame's head that announces too much is refused before it gets its memory") {
@@ -161,13 +161,13 @@ TEST_CASE("a frame's head that announces too much is refused before it gets its 
     auto socket = b.connect();
     CHECK(socket.send(frame(1, 0xffff'ffff)));
     CHECK(socket.closed_within(5s));
-    b.expect_said_once("it announces a frame of 4294967295 bytes, and at most 16384 are taken");
+    b.expect_said_once("it announced a frame of 4294967295 bytes, but at most 16384 are allowed");
   }
   SUBCASE("4 GiB of message behind a good handshake") {
     auto socket = b.connect();
     CHECK(socket.send(handshake(7) + frame(2, 0xffff'ffff, 1)));
     CHECK(socket.closed_within(5s));
-    b.expect_said_once("it announces a frame of 4294967295 bytes, and at most 134217728 are taken");
+    b.expect_said_once("it announced a frame of 4294967295 bytes, but at most 134217728 are allowed");
   }
   SUBCASE("as much as is allowed, which never comes") {
     std::vector<plain_socket> sockets;
@@ -195,13 +195,13 @@ TEST_CASE("frames that would make CAF read what is not there are refused") {
       CHECK(socket.send(frame(static_cast<std::uint8_t>(operation), 0)));
       CHECK(socket.closed_within(5s));
     }
-    b.expect_said_once("what it says first is not a node's handshake");
+    b.expect_said_once("its first frame is not a peer handshake");
   }
   SUBCASE("a message before the handshake") {
     auto socket = b.connect();
     CHECK(socket.send(frame(2, 8, 1) + "12345678"));
     CHECK(socket.closed_within(5s));
-    b.expect_said_once("what it says first is not a node's handshake");
+    b.expect_said_once("its first frame is not a peer handshake");
   }
   SUBCASE("a second handshake of nothing") {
     auto socket = b.connect();
@@ -209,7 +209,7 @@ TEST_CASE("frames that would make CAF read what is not there are refused") {
     second[15] = 1;  // a version
     CHECK(socket.send(handshake(8) + second));
     CHECK(socket.closed_within(5s));
-    b.expect_said_once("it sends a frame that no node sends");
+    b.expect_said_once("it sent an invalid frame");
   }
   SUBCASE("a handshake that cannot be read") {
     auto socket = b.connect();
@@ -231,7 +231,7 @@ void attack(bothered& b) {
     auto socket = b.connect();
     socket.send(shake + frames);
     CHECK(socket.closed_within(5s));
-    b.expect_said_once("refuses a connection of 127.0.0.1: " + line);
+    b.expect_said_once("refused a connection from 127.0.0.1: " + line);
   };
   SUBCASE("exit messages to every number") {
     for (std::uint64_t actor = 1; actor < 100; ++actor) {
@@ -239,43 +239,43 @@ void attack(bothered& b) {
       socket.send(handshake(7) + message_to(actor, exit_message()));
       CHECK(socket.closed_within(5s));
     }
-    b.expect_said_once("it sends a message caf::exit_msg, which no node sends");
+    b.expect_said_once("it sent a message caf::exit_msg, which is not allowed on the peer port");
   }
   SUBCASE("down frames in another node's name") {
     std::string frames;
     for (std::uint64_t actor = 1; actor <= 300; ++actor)
       frames += frame(5, static_cast<std::uint32_t>((third + own + killed()).size()), 0, actor) + third +
                 own + killed();
-    bother(handshake(7), frames, "it speaks for another node than the one it began as");
+    bother(handshake(7), frames, "it sent a frame on behalf of a node other than the one in its handshake");
   }
   SUBCASE("a handshake in another node's name") {
-    bother(handshake_of(third), "", "it says that it is a node that is connected already");
+    bother(handshake_of(third), "", "it claims to be a node that is already connected");
   }
   SUBCASE("a handshake in the node's own name") {
-    bother(handshake_of(own), "", "it says that it is a node that is connected already");
+    bother(handshake_of(own), "", "it claims to be a node that is already connected");
   }
   SUBCASE("monitoring for another node") {
     bother(handshake(7), frame(4, 50, 3) + third + own,
-           "it speaks for another node than the one it began as");
+           "it sent a frame on behalf of a node other than the one in its handshake");
   }
   SUBCASE("a second handshake") {
-    bother(handshake(7), handshake(8), "it sends a frame that no node sends");
+    bother(handshake(7), handshake(8), "it sent an invalid frame");
   }
   SUBCASE("a frame that is to be routed on") {
     const auto payload = stranger + third + exit_message();
     bother(handshake(7),
            frame(3, static_cast<std::uint32_t>(payload.size()), 3, 0, 0, nobody_answers) + payload,
-           "it sends a frame that no node sends");
+           "it sent an invalid frame");
   }
   SUBCASE("a message that is to be forwarded") {
     const auto payload = std::string{'\1'} + big(std::uint64_t{3}) + third + exit_message().substr(1);
-    bother(handshake(7), message_to(3, payload), "it sends a message that is to be forwarded");
+    bother(handshake(7), message_to(3, payload), "it sent a message to be forwarded, which is not allowed");
   }
   SUBCASE("a message to CAF's server for spawning is nothing to complain about") {
     auto socket = b.connect();
     CHECK(socket.send(handshake(7) + message_to(2, exit_message(), 1) + frame(6, 0)));
     CHECK_FALSE(socket.closed_within(500ms));
-    CHECK(b.cluster.log_lines(2, "refuses").empty());
+    CHECK(b.cluster.log_lines(2, "refuse").empty());
     b.append();
     REQUIRE(b.cluster.trouble() == "");
   }
@@ -308,7 +308,7 @@ TEST_CASE("nobody but a node gets its id, also while it is away, and comes befor
   auto stranger = b.connect();
   REQUIRE(stranger.send(handshake_of(id)));
   CHECK(stranger.closed_within(700ms));
-  CHECK(b.cluster.wait_log(2, "it says that it is a node whose certificate somebody else has"));
+  CHECK(b.cluster.wait_log(2, "it claims the identity of a node that has a different certificate"));
   b.cluster.signal(3, SIGCONT);
   REQUIRE(b.cluster.wait_all_healthy());
   b.append();
@@ -328,7 +328,7 @@ TEST_CASE("a long frame that takes longer than `suspect` to arrive is taken whil
   }
   CHECK(socket.send(frame(6, 0)));
   CHECK_FALSE(socket.closed_within(500ms));
-  CHECK(b.cluster.log_lines(2, "refuses").empty());
+  CHECK(b.cluster.log_lines(2, "refuse").empty());
   b.append();
   CHECK(b.cluster.memory_of(2).peak < b.resident + growth_max);
   REQUIRE(b.cluster.trouble() == "");
@@ -406,7 +406,7 @@ TEST_CASE("a node of another cluster is refused by name") {
   foreign.launch(1);
   REQUIRE(foreign.wait_log(1, "serves clients"));
   const std::string line =
-      R"(refuses a connection of "n1": it belongs to cluster "strangers", and this node to "processes")";
+      R"(refused a connection from "n1": it belongs to cluster "strangers", but this node belongs to "processes")";
   REQUIRE(b.cluster.wait_log(2, line));
   std::this_thread::sleep_for(3s);  // it dials again and again
   CHECK_FALSE(foreign.healthy(1));
@@ -439,7 +439,7 @@ TEST_CASE("a data directory that was put back from an old copy does not vote") {
   fs::copy(copy, cluster.data(1), fs::copy_options::recursive);
   cluster.launch(1);
   const std::string line =
-      R"(refuses a connection of "n1": this is start 2 of its data directory, and start 3)";
+      R"(refused a connection from "n1": it reports boot 2 of its data directory, but boot 3)";
   REQUIRE(cluster.wait_log(2, line));
   REQUIRE(cluster.wait_log(3, line));
   std::this_thread::sleep_for(3s);

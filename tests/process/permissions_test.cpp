@@ -66,12 +66,12 @@ TEST_CASE("a data directory that is open to others is used as it is, with one wa
   REQUIRE(fs::create_directory(cluster.data(1)));
   REQUIRE(::chmod(cluster.data(1).c_str(), 0755) == 0);
   REQUIRE(cluster.start());
-  CHECK(cluster.log_lines(1, "open to other users").size() == 1);
+  CHECK(cluster.log_lines(1, "accessible to other users").size() == 1);
   CHECK(fs::status(cluster.data(1)).permissions() == fs::perms{0755});
   REQUIRE(cluster.stop(1));
   REQUIRE(::chmod(cluster.data(1).c_str(), 0700) == 0);
   REQUIRE(cluster.start());
-  CHECK(cluster.log_lines(1, "open to other users").empty());
+  CHECK(cluster.log_lines(1, "accessible to other users").empty());
   REQUIRE(cluster.trouble() == "");
 }
 

@@ -108,7 +108,7 @@ TEST_CASE("a mistake on the command line is named, exit code 2") {
   }
   SUBCASE("a stray word") {
     fixture.words.push_back("verbose");
-    fixture.expect(bad_config, {"stray word", "verbose"});
+    fixture.expect(bad_config, {"unexpected argument", "verbose"});
   }
   SUBCASE("an unknown option") {
     fixture.words.push_back("--data-dirs=x");
@@ -202,17 +202,17 @@ TEST_CASE("an address of another machine is told as what it is, exit code 1") {
   const auto port = std::to_string(fixture.cluster.peer_port(1));
   SUBCASE("for the other nodes") {
     fixture.spoil_spec("host = \"127.0.0.1\", port = " + port, "host = \"192.0.2.1\", port = " + port);
-    fixture.expect(could_not_start, {"192.0.2.1:" + port, "other nodes", "not one of this machine"});
+    fixture.expect(could_not_start, {"192.0.2.1:" + port, "other nodes", "does not belong to this machine"});
   }
   SUBCASE("for the other nodes, bound apart from what they dial") {
     fixture.spoil_spec("host = \"127.0.0.1\", port = " + port,
                        "host = \"127.0.0.1\", listen = \"192.0.2.1:80\", port = " + port);
-    fixture.expect(could_not_start, {"192.0.2.1:80", "other nodes", "not one of this machine"});
+    fixture.expect(could_not_start, {"192.0.2.1:80", "other nodes", "does not belong to this machine"});
   }
   SUBCASE("for clients") {
     const auto http = std::to_string(fixture.cluster.http_port(1));
     fixture.spoil_spec("\"127.0.0.1:" + http, "\"192.0.2.1:" + http);
-    fixture.expect(could_not_start, {"192.0.2.1:" + http, "clients", "not one of this machine"});
+    fixture.expect(could_not_start, {"192.0.2.1:" + http, "clients", "does not belong to this machine"});
   }
   SUBCASE("by a name that nobody knows") {
     fixture.spoil_spec("host = \"127.0.0.1\", port = " + port,

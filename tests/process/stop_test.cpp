@@ -40,7 +40,7 @@ TEST_CASE("a node goes on after signals that mean something to other programs") 
   REQUIRE(cluster.start());
   for (const auto signal : {SIGHUP, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ})
     cluster.signal(1, signal);
-  REQUIRE(cluster.wait_log(1, "goes on after SIGHUP"));
+  REQUIRE(cluster.wait_log(1, "received SIGHUP"));
   CHECK(cluster.healthy(1));
   // Also before it has begun to serve: a terminal may close at any moment.
   CHECK(cluster.stop(1));

@@ -98,7 +98,7 @@ TEST_CASE("a cluster over TLS serves clients with a certificate while a node is 
   without.limits.deadline = 500ms;
   quorate::client stranger{without};
   CHECK(quorate::kv{stranger}.put("k", "x").code == quorate::errc::no_quorum);
-  CHECK(!cluster.log_lines(1, "refuses a connection of 127.0.0.1: it does not speak TLS").empty());
+  CHECK(!cluster.log_lines(1, "refused a connection from 127.0.0.1: it does not speak TLS").empty());
   CHECK(cluster.trouble() == "");
 }
 
@@ -149,9 +149,9 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
     const auto& line = stranger.second;
     CAPTURE(line);
     CHECK(ask(cluster.peer_port(1), who).empty());
-    CHECK(cluster.wait_log(1, "transport refuses a connection of 127.0.0.1: "));
+    CHECK(cluster.wait_log(1, "transport refused a connection from 127.0.0.1: "));
     const auto said = [&] {
-      for (const auto& one : cluster.log_lines(1, "transport refuses"))
+      for (const auto& one : cluster.log_lines(1, "transport refused"))
         if (one.find(line) != std::string::npos)
           return true;
       return false;

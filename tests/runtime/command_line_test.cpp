@@ -60,12 +60,12 @@ TEST_CASE("each mistake on the command line has its one line") {
   CHECK(told({}) == "--config-file is missing");
   CHECK(told({"--config-file=c"}) == "--node is missing");
   CHECK(told({"--config-file=c", "--node=n1"}) == "--data-dir is missing");
-  CHECK(told({"start"}) == "stray word \"start\"");
-  CHECK(told({"--node=n1", "n2"}) == "stray word \"n2\"");
-  CHECK(told({""}) == "stray word \"\"");
-  CHECK(told({"-"}) == "stray word \"-\"");
-  CHECK(told({"--"}) == "stray word \"--\"");
-  CHECK(told({"a\nb"}) == "stray word \"a?b\"");
+  CHECK(told({"start"}) == "unexpected argument \"start\"");
+  CHECK(told({"--node=n1", "n2"}) == "unexpected argument \"n2\"");
+  CHECK(told({""}) == "unexpected argument \"\"");
+  CHECK(told({"-"}) == "unexpected argument \"-\"");
+  CHECK(told({"--"}) == "unexpected argument \"--\"");
+  CHECK(told({"a\nb"}) == "unexpected argument \"a?b\"");
   CHECK(told({"-n", "n1"}) == "unknown option \"-n\"");
   CHECK(told({"--nod=n1"}) == "unknown option \"--nod\"; did you mean --node?");
   CHECK(told({"--config=c"}) == "unknown option \"--config\"");
@@ -79,7 +79,7 @@ TEST_CASE("each mistake on the command line has its one line") {
   CHECK(told({"--node=n1", "--node", "n2"}) == "--node is given twice");
   CHECK(told({"--help=1"}) == "--help takes no value");
   CHECK(told({"--config-file=c", "--node=n1", "--data-dir=d", "--log-level=loud"}) ==
-        "--log-level: \"loud\" is none of trace, debug, info, warn, error, off");
+        "--log-level: \"loud\" is not one of trace, debug, info, warn, error, off");
 }
 
 TEST_CASE("help and version go before every mistake") {
@@ -111,6 +111,7 @@ TEST_CASE("help and version go before every mistake") {
                              "SIGTERM",
                              "SIGINT"})
       CHECK_MESSAGE(text.find(part) != std::string::npos, part);
+    CHECK(text.find("cluster.protocol*") == std::string::npos);  // The key has a default.
   }
   const auto result = parse({"--version"});
   REQUIRE(std::holds_alternative<help_text>(result));
@@ -133,9 +134,8 @@ TEST_CASE("a node that would speak to others in the clear does not start, unless
     const auto failed = check_node(spec, "n1");
     return failed ? failed->message : std::string{};
   };
-  const std::string insecure =
-      "cluster.insecure: n1 listens on 10.0.0.5 without cluster.tls; add it (quorate cert "
-      "init), or write insecure = true";
+  const std::string insecure = "cluster.insecure: n1 listens on 10.0.0.5 without cluster.tls; configure TLS "
+                               "(quorate cert init) or set insecure = true";
   CHECK(message() == insecure);
   spec.insecure = true;
   CHECK(message().empty());

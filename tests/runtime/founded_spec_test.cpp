@@ -71,7 +71,8 @@ std::string refusal(const wire::Founding& list, const std::string& node = "n1") 
   return failed != nullptr ? failed->message : "taken";
 }
 
-constexpr const char* in_front = "the spec differs from what was founded, which holds: ";
+constexpr const char* in_front =
+    "the config file differs from the settings fixed at bootstrap, which remain in effect: ";
 
 }  // namespace
 
@@ -91,16 +92,17 @@ TEST_CASE("a spec with nodes more or less is one line, and members and numbers s
   const auto more = settled(spec_of({"a0", "n1", "n2", "n3", "n4"}), list);
   CHECK(nodes_text(more.spec) == "1 n1 10.0.0.1, 2 n2 10.0.0.2, 3 n3 10.0.0.3, 15384 a0 10.0.0.0 unfounded, "
                                  "15385 n4 10.0.0.4 unfounded");
-  CHECK(more.warning == std::string{in_front} + "cluster.nodes names a0, n4, not founded and no member");
+  CHECK(more.warning ==
+        std::string{in_front} + "cluster.nodes lists a0, n4, not among the bootstrapped members");
   const auto less = settled(spec_of({"n1", "n3"}), list);
   CHECK(nodes_text(less.spec) == "1 n1 10.0.0.1, 2 n2 -, 3 n3 10.0.0.3");
-  CHECK(less.warning == std::string{in_front} +
-                            "cluster.nodes does not name n2, a member still, which this node "
-                            "cannot connect to by itself");
+  CHECK(less.warning ==
+        std::string{in_front} +
+            "cluster.nodes omits n2, still a member, so this node cannot initiate a connection to it");
   const auto both = settled(spec_of({"n1", "n2", "n4"}), list);
   CHECK(nodes_text(both.spec) == "1 n1 10.0.0.1, 2 n2 10.0.0.2, 3 n3 -, 15384 n4 10.0.0.4 unfounded");
   CHECK(has(both.warning, "names n4"));
-  CHECK(has(both.warning, "does not name n3"));
+  CHECK(has(both.warning, "omits n3"));
   CHECK(!has(both.warning, "\n"));
 }
 
@@ -118,9 +120,9 @@ TEST_CASE("founded protocol, options and machine are used, and what the spec say
   CHECK(result.spec.protocol == "mencius");
   CHECK(result.spec.protocol_options == std::map<std::string, std::string>{{"window", "4"}});
   CHECK(result.spec.machine == "append_log");
-  CHECK(result.warning == std::string{in_front} +
-                              "cluster.protocol is \"mencius\" (the spec says \"paxos\"); "
-                              "cluster.machine is \"append_log\" (the spec says \"key_value\")");
+  CHECK(result.warning ==
+        std::string{in_front} + "cluster.protocol is \"mencius\" (the config file says \"paxos\"); "
+                                "cluster.machine is \"append_log\" (the config file says \"key_value\")");
   // These are a node's own matter.
   CHECK(result.spec.balancer == "random");
   CHECK(result.spec.timeouts.request == std::chrono::seconds{9});
@@ -128,10 +130,10 @@ TEST_CASE("founded protocol, options and machine are used, and what the spec say
   spec = spec_of({"n1", "n2", "n3"});
   spec.protocol_options = {{"window", "8"}};
   CHECK(settled(spec, list).warning ==
-        std::string{in_front} + "cluster.mencius.window is 4 (the spec says 8)");
+        std::string{in_front} + "cluster.mencius.window is 4 (the config file says 8)");
   list.clear_options();
   CHECK(settled(spec, list).warning ==
-        std::string{in_front} + "cluster.mencius.window is as it is by default (the spec says 8)");
+        std::string{in_front} + "cluster.mencius.window is the default (the config file says 8)");
   CHECK(settled(spec, list).spec.protocol_options.empty());
 }
 
@@ -151,18 +153,17 @@ TEST_CASE("what was founded and is not known to the program is refused by its na
   auto list = founded_with({"n1", "n2", "n3"});
   CHECK(refusal(list) == "taken");
   list.set_protocol("raft");
-  CHECK(refusal(list) ==
-        "the cluster was founded with cluster.protocol = \"raft\", which this program does not know; it "
-        "knows: mencius, paxos");
+  CHECK(refusal(list) == "the cluster was bootstrapped with cluster.protocol = \"raft\", which this program "
+                         "does not support; supported: mencius, paxos");
   list = founded_with({"n1", "n2", "n3"});
   list.set_machine("ledger");
-  CHECK(has(refusal(list), "cluster.machine = \"ledger\", which this program does not know"));
+  CHECK(has(refusal(list), "cluster.machine = \"ledger\", which this program does not support"));
   list = founded_with({"n1", "n2", "n3"});
   set_option(list, "warp", "9");
-  CHECK(refusal(list) ==
-        "the cluster was founded with options of cluster.mencius that this program does not take: "
-        "warp: unknown option");
-  CHECK(has(refusal(founded_with({"n2", "n3"})), "a founding without \"n1\""));
+  CHECK(refusal(list) == "the cluster was bootstrapped with options for cluster.mencius that this program "
+                         "does not accept: warp: unknown option");
+  CHECK(has(refusal(founded_with({"n2", "n3"})),
+            "the bootstrap record in this data directory does not list \"n1\""));
 }
 
 TEST_CASE("a blank disk leaves the spec as it is, and a damaged one is refused") {

@@ -15,7 +15,7 @@ TEST_CASE("a replica that is behind asks the best peer, and does not begin twice
   CHECK(d.sent_to<wire::Pull>() == std::vector{n3});
   CHECK(d.pulled().from() == 7);
   CHECK(d.pulled().credits() == 4);
-  CHECK(d.notes() == "asks n3 for everything from index 7");
+  CHECK(d.notes() == "asking n3 for all entries from index 7");
   CHECK(d.on(n1, catch_up{log_index{7}, {n2}}) == "");
   // With nobody named, any other member may have it.
   sync_fixture e{n1};
@@ -39,7 +39,7 @@ TEST_CASE("entries go to the replica in order, each chunk gives a credit back, a
     p.behind.on(n1, *done.get<came_to>());
     CHECK(p.behind.sent<wire::Credit>().size() == (i < 3 ? 1 : 0));
   }
-  CHECK(p.behind.notes() == "has caught up to index 10");
+  CHECK(p.behind.notes() == "caught up to index 10");
   p.own.check();
   p.behind.pass(1s);
   p.behind.tick();
@@ -223,7 +223,7 @@ TEST_CASE("a damaged part is counted, and another node is asked, which sends wha
   bytes[9] = static_cast<char>(bytes[9] ^ 1);
   differences[0].body = payload{bytes};
   p.behind.on(n2, differences[0]);
-  CHECK(p.behind.notes() == "a part of the state of n2 is damaged (its checksum differs): asks another node");
+  CHECK(p.behind.notes() == "a snapshot chunk from n2 is damaged (checksum mismatch); trying another node");
   CHECK(p.behind.sent_to<wire::Pull>() == std::vector{n3});
   p.behind.tick();
   CHECK(p.behind.sent<sync_stats>().at(0).wrong_parts == 1);

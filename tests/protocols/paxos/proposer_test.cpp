@@ -203,9 +203,8 @@ TEST_CASE("a slot that holds up others is taken over: what was voted for, what w
   memory_journal disk;
   fixture p{disk, context_of(3)};
   CHECK(p.on(n1, about_slot<px::Takeover>(4)) ==
-        "note takes over slot 4\nsave r\n"
-        "send n1,n2,n3 Prepare{slot: 4 ballot { round: 1 node: 1 }}\n"
-        "set_timer 1 10000us");
+        "note taking over slot 4\nsave r\nsend n1,n2,n3 Prepare{slot: 4 ballot { round: 1 node: 1 "
+        "}}\nset_timer 1 10000us");
   CHECK(p.on(n1, about_slot<px::Takeover>(4)) == "");
   CHECK(has(
       promised(p, 4, {1, n1}),

@@ -16,9 +16,9 @@ TEST_CASE("options of raft that do not fit one another are refused, each in one 
   CHECK(said({}) == "");
   CHECK(said({{"election_timeout_ms", "100"}, {"election_timeout_max_ms", "120"}}) == "");
   CHECK(said({{"election_timeout_ms", "100"}, {"election_timeout_max_ms", "119"}}) ==
-        "raft: election_timeout_max_ms (119) must be a fifth above election_timeout_ms (100) at least");
+        "raft: election_timeout_max_ms (119) must be at least 20% above election_timeout_ms (100)");
   CHECK(said({{"election_timeout_ms", "300"}}) ==
-        "raft: election_timeout_max_ms (300) must be a fifth above election_timeout_ms (300) at least");
+        "raft: election_timeout_max_ms (300) must be at least 20% above election_timeout_ms (300)");
   CHECK(said({{"heartbeat_ms", "76"}}) ==
         "raft: heartbeat_ms (76) must not be above half of election_timeout_ms (150)");
   for (const auto* name :

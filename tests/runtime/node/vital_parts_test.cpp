@@ -141,14 +141,14 @@ TEST_CASE("a role that ends without having been asked to is fatal, with its name
     CHECK(n.words.count() == 0);
     kill(n.find(role));
     CHECK(n.words.wait(std::string{to_string(role)} + (role == role_kind::node ? "" : " g0 e0") +
-                       " has ended, which nobody has asked for: "));
+                       " exited unexpectedly: "));
   }
 }
 
 TEST_CASE("so is the peer handshake actor") {
   lone_node n;
   kill(n.handshake());
-  CHECK(n.words.wait("peer handshake has ended, which nobody has asked for: "));
+  CHECK(n.words.wait("peer handshake exited unexpectedly: "));
 }
 
 TEST_CASE("an exception in a part is an end of it") {
@@ -156,7 +156,7 @@ TEST_CASE("an exception in a part is an end of it") {
   REQUIRE(n.await(role_kind::learner));
   caf::anon_send(caf::actor_cast<caf::actor>(n.find(role_kind::gateway)), origin{},
                  client_replies{{{token{1}, errc::ok, {}}}});
-  CHECK(n.words.wait("gateway g0 e0 has ended, which nobody has asked for: "));
+  CHECK(n.words.wait("gateway g0 e0 exited unexpectedly: "));
 }
 
 TEST_CASE("a node that is told to stop says nothing of its parts") {

@@ -72,7 +72,7 @@ TEST_CASE("a name server that is silent holds nobody up for longer than wanted, 
   name_lookup lookup{server.resolver()};
   const auto begin = clock::now();
   for (int i = 0; i < 5; ++i)
-    CHECK(of(lookup.find("n1", 20ms))[0].find("not known yet") != std::string::npos);
+    CHECK(of(lookup.find("n1", 20ms))[0].find("not resolved yet") != std::string::npos);
   CHECK(clock::now() - begin < 5s);
   // What comes late is for the next one who asks.
   server.answer(true);

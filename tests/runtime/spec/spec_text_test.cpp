@@ -20,13 +20,13 @@ namespace {
 // clang-format off
 const std::vector<mistake> mistakes = {
     {R"("demo")", "demo",
-     R"(2:10: "demo" is not a value (a text needs quotes))"},
+     R"(2:10: "demo" is not a valid value (strings need quotes))"},
     {R"("demo")", "",
      "2:10: cluster.name: has no value on this line"},
     {R"("demo")", R"("demo)",
-     "2:10: the text that begins here has no closing quote on its line"},
+     "2:10: the string that begins here has no closing quote on its line"},
     {R"("demo")", R"("de\qmo")",
-     "2:14: unknown escape sequence in a text"},
+     "2:14: unknown escape sequence in a string"},
     {R"("demo")", R"("demo" "x")",
      "2:17: a comma or a line break is missing before this"},
     {R"(name = "demo")", "name",
@@ -38,9 +38,9 @@ const std::vector<mistake> mistakes = {
     {R"(name = "demo")", R"(= "demo")",
      R"(2:3: unexpected "=")"},
     {R"(name = "demo")", R"(na.me = "demo")",
-     R"(2:3: "na.me" cannot be a key: letters, digits, - and _ (and braces instead of dots))"},
+     R"(2:3: "na.me" is not a valid key: use letters, digits, - and _ (nest with braces, not dots))"},
     {"cluster {", "cluster.x {",
-     R"(1:1: "cluster.x" cannot be a key: letters, digits, - and _ (and braces instead of dots))"},
+     R"(1:1: "cluster.x" is not a valid key: use letters, digits, - and _ (nest with braces, not dots))"},
     {"cluster {", "cluster\n{",
      R"(1:1: stray "cluster": a key needs a value on the same line)"},
     {"7101", "07101",
@@ -60,17 +60,17 @@ const std::vector<mistake> mistakes = {
     {"protocol", "timeouts { request = 9999999999h }\n protocol",
      R"(3:24: "9999999999h" is too long a duration)"},
     {"  ]\n", "",
-     R"(7:1: unexpected "}": what line 4 opens is not closed yet)"},
+     R"(7:1: unexpected "}": the bracket opened on line 4 is not closed yet)"},
     {"  ]\n", "  }\n",
-     R"(7:3: unexpected "}": what line 4 opens is not closed yet)"},
+     R"(7:3: unexpected "}": the bracket opened on line 4 is not closed yet)"},
     {"}\n", "}\n}\n",
-     R"(9:1: unexpected "}": nothing is open)"},
+     R"(9:1: unexpected "}": no matching opening bracket)"},
     {"}\n", "}\nmore\n",
      R"(9:1: stray "more": a key needs a value on the same line)"},
     {"}\n", "} more\n",
      "8:3: a comma or a line break is missing before this"},
     {"}\n", "}\nmore = tru",
-     R"(9:8: "tru" is not a value (a text needs quotes))"},
+     R"(9:8: "tru" is not a valid value (strings need quotes))"},
     {"}\n", "",
      "1:9: cluster is opened here and never closed"},
     {"[", "[,",
@@ -127,10 +127,10 @@ TEST_CASE("each mistake of syntax has its one line with line and column") {
 
 TEST_CASE("bytes that are no text are refused where they stand") {
   CHECK(told(with("\"demo\"", std::string{"\"de\0mo\"", 7})) ==
-        "spec:2:13: byte 0 does not belong into a text");
-  CHECK(told(with("\"demo\"", "\"de\x1bmo\"")) == "spec:2:13: byte 27 does not belong into a text");
-  CHECK(told("\r") == "spec:1:1: byte 13 does not belong into a text");
-  CHECK(told("\x7f") == "spec:1:1: byte 127 does not belong into a text");
+        "spec:2:13: byte 0 is not allowed in a config file");
+  CHECK(told(with("\"demo\"", "\"de\x1bmo\"")) == "spec:2:13: byte 27 is not allowed in a config file");
+  CHECK(told("\r") == "spec:1:1: byte 13 is not allowed in a config file");
+  CHECK(told("\x7f") == "spec:1:1: byte 127 is not allowed in a config file");
   CHECK(told("\xff") == "spec:1:1: stray \"\xff\": a key needs a value on the same line");
 }
 
@@ -161,7 +161,7 @@ TEST_CASE("a text that could exhaust the parser is refused before it gets there"
 
 TEST_CASE("a long word is cut in a message") {
   CHECK(told("cluster { name = " + repeated("x", 1000) + "}") ==
-        "spec:1:18: \"" + repeated("x", 64) + "...\" is not a value (a text needs quotes)");
+        "spec:1:18: \"" + repeated("x", 64) + "...\" is not a valid value (strings need quotes)");
   const auto word = repeated("x", 3'000);
   for (const auto& text :
        {word + " = 1", word + " = 1\n" + word + " = 2", word + " =\n", word + " {\n y =\n}", word + " {",

@@ -211,7 +211,7 @@ TEST_CASE("a directory of version 0.1.0 is refused in one line that says so") {
   overwrite(directory / "identity", text + "checksum " + sum.data() + "\n");
   const auto refused = refusal_of(directory.path());
   CHECK(refused.code == errc::bad_config);
-  CHECK(says(refused, "format 1, made by an older version"));
+  CHECK(says(refused, "format 1, written by an older version"));
 }
 
 TEST_CASE("a start that ends at any of its calls leaves a directory that starts, with a boot of its own") {

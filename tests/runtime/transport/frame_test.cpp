@@ -43,12 +43,12 @@ TEST_CASE("only a handshake of modest size may come first") {
   CHECK(first(1, 40, 0, first_of_dialler) == "");
   CHECK(first(1, handshake_bytes_max, 0, first_of_dialler) == "");
   CHECK(first(0, 200, 3, first_of_listener) == "");
-  CHECK(first(1, handshake_bytes_max + 1, 0, first_of_dialler).find("announces") != std::string::npos);
+  CHECK(first(1, handshake_bytes_max + 1, 0, first_of_dialler).find("announced") != std::string::npos);
   CHECK(first(1, 0xffff'ffff, 0, first_of_dialler).find("4294967295") != std::string::npos);
   for (const auto& wrong : {first(1, 0, 0, first_of_dialler), first(1, 40, 9, first_of_dialler),
                             first(0, 40, 3, first_of_dialler), first(1, 40, 0, first_of_listener),
                             first(0, 0, 3, first_of_listener), first(0, 40, 0, first_of_listener)})
-    CHECK(wrong == "what it says first is not a node's handshake");
+    CHECK(wrong == "its first frame is not a peer handshake");
   for (std::uint8_t operation = 2; operation != 0; ++operation)
     CHECK(first(operation, 40, 0, first_of_dialler) != "");
 }

@@ -107,10 +107,10 @@ TEST_CASE("who is not known may introduce itself, to the peer handshake actor, a
   // Each handle must be one of the sender's own actors.
   for (const auto& payload : {hello, roles, client})
     CHECK(judged(payload, handshake_actor, member, of_node).why ==
-          "it names an actor of another node than the one it began as");
+          "it referenced an actor on a node other than the one in its handshake");
   CHECK(judged(received, handshake_actor, member, of_node).what == fate::pass);
   const auto heartbeat = w.payload(origin{}, wire::Heartbeat{});
-  CHECK(judged(heartbeat, role_actor, unidentified).why.find("before it has introduced itself") !=
+  CHECK(judged(heartbeat, role_actor, unidentified).why.find("before identifying itself") !=
         std::string::npos);
   CHECK(judged(heartbeat, role_actor, peer_standing::client).what == fate::refuse);
   CHECK(judged(heartbeat, role_actor, member).what == fate::pass);
@@ -152,8 +152,9 @@ TEST_CASE("CAF's own messages are refused, from members too") {
   refused(w.payload(caf::unlink_atom_v, w.actor), "unlink_atom");
   refused(w.payload(caf::make_error(caf::sec::runtime_error)), "error");
   refused(w.payload(std::string{"text"}), "string");
-  refused(w.payload(caf::sys_atom_v, caf::get_atom_v, std::string{"info"}), "more values");
-  refused(w.payload(caf::ok_atom_v, std::string{"info"}, w.actor, std::string{"x"}), "more values");
+  refused(w.payload(caf::sys_atom_v, caf::get_atom_v, std::string{"info"}), "invalid number of values");
+  refused(w.payload(caf::ok_atom_v, std::string{"info"}, w.actor, std::string{"x"}),
+          "invalid number of values");
   refused(w.payload(origin{}, std::string{"x"}), "origin");
   refused(w.payload(origin{}, peer_received{}), "peer_received");
   refused(w.payload(origin{}), "origin");
@@ -167,7 +168,7 @@ TEST_CASE("what is forwarded is refused, and what is for CAF's own servers is re
   const auto message = caf::make_message(origin{}, wire::Heartbeat{});
   REQUIRE((sink.apply(stages) && sink.apply(message)));
   const std::string payload{reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-  CHECK(judged(payload, role_actor, member).why == "it sends a message that is to be forwarded");
+  CHECK(judged(payload, role_actor, member).why == "it sent a message to be forwarded, which is not allowed");
   const auto info = w.payload(caf::sys_atom_v, caf::get_atom_v, std::string{"info"});
   auto head = to(2, info);
   head.flags = named_receiver_flag;
