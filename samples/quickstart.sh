@@ -13,16 +13,16 @@ usage() {
   cat <<'TEXT'
 Usage: samples/quickstart.sh [--keep]
 
-Installs what is missing (cmake/setup.sh), builds node_runtime, and starts the three nodes of
-samples/cluster.conf on this machine, on an empty disk, with certificates in certs/. Appends through each of them, reads the log back
-from each, kills one while appends go on, restarts it, and shows that it has caught up; replaces a node whose disk is lost. Then it stops
-what it has started. The first run takes many minutes, for the build; later ones take seconds.
+Installs missing dependencies (cmake/setup.sh), builds node_runtime, and starts the three nodes of
+samples/cluster.conf on this machine, with empty data directories and certificates in certs/.
+Appends and reads through each node, kills and restarts one node under load, replaces a node that
+lost its disk, and stops the cluster. The first run takes many minutes to build; later runs take seconds.
 
-  --keep   leave the three nodes running, and say how to talk to them and how to stop them
-  --help   this text
+  --keep   leave the three nodes running and print commands to use and stop them
+  --help   show this help
 
 Environment:
-  QUORATE_SPEC=FILE           another spec of three nodes, say with other ports
+  QUORATE_SPEC=FILE           use another three-node config file, for example with other ports
   QUORATE_NODE_RUNTIME=FILE   run this node_runtime; install and build nothing
 TEXT
 }
@@ -68,10 +68,10 @@ read_spec() {
 # With certificates in the spec: they are made once, and kept.
 make_certificates() {
   [[ -n "$certs" && ! -e "$certs/ca.pem" ]] || return 0
-  step "Making certificates"
+  step "Creating certificates"
   "$(dirname "$runtime")/quorate" cert --dir="$certs" init "$cluster" "${nodes[@]}" >"$data/certificates" ||
-    die "The certificates cannot be made; the reason is above."
-  say "An authority, one certificate for each node, and the user admin's are in ${certs#"$PWD"/}."
+    die "The certificates could not be created; the reason is above."
+  say "The CA and the certificates for each node and the user admin are in ${certs#"$PWD"/}."
 }
 
 # --- what must not outlive us -----------------------------------------------------------------------
@@ -140,7 +140,7 @@ jobs() {
 }
 
 build() {
-  step "Installing what is missing, and building"
+  step "Installing dependencies and building"
   say "Debian packages and CAF come first, then node_runtime itself, in build/release."
   # It has said why in one sentence.
   . cmake/setup.sh || exit 1
@@ -148,7 +148,7 @@ build() {
   local log=build/release/quickstart.log
   cmake --preset release >"$log" 2>&1 || {
     tail -n 20 "$log" >&2
-    die "CMake could not prepare the build; its last lines are above, the whole is in $log."
+    die "CMake could not prepare the build; its last lines are above, the full log is in $log."
   }
   local command=(cmake --build --preset release --target node_runtime quorate -j "$(jobs)")
   if [[ -t 1 ]]; then
@@ -156,7 +156,7 @@ build() {
   else
     NINJA_STATUS='[%f/%t] ' "${command[@]}" </dev/null 2>&1 | condense 3>"$log" || {
       tail -n 30 "$log" >&2
-      die "The build has failed; its last lines are above, the whole is in $log."
+      die "The build has failed; its last lines are above, the full log is in $log."
     }
   fi
   runtime=build/release/runtime/node_runtime
@@ -204,7 +204,7 @@ await_health() {
     [[ "$answer" != *'"status":"ok"'* ]] || return 0
     sleep 0.1
   done
-  die "$node was not healthy within a minute: ${answer:-no answer}"
+  die "$node was not healthy within a minute: ${answer:-no response}"
 }
 
 # The whole log of one node, an entry a line.
@@ -224,10 +224,10 @@ append_through_each() {
   local node answer body
   for node in "${nodes[@]}"; do
     body="{\"key\":\"greeting\",\"value\":\"hello from $node\"}"
-    answer=$(request "$node" /append_log "$body") || die "$node did not answer an append."
+    answer=$(request "$node" /append_log "$body") || die "$node did not respond to an append."
     say "   $node  POST /append_log $body"
     say "       $answer"
-    [[ "$answer" == *'"status":"success"'* ]] || die "$node did not take an append: $answer"
+    [[ "$answer" == *'"status":"success"'* ]] || die "$node rejected an append: $answer"
   done
 }
 
@@ -235,13 +235,13 @@ compare_logs() {
   step "Reading the log from each node"
   local node
   for node in "${nodes[@]}"; do
-    read_log "$node" linearizable >"$data/$node.entries" || die "$node did not give its log."
+    read_log "$node" linearizable >"$data/$node.entries" || die "$node did not return its log."
   done
   sed 's/^/   /' "$data/${nodes[0]}.entries"
   for node in "${nodes[@]:1}"; do
     cmp -s "$data/${nodes[0]}.entries" "$data/$node.entries" || die "$node and ${nodes[0]} have different logs."
   done
-  say "All three nodes give the same $(wc -l <"$data/${nodes[0]}.entries") entries at the same indices."
+  say "All three nodes return the same $(wc -l <"$data/${nodes[0]}.entries") entries at the same indices."
 }
 
 # Appends one entry after another until told to stop; notes when each was acknowledged, and at which index.
@@ -253,14 +253,14 @@ keep_appending() {
     if [[ "$answer" =~ '"status":"success","index":'([0-9]+) ]]; then
       echo "$EPOCHREALTIME {\"index\":${BASH_REMATCH[1]},\"key\":\"load\",\"value\":\"$node $count\"}"
     else
-      echo "${answer:-no answer}" >>"$data/refused"
+      echo "${answer:-no response}" >>"$data/refused"
     fi
   done >"$data/$node.acknowledged"
 }
 
 kill_one() {
   local victim=${nodes[1]} others=("${nodes[0]}" "${nodes[2]}") node
-  step "Killing $victim while appends go on through ${others[0]} and ${others[1]}"
+  step "Killing $victim while appends continue through ${others[0]} and ${others[1]}"
   for node in "${others[@]}"; do
     keep_appending "$node" &
     appenders+=($!)
@@ -277,7 +277,7 @@ kill_one() {
   for p in "${appenders[@]}"; do while running "$p"; do sleep 0.02; done; done
   appenders=()
 
-  [[ ! -e "$data/refused" ]] || die "An append through a living node has failed: $(head -n 1 "$data/refused")"
+  [[ ! -e "$data/refused" ]] || die "An append through a surviving node failed: $(head -n 1 "$data/refused")"
   local files=("$data/${others[0]}.acknowledged" "$data/${others[1]}.acknowledged") figures
   # Each client waits for one answer before it sends the next, so a gap is a wait of that client.
   figures=$(awk -v died="$died" '
@@ -288,13 +288,13 @@ kill_one() {
   read -r before after gap <<<"$figures"
   ((after > 0)) || die "No append was acknowledged after $victim had died."
   say "$before appends were acknowledged in the second before, and $after in the three seconds after."
-  say "The longest that a client waited from one acknowledgement to the next was about $gap ms."
+  say "The longest gap between a client's acknowledgements was about $gap ms."
 
-  read_log "${others[0]}" linearizable | sort >"$data/entries" || die "${others[0]} did not give its log."
+  read_log "${others[0]}" linearizable | sort >"$data/entries" || die "${others[0]} did not return its log."
   cut -d ' ' -f 2- "${files[@]}" | sort >"$data/expected"
   [[ -z $(comm -13 "$data/entries" "$data/expected") ]] ||
-    die "An acknowledged append does not stand in the log: $(comm -13 "$data/entries" "$data/expected" | head -n 1)"
-  say "Each acknowledged append stands in the log, at the index that its client was told."
+    die "An acknowledged append is missing from the log: $(comm -13 "$data/entries" "$data/expected" | head -n 1)"
+  say "Each acknowledged append is in the log, at the index returned to its client."
 }
 
 restart_one() {
@@ -303,9 +303,9 @@ restart_one() {
   local begun=$EPOCHREALTIME
   start "$node"
   await_health "$node"
-  read_log "$other" linearizable >"$data/$other.entries" || die "$other did not give its log."
+  read_log "$other" linearizable >"$data/$other.entries" || die "$other did not return its log."
   for ((tries = 0; tries < 300; ++tries)); do
-    read_log "$node" local >"$data/$node.entries" || die "$node did not give its log."
+    read_log "$node" local >"$data/$node.entries" || die "$node did not return its log."
     ! cmp -s "$data/$other.entries" "$data/$node.entries" || break
     sleep 0.1
   done
@@ -318,7 +318,7 @@ restart_one() {
 # One call has an empty disk take the place of a lost one.
 replace_one() {
   local node=${nodes[2]} other=${nodes[0]} answer
-  step "Losing the disk of $node, and replacing it"
+  step "Wiping the data of $node and replacing the node"
   kill -KILL "${pid[$node]}"
   while running "${pid[$node]}"; do sleep 0.02; done
   rm -rf "${data:?}/$node"
@@ -341,7 +341,7 @@ read_spec
 refuse_taken_ports
 if [[ -n "${QUORATE_NODE_RUNTIME:-}" ]]; then
   runtime=$QUORATE_NODE_RUNTIME
-  [[ -x "$runtime" ]] || die "QUORATE_NODE_RUNTIME names no program: $runtime."
+  [[ -x "$runtime" ]] || die "QUORATE_NODE_RUNTIME is not an executable: $runtime."
 else
   build
 fi
@@ -357,10 +357,10 @@ fi
 step "Starting three nodes"
 for node in "${nodes[@]}"; do
   start "$node"
-  say "   $node  process ${pid[$node]}, clients on $scheme://${http[$node]}, other nodes on ${host[$node]}:${port[$node]}"
+  say "   $node  process ${pid[$node]}, clients on $scheme://${http[$node]}, peers on ${host[$node]}:${port[$node]}"
 done
 for node in "${nodes[@]}"; do await_health "$node"; done
-say "They have found one another and founded the cluster. Data and logs are in ${data#"$PWD"/}."
+say "The cluster is bootstrapped. Data and logs are in ${data#"$PWD"/}."
 
 append_through_each
 compare_logs
@@ -371,7 +371,7 @@ replace_one
 if [[ $keep == yes ]]; then
   kept=yes
   rm -f "$data"/enough "$data"/*.entries "$data"/*.acknowledged "$data"/entries "$data"/expected
-  step "All of that worked. The cluster is still running"
+  step "All steps succeeded. The cluster is still running"
   pids=
   for node in "${nodes[@]}"; do pids+=" ${pid[$node]}"; done
   one=${http[${nodes[0]}]} two=${http[${nodes[1]}]} three=${http[${nodes[2]}]}
@@ -390,12 +390,12 @@ TEXT
 else
   step "Stopping everything"
   stop_all
-  say "All of that worked: three nodes took appends, one was killed and missed nothing, and all are stopped."
+  say "All steps succeeded: three nodes accepted appends, one was killed and caught up, and all are stopped."
   cat <<'TEXT'
 
-How to go on:
-   samples/quickstart.sh --keep   the same, but the cluster stays up, with curl lines to try
+Next steps:
+   samples/quickstart.sh --keep   run again, keep the cluster up, and print curl commands to try
    tests/run.sh                   build and run all tests
-   README.md                      what it is, and where the HTTP interface and the spec file are described
+   README.md                      overview and links to the manual
 TEXT
 fi

@@ -14,7 +14,7 @@ const Open = () =>
       <i class="sign" aria-hidden="true">!</i>
       <div>
         <h2>Access is open</h2>
-        <p>Whoever reaches this node may do everything, until PUT /access/mode says “users”.</p>
+        <p>Any client that can reach this node has full access. To require authentication, set “users” with PUT /access/mode.</p>
       </div>
     </div>
   </section>`;
@@ -58,7 +58,7 @@ export function Access({me, mayChange}) {
   const token = t =>
     html`<tr key=${t.number}>
       <th scope="row" class="left">${t.user}</th>
-      <td class="left">${t.label ?? (t.login ? "a login" : "")}${t.number === me.token && html` <small>this one</small>`}</td>
+      <td class="left">${t.label ?? (t.login ? "login session" : "")}${t.number === me.token && html` <small>current</small>`}</td>
       <td class="left">${duration(t.expires_in_s * 1000)}</td>
       <td class="act">
         <${Quiet} label="Delete the token ${t.label ?? ""} of ${t.user}" act=${() => actions.deleteToken(t, load)}>Delete…<//>
@@ -72,14 +72,14 @@ export function Access({me, mayChange}) {
         <h2 id="users">Users</h2>
         ${mayChange && html`<button onClick=${() => actions.addUser(allRoles, load)}>Add a user…</button>`}
       </header>
-      <${Table} look="list" head=${["Name", "Roles", "State", "Change"]} none="There are no users.">${users.map(user)}<//>
+      <${Table} look="list" head=${["Name", "Roles", "State", "Actions"]} none="There are no users.">${users.map(user)}<//>
     </section>
     <section aria-labelledby="tokens">
       <header>
         <h2 id="tokens">Tokens</h2>
-        ${users.length > 0 && html`<button onClick=${makeToken}>Make a token…</button>`}
+        ${users.length > 0 && html`<button onClick=${makeToken}>Create a token…</button>`}
       </header>
-      <${Table} look="list" head=${["User", "For", "Ends in", "Change"]} none="There are no tokens.">${tokens.map(token)}<//>
+      <${Table} look="list" head=${["User", "Label", "Expires in", "Actions"]} none="There are no tokens.">${tokens.map(token)}<//>
     </section>
   `;
 }

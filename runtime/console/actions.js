@@ -40,7 +40,7 @@ export function Dialog({title, button, danger, typed, run, children, close}) {
     <form onSubmit=${submit}>
       <h2 id="dialog-title">${title}</h2>
       ${children}
-      ${typed && html`<${Field} name="typed" label="Type “${typed}” to go on" onInput=${e => setName(e.target.value)} />`}
+      ${typed && html`<${Field} name="typed" label="Type “${typed}” to confirm" onInput=${e => setName(e.target.value)} />`}
       <${Failed} text=${failed} />
       <footer>
         <button type="button" onClick=${() => close()}>${button ? "Cancel" : "Close"}</button>
@@ -51,18 +51,18 @@ export function Dialog({title, button, danger, typed, run, children, close}) {
 }
 
 const policies = {
-  local: "to the node that the client has asked",
-  random: "to any node",
-  round_robin: "to one node after the other",
+  local: "to the node that received it",
+  random: "to a random node",
+  round_robin: "to each node in turn",
   least_connections: "to the node with the fewest outstanding commands",
-  power_of_two: "of two nodes drawn at random, to the less busy one",
+  power_of_two: "to the less busy of two random nodes",
   consistent_hash: "to the same node for the same key, unless that one is much busier",
   rendezvous: "to the same node for the same key, however busy",
-  adaptive: "less to nodes that are slow or fail, and back when they recover",
+  adaptive: "away from slow or failing nodes until they recover",
 };
 const protocols = {
-  mencius: "no leader; each node orders what its own clients send",
-  paxos: "no leader; simple, the reference",
+  mencius: "no leader; each node orders its own clients' commands",
+  paxos: "no leader; the simple reference implementation",
   raft: "one node leads; when it fails, writes wait for an election",
 };
 
@@ -70,7 +70,7 @@ function Choice({name, legend, options, now}) {
   const all = Object.entries(now in options ? options : {[now]: "", ...options});
   const one = ([value, text]) => {
     const current = value === now;
-    const title = current ? `${value} (now)` : value;
+    const title = current ? `${value} (current)` : value;
     return html`<${Tick} type="radio" ...${{name, value, title, text}} checked=${current} />`;
   };
   return html`<fieldset><legend>${legend}</legend>${all.map(one)}</fieldset>`;
@@ -92,7 +92,7 @@ const times = [60, 600, 3600, 86_400];
 const passwordLabel = "Password, 8 characters or more";
 
 const changed = ({status, state, detail}) =>
-  status === "accepted" ? `Accepted, and not complete yet: ${[state, detail].filter(Boolean).join(", ")}.` : "";
+  status === "accepted" ? `Accepted and in progress: ${[state, detail].filter(Boolean).join(", ")}.` : "";
 
 export const actions = {
   balancer: ({node, balancer, balancer_options: options}) =>
@@ -100,9 +100,9 @@ export const actions = {
       title: `Change the balancer of ${node}`,
       button: "Change",
       children: html`
-        <p>It decides which node orders the commands that clients send to ${node}.</p>
-        <p>The change holds at once, for ${node} alone, until it stops.</p>
-        <${Choice} name="policy" legend="A command goes" options=${policies} now=${balancer} />
+        <p>The balancer decides which node orders the commands that clients send to ${node}.</p>
+        <p>The change takes effect immediately, on ${node} only, and lasts until it restarts.</p>
+        <${Choice} name="policy" legend="Route each command" options=${policies} now=${balancer} />
         <${Field} name="options" label="Options, such as explore_percent=10" value=${optionsText(options)} />
       `,
       async run(form) {
@@ -111,7 +111,7 @@ export const actions = {
           policy: form.get("policy"),
           ...(Object.keys(wanted).length && {options: wanted}),
         });
-        return `The balancer of ${node} is ${policy} now.`;
+        return `The balancer of ${node} is now ${policy}.`;
       },
     }),
 
@@ -121,9 +121,9 @@ export const actions = {
       title: `Change the log level of ${node}`,
       button: "Change",
       children: html`
-        <p>${told.problem ?? `It is ${told.level} now.`} It goes back by itself. Below info a busy node writes very many lines.</p>
+        <p>${told.problem ?? `The current level is ${told.level}.`} The change reverts automatically. Debug and trace are very verbose.</p>
         <${Select} name="level" label="Level" options=${levels.map(l => [l])} now=${told.level ?? "info"} />
-        <${Select} name="for_s" label="For" options=${times.map(s => [s, duration(s * 1000)])} now=${600} />
+        <${Select} name="for_s" label="Duration" options=${times.map(s => [s, duration(s * 1000)])} now=${600} />
       `,
       async run(form) {
         const level = form.get("level");
@@ -143,13 +143,13 @@ export const actions = {
       danger: true,
       typed: member.name,
       children: html`<ul>
-        ${rest.length > 0 && html`<li>The cluster goes on with ${listed(rest.map(m => m.name))}.</li>`}
+        ${rest.length > 0 && html`<li>The cluster continues with ${listed(rest.map(m => m.name))}.</li>`}
         <li>${spare > 0 ? `It then survives the failure of ${plural(spare, "node")}.` : "If one more node then fails, writes stop."}</li>
-        <li>${member.name} serves nobody any more. Its process may be stopped afterwards.</li>
+        <li>${member.name} stops serving clients. Its process may be stopped afterwards.</li>
       </ul>`,
       run: async () =>
         changed(await remove(`/cluster/nodes/${named(member.name)}?expect=${epoch}`)) ||
-        `${member.name} is no member any more.`,
+        `${member.name} is no longer a member.`,
     });
   },
 
@@ -160,12 +160,12 @@ export const actions = {
       danger: true,
       typed: name,
       children: html`
-        <p>Epoch ${epoch} ends and the next one begins, on all members. Writes wait for a moment meanwhile; none is lost.</p>
+        <p>Epoch ${epoch} ends and the next one begins, on all members. Writes pause briefly; none is lost.</p>
         <${Choice} name="protocol" legend="Protocol" options=${protocols} now=${protocol} />
       `,
       async run(form) {
         const answer = await put(`/cluster/protocol?expect=${epoch}`, {name: form.get("protocol")});
-        return changed(answer) || `The protocol is ${answer.protocol} now, in epoch ${answer.epoch}.`;
+        return changed(answer) || `The protocol is now ${answer.protocol}, in epoch ${answer.epoch}.`;
       },
     }),
 
@@ -188,22 +188,22 @@ export const actions = {
           ...(password && {password}),
         });
         done();
-        return `There is a user ${form.get("name")} now.`;
+        return `User ${form.get("name")} was created.`;
       },
     }),
 
   password: ({name}, done) =>
     open({
-      title: `Give ${name} another password`,
+      title: `Change the password of ${name}`,
       button: "Change",
       children: html`
-        <p>All logins of ${name} end. Tokens that were made for programs stay.</p>
+        <p>All sessions of ${name} are logged out. API tokens remain valid.</p>
         <${Field} name="password" label=${passwordLabel} type="password" required minlength="8" autocomplete="new-password" />
       `,
       async run(form) {
         await put(`/access/users/${named(name)}`, {password: form.get("password")});
         done();
-        return `${name} has another password.`;
+        return `The password of ${name} was changed.`;
       },
     }),
 
@@ -213,7 +213,7 @@ export const actions = {
       button: disabled ? "Enable" : "Disable",
       danger: !disabled,
       children: html`<p>
-        ${disabled ? `${name} may log in again.` : `${name} is refused from now on, on every node. All logins of ${name} end.`}
+        ${disabled ? `${name} may log in again.` : `${name} will be denied access on every node. All sessions of ${name} are logged out.`}
       </p>`,
       async run() {
         await put(`/access/users/${named(name)}`, {disabled: !disabled});
@@ -228,7 +228,7 @@ export const actions = {
       button: `Delete ${name}`,
       danger: true,
       typed: name,
-      children: html`<p>The user and all tokens of ${name} are gone. Programs that use them are refused.</p>`,
+      children: html`<p>The user and all tokens of ${name} will be deleted. Clients that use them lose access.</p>`,
       async run() {
         await remove(`/access/users/${named(name)}`);
         done();
@@ -238,13 +238,13 @@ export const actions = {
 
   addToken: (users, done) =>
     open({
-      title: "Make a token",
-      button: "Make",
+      title: "Create a token",
+      button: "Create",
       children: html`
-        <p>A program that shows it may do what its user may.</p>
+        <p>A token grants the permissions of its user.</p>
         <${Select} name="user" label="User" options=${users.map(u => [u.name])} />
-        <${Field} name="label" label="What it is for" required />
-        <${Select} name="days" label="Good for" options=${[1, 30, 90, 365].map(d => [d, plural(d, "day")])} now=${30} />
+        <${Field} name="label" label="Label" required />
+        <${Select} name="days" label="Valid for" options=${[1, 30, 90, 365].map(d => [d, plural(d, "day")])} now=${30} />
       `,
       async run(form) {
         const {token} = await ask("/access/tokens", {
@@ -254,7 +254,7 @@ export const actions = {
         done();
         // Nobody can be shown it again.
         return {
-          title: "The new token",
+          title: "New token",
           children: html`
             <p>Copy it now: it is shown only once.</p>
             <${Field} label="Token" class="code" readonly value=${token} onFocus=${e => e.target.select()} />
@@ -268,7 +268,7 @@ export const actions = {
       title: `Delete a token of ${user}`,
       button: "Delete",
       danger: true,
-      children: html`<p>Whoever uses ${label ? `“${label}”` : "it"} is refused from now on, on every node.</p>`,
+      children: html`<p>Clients that use ${label ? `“${label}”` : "this token"} will be denied access on every node.</p>`,
       async run() {
         await remove(`/access/tokens/${number}`);
         done();

@@ -86,7 +86,7 @@ async function refresh() {
     page.askedAt = 0;
     if (error.status !== 401) page.problem = error.message;
     // Nobody had to log in until now.
-    else if (page.me) Object.assign(page, {me: null, problem: "Log in to go on."});
+    else if (page.me) Object.assign(page, {me: null, problem: "Log in to continue."});
   }
 }
 
@@ -122,7 +122,7 @@ function Login() {
     try {
       await how();
       await enter();
-      if (!page.me) throw new Error("The node does not know this login yet. Try again.");
+      if (!page.me) throw new Error("The login has not reached this node yet. Try again.");
       run.now?.();
     } catch (error) {
       setFailed(error.message);
@@ -172,12 +172,12 @@ const silent = () => page.askedAt > 0 && Date.now() - page.askedAt > silentAfter
 function Banner() {
   const node = view.cluster?.node ?? location.host;
   if (silent()) {
-    const age = page.heardAt ? ` What you see is ${duration(Date.now() - page.heardAt)} old.` : "";
-    const more = " It is asked again every second; the other members serve this page, too.";
-    return html`<p id="banner" role="alert">${node} does not answer.${age}${more}</p>`;
+    const age = page.heardAt ? ` The data shown is ${duration(Date.now() - page.heardAt)} old.` : "";
+    const more = " Retrying every second. The other members also serve this console.";
+    return html`<p id="banner" role="alert">${node} is not responding.${age}${more}</p>`;
   }
   if (page.problem && view.cluster)
-    return html`<p id="banner" role="alert">${node} has no new figures: ${page.problem}</p>`;
+    return html`<p id="banner" role="alert">${node} returned no new data: ${page.problem}</p>`;
   return null;
 }
 

@@ -54,7 +54,7 @@ function useAnswer() {
 }
 
 const Local = () =>
-  html`<${Tick} name="local" title="This node's copy" text="may be old; answers without a majority, too" />`;
+  html`<${Tick} name="local" title="Local read" text="may be stale; works without a majority" />`;
 const consistency = form => (form.get("local") ? {consistency: "local"} : {});
 const query = fields => "?" + new URLSearchParams(fields);
 
@@ -105,7 +105,7 @@ function Keys() {
   return html`<section aria-labelledby="keys">
     <h2 id="keys">Keys</h2>
     <form class="ask" onSubmit=${submit}>
-      <${Field} name="key" label="Key, or how it begins" />
+      <${Field} name="key" label="Key or prefix" />
       <button class="main" value="list">List</button>
       <button value="read">Read this key</button>
       <${Local} />
@@ -150,12 +150,12 @@ function Entries() {
   return html`<section aria-labelledby="entries">
     <h2 id="entries">Log</h2>
     <form class="ask" onSubmit=${submit}>
-      <${Field} name="from" label="From index" inputmode="numeric" pattern="[0-9]*" placeholder="the newest" />
+      <${Field} name="from" label="From index" inputmode="numeric" pattern="[0-9]*" placeholder="latest" />
       <button class="main">Show</button>
       <${Local} />
     </form>
     <${Failed} text=${list.failed} />
-    ${end > first && html`<p class="dim">There are entries ${number(first)} to ${number(end - 1)}.</p>`}
+    ${end > first && html`<p class="dim">The log contains entries ${number(first)} to ${number(end - 1)}.</p>`}
     ${
       entries &&
       html`<${Table} look="data numbered" head=${["#Index", "Key", "Value"]} none="There are no entries here.">

@@ -48,14 +48,14 @@ export async function ask(path, {method = "GET", body, raw = false, timeout = 10
     });
     if (response.ok) return raw ? response : await response.json();
   } catch {
-    throw new Refused(0, "silent", "The node does not answer.");
+    throw new Refused(0, "silent", "The node is not responding.");
   }
   const told = await response.json().catch(() => ({}));
   if (response.status === 401 && sent && sent === login) {
     keep(null);
-    whenEnded("Your login has ended. Log in again.");
+    whenEnded("Your session has expired or was revoked. Log in again.");
   }
-  throw new Refused(response.status, told.error, told.message ?? `The node answers ${response.status}.`);
+  throw new Refused(response.status, told.error, told.message ?? `The node returned HTTP status ${response.status}.`);
 }
 
 export async function logIn(user, password) {

@@ -12,17 +12,17 @@ const levels = {up: "ok", "catching up": "warn", quarantined: "bad", unreachable
 
 /** What a kind of event is called, how it looks, and what it means. */
 const kinds = {
-  lost: ["unreachable", "bad", "the others hear nothing of this node"],
-  back: ["back", "ok", "the node is heard again"],
+  lost: ["unreachable", "bad", "the other nodes cannot reach this node"],
+  back: ["reachable", "ok", "the node is reachable again"],
   restart: ["restart", "info", "the node's process has started"],
-  revocation: ["held up the others", "warn", "the others decided without this node what they waited for, so that writes go on"],
-  yield: ["helped out", "quiet", "another node was slow, and had this one order its writes"],
+  revocation: ["slots revoked", "warn", "the other nodes revoked this node's pending slots so that writes could continue"],
+  yield: ["hand-off", "quiet", "a slow node handed its writes to this node"],
   election: ["election", "warn", "the members chose a leader"],
-  takeover: ["takeover", "warn", "another node went on with what this one had begun"],
+  takeover: ["takeover", "warn", "another node took over this node's pending proposals"],
   snapshot: ["snapshot", "info", "the node fetched the whole state, since it was far behind"],
   epoch: ["new epoch", "info", "members or protocol have changed"],
-  admin: ["settings changed", "info", "somebody changed something"],
-  certificate: ["certificate", "warn", "a certificate ends soon, or was replaced"],
+  admin: ["settings changed", "info", "an administrator changed a setting"],
+  certificate: ["certificate", "warn", "a certificate expires soon or was replaced"],
   quarantine: ["quarantine", "bad", "the node's state differs from the majority's"],
 };
 const shownEvents = 100;
@@ -56,7 +56,7 @@ export function Glance({view, judged: {level, title, text}, mayChange}) {
       ${figure("rate", "Acknowledged", number(total), "writes/s")}
       ${figure("latency", "Latency", millis(last.p50_ms), "ms p50", `${millis(last.p99_ms)} ms p99`)}
       ${figure("gap", "Longest write gap", number(gap?.gap_ms), "ms", gap && `at ${clock(gap.t, view.now)}`)}
-      ${figure("refused", "Refused or failed", number(last.refused, last.refused > 0 && last.refused < 10 ? 1 : 0), "/s now", failed && `${number(failed)} since ${clock(view.samples[0].t, view.now)}`)}
+      ${figure("refused", "Rejected or failed", number(last.refused, last.refused > 0 && last.refused < 10 ? 1 : 0), "/s now", failed && `${number(failed)} since ${clock(view.samples[0].t, view.now)}`)}
     </dl>
   </section>`;
 }
@@ -78,7 +78,7 @@ function note(view, m) {
   if (m.state === "unreachable" && !m.observer)
     return `for ${duration(view.now - (absences(view, m).at(-1)?.from ?? view.now))}`;
   if (m.observer) return m.purpose;
-  if (m.age > 3000) return Number.isFinite(m.age) ? `figures ${duration(m.age)} old` : "no figures yet";
+  if (m.age > 3000) return Number.isFinite(m.age) ? `metrics ${duration(m.age)} old` : "no metrics yet";
   return m.room && m.room !== "ok" ? `disk ${m.room}` : "";
 }
 
@@ -142,7 +142,7 @@ function Lane({view, member, place, time, chosen, choose}) {
     <button
       class="quiet"
       aria-pressed=${pressed ? "true" : "false"}
-      title="Show only what happened to ${member.name}"
+      title="Show only events for ${member.name}"
       onClick=${() => choose(pressed ? "" : member.name)}
     >
       <${Name} place=${place}>${member.name}<//>
@@ -182,18 +182,18 @@ export function History({view, members}) {
       <h2 id="history">Last ${duration(Math.round((time.to - time.from) / 60_000) * 60_000)}</h2>
       <${Chart} title="Writes/s by node" series=${writes} format=${number} height=${140} stack bare ...${shared} />
       <${Chart} title="Latency, ms" series=${waits} format=${millis} height=${110} ...${shared} />
-      <ul class="lanes" aria-label="Time line of each node">
+      <ul class="lanes" aria-label="Timeline of each node">
         ${members.map((m, place) => html`<${Lane} key=${m.name} member=${m} ...${{view, place, time, chosen, choose}} />`)}
       </ul>
     </div>
     <div class="events">
       <h2 id="events">
-        ${chosen ? `What happened to ${chosen} ` : "What happened"}
+        ${chosen ? `Events for ${chosen} ` : "Events"}
         ${chosen && html`<${Quiet} act=${() => choose("")}>Show all<//>`}
       </h2>
       <ol tabindex="0" aria-labelledby="events">
         ${rows.map(e => html`<${Event} key=${e.t + e.what + e.node} view=${view} e=${e} />`)}
-        ${!rows.length && html`<li class="dim">Nothing yet.</li>`}
+        ${!rows.length && html`<li class="dim">No events yet.</li>`}
       </ol>
     </div>
   </section>`;
@@ -221,7 +221,7 @@ export function Balancer({view, members, mayChange}) {
     ${
       spreads
         ? html`<table class="shares"><tbody>${shown.map(row)}</tbody></table>`
-        : html`<p class="dim">Commands stay at the node that a client asks.</p>`
+        : html`<p class="dim">Commands stay at the node that receives them.</p>`
     }
   </section>`;
 }

@@ -107,37 +107,37 @@ export function membersOf(view) {
 /** One glance: {level: "ok" | "warn" | "bad", title, text}. */
 export function verdict(view, members) {
   const {ok, reason} = view.health;
-  if (!ok) return {level: "bad", title: "Not healthy", text: sentence(reason || "this node gives no reason")};
+  if (!ok) return {level: "bad", title: "Not healthy", text: sentence(reason || "the node reported no reason")};
   const voters = members.filter(m => !m.observer);
   const by = state => voters.filter(m => m.state === state);
   const are = list => `${listed(list.map(m => m.name))} ${list.length > 1 ? "are" : "is"}`;
   const warn = (title, text) => ({level: "warn", title, text});
   // So many of those that serve may fail until there is no majority.
   const spare = by("up").length + by("catching up").length - Math.floor(voters.length / 2) - 1;
-  const margin = spare < 1 ? "If one more fails, writes stop." : `If ${spare === 1 ? "one more fails" : `${number(spare)} more fail`}, writes still go on.`;
+  const margin = spare < 1 ? "If one more fails, writes stop." : `If ${spare === 1 ? "one more fails" : `${number(spare)} more fail`}, writes still continue.`;
 
   const gone = by("unreachable");
   if (gone.length) {
     const since = absences(view, gone[0]).at(-1).from;
     const when = `Since ${clock(since, view.now)} (${duration(view.now - since)}).`;
-    return warn(`Healthy, but ${are(gone)} unreachable`, `${when} Writes go on. ${margin}`);
+    return warn(`Healthy, but ${are(gone)} unreachable`, `${when} Writes continue. ${margin}`);
   }
   const strange = by("quarantined");
   if (strange.length)
     return warn(`Healthy, but ${are(strange)} quarantined`, `Its state differs from the majority's. ${margin}`);
   const late = by("catching up");
-  if (late.length) return warn(`Healthy, ${are(late)} catching up`, `Writes go on. ${margin}`);
+  if (late.length) return warn(`Healthy, ${are(late)} catching up`, `Writes continue. ${margin}`);
   const old = members.find(m => isLow(m.figures?.certificate_days));
   if (old)
     return warn(
       `Healthy, but renew ${old.name}'s certificate`,
-      `It ends in ${plural(old.figures.certificate_days, "day")}.`,
+      `It expires in ${plural(old.figures.certificate_days, "day")}.`,
     );
   const all = voters.length > 1 ? `All ${voters.length} members are up.` : "The only member is up.";
   return {
     level: "ok",
     title: "Healthy",
-    text: `${all} ${spare < 1 ? "If one fails, writes stop." : `If ${spare === 1 ? "one fails" : `${number(spare)} fail`}, writes go on.`}`,
+    text: `${all} ${spare < 1 ? "If one fails, writes stop." : `If ${spare === 1 ? "one fails" : `${number(spare)} fail`}, writes continue.`}`,
   };
 }
 

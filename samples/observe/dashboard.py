@@ -37,11 +37,11 @@ def taken_over():
 # Title, unit, and queries with their legends. Four make a row.
 PANELS = [
     ("Nodes that reach a majority", "none", {
-        f"sum({now('quorate_has_majority')})": "reach it",
+        f"sum({now('quorate_has_majority')})": "with majority",
         f"max({now('quorate_members')})": "members"}),
     ("Write gap", "s", {
-        now("quorate_write_gap_recent_seconds"): "longest of a minute {{instance}}",
-        now("quorate_write_gap_open_seconds"): "under way {{instance}}"}),
+        now("quorate_write_gap_recent_seconds"): "1 min max {{instance}}",
+        now("quorate_write_gap_open_seconds"): "current {{instance}}"}),
     ("Write latency", "s", {
         quantile(0.5, "quorate_http_request_seconds", only=WRITES): "p50 {{instance}}",
         quantile(0.99, "quorate_http_request_seconds", only=WRITES): "p99 {{instance}}"}),
@@ -55,12 +55,12 @@ PANELS = [
     ("Streams and connections", "none", {
         now("quorate_watch_streams"): "streams {{instance}}",
         now("quorate_http_connections"): "connections {{instance}}"}),
-    ("Who held up whom (share of the time)", "percentunit", {
-        rate("quorate_mencius_held_up_seconds_sum", "instance, owner"): "{{owner}} held up {{instance}}"}),
+    ("Time blocked by slot owner", "percentunit", {
+        rate("quorate_mencius_held_up_seconds_sum", "instance, owner"): "{{owner}} blocked {{instance}}"}),
 
-    ("Members behind (batches)", "none", {behind(): "{{peer}}"}),
-    ("Revocations, takeovers or elections a day", "none", {taken_over(): "{{instance}}"}),
-    ("Balancer: commands handed", "ops", {
+    ("Replication lag (batches)", "none", {behind(): "{{peer}}"}),
+    ("Revocations, takeovers or elections per day", "none", {taken_over(): "{{instance}}"}),
+    ("Balancer: commands routed", "ops", {
         rate("quorate_balancer_commands_total", "instance, to"): "{{instance}} → {{to}}"}),
     ("Round trip between members, p99", "s", {
         quantile(0.99, "quorate_peer_rtt_seconds", "instance, peer"): "{{instance}} → {{peer}}"}),
@@ -68,7 +68,7 @@ PANELS = [
     ("Disk sync, p99", "s", {
         quantile(0.99, "quorate_journal_sync_seconds"): "journal {{instance}}",
         quantile(0.99, "quorate_state_flush_seconds"): "state {{instance}}"}),
-    ("On disk", "bytes", {
+    ("Disk usage", "bytes", {
         now("quorate_state_disk_bytes"): "state {{instance}}",
         now("quorate_journal_disk_bytes"): "journal {{instance}}"}),
     ("Free disk above the reserve", "bytes", {
@@ -83,16 +83,16 @@ PANELS = [
         rate("quorate_peer_sent_bytes_total"): "out {{instance}}"}),
     ("Messages dropped", "ops", {
         rate("quorate_peer_dropped_messages_total", "instance, peer"): "{{instance}} → {{peer}}"}),
-    ("Certificates end in", "d", {
+    ("Certificates expire in", "d", {
         f"({now('quorate_tls_certificate_expiry_timestamp_seconds')} - time()) / 86400": "{{certificate}} {{instance}}"}),
 
     ("Memory", "bytes", {now("process_resident_memory_bytes"): "{{instance}}"}),
-    ("Processors used", "none", {rate("process_cpu_seconds_total"): "{{instance}}"}),
-    ("Event loop late, p99", "s", {quantile(0.99, "quorate_http_loop_lag_seconds"): "{{instance}}"}),
+    ("CPU cores used", "none", {rate("process_cpu_seconds_total"): "{{instance}}"}),
+    ("Event loop lag, p99", "s", {quantile(0.99, "quorate_http_loop_lag_seconds"): "{{instance}}"}),
     ("Log lines", "ops", {rate("quorate_log_lines_total", "instance, level"): "{{level}} {{instance}}"}),
 ]
 # Shown as numbers; the others as curves.
-NUMBERS = ["Nodes that reach a majority", "Certificates end in"]
+NUMBERS = ["Nodes that reach a majority", "Certificates expire in"]
 
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 

@@ -1,22 +1,22 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# What wakes somebody up (critical), and what can wait for the morning (warning). README.md says what to do.
+# Critical alerts need immediate action; warnings can wait for working hours. The runbook is in docs/monitoring.md.
 groups:
 - name: quorate
   rules:
-  # Can clients write?
+  # Write availability
   - alert: QuorateNoMajority
     expr: max by (cluster) (quorate_has_majority) == 0 or max by (cluster) (up{job="quorate"}) == 0
     for: 30s
     labels: {severity: critical}
     annotations:
-      summary: "No node of {{ $labels.cluster }} reaches a majority: writes are refused."
-      runbook: samples/observe/README.md#quoratenomajority
+      summary: "No node of {{ $labels.cluster }} reaches a majority: writes are rejected."
+      runbook: docs/monitoring.md#quoratenomajority
   - alert: QuorateWriteGap
     expr: quorate_write_gap_open_seconds > 5
     labels: {severity: critical}
     annotations:
-      summary: "Clients wait at {{ $labels.instance }}, and no write was acknowledged for {{ $value | humanizeDuration }}."
-      runbook: samples/observe/README.md#quoratewritegap
+      summary: "Writes are pending at {{ $labels.instance }}, and none has been acknowledged for {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quoratewritegap
   - alert: QuorateErrors
     expr: |
       sum by (cluster, instance) (rate(quorate_http_requests_total{code=~"5..|429",page!~"GET /(healthz|livez|readyz)"}[5m]))
@@ -25,7 +25,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail."
-      runbook: samples/observe/README.md#quorateerrors
+      runbook: docs/monitoring.md#quorateerrors
   - alert: QuorateFailedCommands
     expr: |
       sum by (cluster, instance) (rate(quorate_commands_total{edge="client",outcome=~"overloaded|no_quorum|unknown_outcome|disk_full|state_differs"}[5m]))
@@ -34,7 +34,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value | humanizePercentage }} of the commands of C++ clients at {{ $labels.instance }} fail."
-      runbook: samples/observe/README.md#quorateerrors
+      runbook: docs/monitoring.md#quorateerrors
   - alert: QuorateSlowWrites
     expr: |
       histogram_quantile(0.99, sum by (cluster, instance, le) (
@@ -42,38 +42,38 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "One write in a hundred at {{ $labels.instance }} takes more than {{ $value | humanizeDuration }}."
-      runbook: samples/observe/README.md#quorateslowwrites
+      summary: "The p99 write latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quorateslowwrites
 
-  # Is every node there, and of use?
+  # Node health
   - alert: QuorateNodeDown
     expr: up{job="quorate"} == 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} does not answer."
-      runbook: samples/observe/README.md#quoratenodedown
+      summary: "{{ $labels.instance }} is not responding."
+      runbook: docs/monitoring.md#quoratenodedown
   - alert: QuorateNotReady
     expr: quorate_ready == 0 and on (cluster) max by (cluster) (quorate_has_majority) == 1
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} runs, and cannot serve, while others do."
-      runbook: samples/observe/README.md#quoratenotready
+      summary: "{{ $labels.instance }} is running but not ready, although the cluster has a majority."
+      runbook: docs/monitoring.md#quoratenotready
   - alert: QuorateRestartsOften
     expr: changes(process_start_time_seconds{job="quorate"}[1h]) >= 3
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} has started {{ $value }} times within an hour."
-      runbook: samples/observe/README.md#quoraterestartsoften
+      runbook: docs/monitoring.md#quoraterestartsoften
   - alert: QuorateDivergence
     expr: increase(quorate_state_divergences_total[1h]) > 0
     labels: {severity: critical}
     annotations:
       summary: "The state of {{ $labels.instance }} differed from that of the majority."
-      runbook: samples/observe/README.md#quoratedivergence
+      runbook: docs/monitoring.md#quoratedivergence
   - alert: QuorateLagging
-    # As one node sees it at one moment; a member that nobody hears is not slow but gone.
+    # Compares indices from one scrape of one node. Unreachable members have their own alert.
     expr: |
       max by (cluster, peer) (
         quorate_log_applied_index - ignoring (peer) group_right quorate_log_member_applied_index
@@ -82,40 +82,40 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.peer }} is {{ $value }} batches behind."
-      runbook: samples/observe/README.md#quoratelagging
+      runbook: docs/monitoring.md#quoratelagging
 
-  # Do the nodes hear one another?
+  # Peer connectivity
   - alert: QuorateMemberUnreachable
     expr: count by (cluster, peer) (quorate_peer_reachable == 0)
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.peer }} is not heard by {{ $value }} of the others."
-      runbook: samples/observe/README.md#quoratememberunreachable
+      summary: "{{ $labels.peer }} is unreachable from {{ $value }} peers."
+      runbook: docs/monitoring.md#quoratememberunreachable
   - alert: QuorateSlowPeer
     expr: histogram_quantile(0.99, sum by (cluster, instance, peer, le) (rate(quorate_peer_rtt_seconds_bucket[5m]))) > 0.15
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "From {{ $labels.instance }} to {{ $labels.peer }} and back takes {{ $value | humanizeDuration }}."
-      runbook: samples/observe/README.md#quorateslowpeer
+      summary: "The p99 round-trip time from {{ $labels.instance }} to {{ $labels.peer }} is {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quorateslowpeer
   - alert: QuorateDroppedMessages
     expr: sum by (cluster, instance, peer) (rate(quorate_peer_dropped_messages_total[5m])) > 10
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} drops {{ $value | humanize }} messages a second for {{ $labels.peer }}."
-      runbook: samples/observe/README.md#quoratedroppedmessages
+      summary: "{{ $labels.instance }} drops {{ $value | humanize }} messages per second for {{ $labels.peer }}."
+      runbook: docs/monitoring.md#quoratedroppedmessages
   - alert: QuorateRevocationStorm
-    # With mencius, or with raft.
+    # Mencius revocations or Raft elections.
     expr: |
       sum by (cluster) (rate(quorate_mencius_revocations_total[5m])) > 1
       or sum by (cluster) (increase(quorate_raft_elections_total[15m])) >= 4
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "Nodes of {{ $labels.cluster }} keep taking over from one another."
-      runbook: samples/observe/README.md#quoraterevocationstorm
+      summary: "Cluster {{ $labels.cluster }} has frequent slot revocations or leader elections."
+      runbook: docs/monitoring.md#quoraterevocationstorm
 
   # Disks
   - alert: QuorateSlowSync
@@ -123,15 +123,15 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to make a write durable."
-      runbook: samples/observe/README.md#quorateslowsync
+      summary: "The p99 journal sync latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quorateslowsync
   - alert: QuorateSlowFlush
     expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(quorate_state_flush_seconds_bucket[15m]))) > 10
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to store a part of the state."
-      runbook: samples/observe/README.md#quorateslowsync
+      summary: "The p99 state flush latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quorateslowsync
   - alert: QuorateDiskFullSoon
     expr: |
       predict_linear(quorate_disk_free_bytes[6h], 24 * 3600) < quorate_disk_reserve_bytes
@@ -139,27 +139,27 @@ groups:
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: "The disk of {{ $labels.instance }} will be at its reserve within a day."
-      runbook: samples/observe/README.md#quoratediskfullsoon
+      summary: "Free disk space at {{ $labels.instance }} will fall to the reserve within a day."
+      runbook: docs/monitoring.md#quoratediskfullsoon
   - alert: QuorateDiskBelowReserve
     expr: quorate_disk_free_bytes < quorate_disk_reserve_bytes
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, less than its reserve."
-      runbook: samples/observe/README.md#quoratediskbelowreserve
+      runbook: docs/monitoring.md#quoratediskbelowreserve
 
-  # Who may come in
+  # Security
   - alert: QuorateCertificateExpires
     expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
     labels: {severity: warning}
     annotations:
-      summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}."
-      runbook: samples/observe/README.md#quoratecertificateexpires
+      summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quoratecertificateexpires
   - alert: QuorateGuessing
     expr: sum by (cluster) (rate(quorate_auth_failures_total[5m])) > 1
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "Somebody guesses passwords or tokens of {{ $labels.cluster }}: {{ $value | humanize }} a second."
-      runbook: samples/observe/README.md#quorateguessing
+      summary: "Possible password or token guessing in {{ $labels.cluster }}: {{ $value | humanize }} authentication failures per second."
+      runbook: docs/monitoring.md#quorateguessing

@@ -121,105 +121,105 @@ tests:
     alertname: QuorateNoMajority
     exp_alerts:
     - exp_labels: {severity: critical, cluster: cut}
-      exp_annotations: {summary: "No node of cut reaches a majority: writes are refused.", runbook: samples/observe/README.md#quoratenomajority}
+      exp_annotations: {summary: "No node of cut reaches a majority: writes are rejected.", runbook: docs/monitoring.md#quoratenomajority}
     - exp_labels: {severity: critical, cluster: gone}
-      exp_annotations: {summary: "No node of gone reaches a majority: writes are refused.", runbook: samples/observe/README.md#quoratenomajority}
+      exp_annotations: {summary: "No node of gone reaches a majority: writes are rejected.", runbook: docs/monitoring.md#quoratenomajority}
   - eval_time: 1h
     alertname: QuorateWriteGap
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
-      exp_annotations: {summary: "Clients wait at n1, and no write was acknowledged for 5.5s.", runbook: samples/observe/README.md#quoratewritegap}
+      exp_annotations: {summary: "Writes are pending at n1, and none has been acknowledged for 5.5s.", runbook: docs/monitoring.md#quoratewritegap}
   - eval_time: 1h
     alertname: QuorateErrors
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "4% of the requests at n1 fail.", runbook: samples/observe/README.md#quorateerrors}
+      exp_annotations: {summary: "4% of the requests at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
   - eval_time: 1h
     alertname: QuorateFailedCommands
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "2% of the commands of C++ clients at n1 fail.", runbook: samples/observe/README.md#quorateerrors}
+      exp_annotations: {summary: "2% of the commands of C++ clients at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
   - eval_time: 1h
     alertname: QuorateSlowWrites
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "One write in a hundred at n1 takes more than 203.8ms.", runbook: samples/observe/README.md#quorateslowwrites}
+      exp_annotations: {summary: "The p99 write latency at n1 is 203.8ms.", runbook: docs/monitoring.md#quorateslowwrites}
   - eval_time: 1h
     alertname: QuorateNodeDown
     exp_alerts:
     - exp_labels: {severity: warning, job: quorate, cluster: demo, instance: n3}
-      exp_annotations: {summary: "n3 does not answer.", runbook: samples/observe/README.md#quoratenodedown}
+      exp_annotations: {summary: "n3 is not responding.", runbook: docs/monitoring.md#quoratenodedown}
     - exp_labels: {severity: warning, job: quorate, cluster: gone, instance: n1}
-      exp_annotations: {summary: "n1 does not answer.", runbook: samples/observe/README.md#quoratenodedown}
+      exp_annotations: {summary: "n1 is not responding.", runbook: docs/monitoring.md#quoratenodedown}
   - eval_time: 1h
     alertname: QuorateNotReady
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n2}
-      exp_annotations: {summary: "n2 runs, and cannot serve, while others do.", runbook: samples/observe/README.md#quoratenotready}
+      exp_annotations: {summary: "n2 is running but not ready, although the cluster has a majority.", runbook: docs/monitoring.md#quoratenotready}
   - eval_time: 1h
     alertname: QuorateRestartsOften
     exp_alerts:
     - exp_labels: {severity: warning, job: quorate, instance: n1}
-      exp_annotations: {summary: "n1 has started 3 times within an hour.", runbook: samples/observe/README.md#quoraterestartsoften}
+      exp_annotations: {summary: "n1 has started 3 times within an hour.", runbook: docs/monitoring.md#quoraterestartsoften}
   - eval_time: 1h
     alertname: QuorateDivergence
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
-      exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: samples/observe/README.md#quoratedivergence}
+      exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: docs/monitoring.md#quoratedivergence}
   - eval_time: 1h
     alertname: QuorateLagging
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, peer: n2}
-      exp_annotations: {summary: "n2 is 11000 batches behind.", runbook: samples/observe/README.md#quoratelagging}
+      exp_annotations: {summary: "n2 is 11000 batches behind.", runbook: docs/monitoring.md#quoratelagging}
   - eval_time: 1h
     alertname: QuorateMemberUnreachable
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, peer: n3}
-      exp_annotations: {summary: "n3 is not heard by 2 of the others.", runbook: samples/observe/README.md#quoratememberunreachable}
+      exp_annotations: {summary: "n3 is unreachable from 2 peers.", runbook: docs/monitoring.md#quoratememberunreachable}
   - eval_time: 1h
     alertname: QuorateSlowPeer
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1, peer: n2}
-      exp_annotations: {summary: "From n1 to n2 and back takes 203.8ms.", runbook: samples/observe/README.md#quorateslowpeer}
+      exp_annotations: {summary: "The p99 round-trip time from n1 to n2 is 203.8ms.", runbook: docs/monitoring.md#quorateslowpeer}
   - eval_time: 1h
     alertname: QuorateDroppedMessages
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1, peer: n2}
-      exp_annotations: {summary: "n1 drops 20 messages a second for n2.", runbook: samples/observe/README.md#quoratedroppedmessages}
+      exp_annotations: {summary: "n1 drops 20 messages per second for n2.", runbook: docs/monitoring.md#quoratedroppedmessages}
   - eval_time: 1h
     alertname: QuorateRevocationStorm
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "Nodes of demo keep taking over from one another.", runbook: samples/observe/README.md#quoraterevocationstorm}
+      exp_annotations: {summary: "Cluster demo has frequent slot revocations or leader elections.", runbook: docs/monitoring.md#quoraterevocationstorm}
     - exp_labels: {severity: warning, cluster: other}
-      exp_annotations: {summary: "Nodes of other keep taking over from one another.", runbook: samples/observe/README.md#quoraterevocationstorm}
+      exp_annotations: {summary: "Cluster other has frequent slot revocations or leader elections.", runbook: docs/monitoring.md#quoraterevocationstorm}
   - eval_time: 1h
     alertname: QuorateSlowSync
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "The disk of n1 takes 203.8ms to make a write durable.", runbook: samples/observe/README.md#quorateslowsync}
+      exp_annotations: {summary: "The p99 journal sync latency at n1 is 203.8ms.", runbook: docs/monitoring.md#quorateslowsync}
   - eval_time: 1h
     alertname: QuorateSlowFlush
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "The disk of n1 takes 26.08s to store a part of the state.", runbook: samples/observe/README.md#quorateslowsync}
+      exp_annotations: {summary: "The p99 state flush latency at n1 is 26.08s.", runbook: docs/monitoring.md#quorateslowsync}
   - eval_time: 1h
     alertname: QuorateDiskFullSoon
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1}
-      exp_annotations: {summary: "The disk of n1 will be at its reserve within a day.", runbook: samples/observe/README.md#quoratediskfullsoon}
+      exp_annotations: {summary: "Free disk space at n1 will fall to the reserve within a day.", runbook: docs/monitoring.md#quoratediskfullsoon}
   - eval_time: 1h
     alertname: QuorateDiskBelowReserve
     exp_alerts:
     - exp_labels: {severity: critical, instance: n2}
-      exp_annotations: {summary: "The disk of n2 has 1GiB left, less than its reserve.", runbook: samples/observe/README.md#quoratediskbelowreserve}
+      exp_annotations: {summary: "The disk of n2 has 1GiB left, less than its reserve.", runbook: docs/monitoring.md#quoratediskbelowreserve}
   - eval_time: 1h
     alertname: QuorateCertificateExpires
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1, certificate: node}
-      exp_annotations: {summary: "The node certificate of n1 ends in 10d 0h 0m 0s.", runbook: samples/observe/README.md#quoratecertificateexpires}
+      exp_annotations: {summary: "The node certificate of n1 expires in 10d 0h 0m 0s.", runbook: docs/monitoring.md#quoratecertificateexpires}
   - eval_time: 1h
     alertname: QuorateGuessing
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "Somebody guesses passwords or tokens of demo: 2 a second.", runbook: samples/observe/README.md#quorateguessing}
+      exp_annotations: {summary: "Possible password or token guessing in demo: 2 authentication failures per second.", runbook: docs/monitoring.md#quorateguessing}

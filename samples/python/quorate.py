@@ -60,7 +60,7 @@ class Cluster:
         if method != "GET":
             fields.setdefault("Idempotency-Key", str(uuid.uuid4()))
         end = time.monotonic() + self.patience
-        why = "there is no node"
+        why = "no node was contacted"
         while time.monotonic() < end:
             try:
                 self.open = self.open or self._connection(self.timeout + 1)

@@ -10,30 +10,30 @@ usage() {
 Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
-  compare    durable writes over HTTP: each protocol and etcd, beside what the machine can do at best
-  failover   kill, freeze, cut off and slow down one of three processes: each protocol and etcd
-  client     durable commands through the C++ client, beside what the machine can do at best
-  kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers, beside etcd
-  sync       an empty node, and one that was away, brought up to a state of 1 GiB while clients write
-  length     ten million entries: appends, reads of the middle, memory, starts, an empty node
-  steady     the tail of latency at half load, throughput after 24 freezes, local reads at one node
-  micro      shell, journal and batches one by one (Google Benchmark)
-  versus     whether this tree is slower than REV: compare and client of both, our own protocols only, in pairs, in one
-             sitting. REV is built with its own scripts in a worktree, which is kept in build/versus/. For throughput
-             and for CPU time per command, at each load and over all: the median of the pairs' ratios and its 90 %
-             interval, and whether it is within 3 % (tests/bench/versus.py says how)
+  compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
+  failover   kill, freeze, partition and slow down one of three processes: each protocol and etcd
+  client     durable commands through the C++ client, compared with the hardware baseline
+  kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers, compared with etcd
+  sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
+  length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
+  steady     tail latency at half load, throughput after 24 freezes, local reads at one node
+  micro      microbenchmarks of the actor shell, journal and batches (Google Benchmark)
+  versus     check for a regression against REV by running compare and client on both builds in alternating pairs
+             (Quorate protocols only). REV is built in a worktree under build/versus/. Reports the median ratio of
+             throughput and of CPU time per command, its 90 % confidence interval, and whether it is within 3 %,
+             per load and overall (see tests/bench/versus.py for the method)
 
-  --pairs N     of versus: so many pairs (default: 10, which take about 25 minutes)
-  --seconds S   of versus: seconds per load (default: 3)
-  --systems LIST  of versus: these protocols only
-  --smoke       only shows that it runs: the figures mean nothing; versus takes two pairs of this tree's own programs
-  --output DIR  where tables and pictures go (default: build/bench)
-  --built DIR   install and build nothing, take the programs of this build directory
-  -- OPTION...  for the program itself: its first lines say which there are
+  --pairs N       versus: run N pairs (default: 10, about 25 minutes)
+  --seconds S     versus: run each load for S seconds (default: 3)
+  --systems LIST  versus: measure only these protocols
+  --smoke         only check that the benchmark runs; versus runs two pairs of this tree's programs
+  --output DIR    write tables and charts to DIR (default: build/bench)
+  --built DIR     use the programs in this build directory; install and build nothing
+  -- OPTION...    pass options to the benchmark program (listed at the top of its source file)
 
-etcd is Debian's package etcd-server: QUORATE_ETCD or the PATH says where it is, else it is downloaded and unpacked
-into the cache folder (QUORATE_CACHE), and not installed. Without it the rest is measured.
-Everything happens on loopback or in network namespaces of its own, and in temporary directories that are removed.
+etcd is taken from QUORATE_ETCD or PATH. Otherwise Debian's etcd-server package is unpacked into the cache
+directory (QUORATE_CACHE) without being installed. If that fails, etcd is skipped.
+Benchmarks use loopback or private network namespaces, and remove their temporary directories.
 END
 }
 
@@ -72,7 +72,7 @@ while (($#)); do
 done
 [[ -n $what ]] || refuse "nothing to measure"
 [[ $what == versus || -z $pairs$seconds$systems ]] || refuse "--pairs, --seconds and --systems are for versus"
-[[ $what != versus || $# == 0 ]] || refuse "versus passes nothing on"
+[[ $what != versus || $# == 0 ]] || refuse "versus accepts no options after --"
 if [[ $what == versus && -z $smoke ]]; then
   rev=$(git rev-parse --quiet --verify "$rev^{commit}") || refuse "there is no such revision"
 fi
@@ -105,7 +105,7 @@ find_etcd() {
   if [[ -x $program ]]; then
     export QUORATE_ETCD=$program
   else
-    echo "run.sh: etcd is left out: Debian's etcd-server could not be fetched" >&2
+    echo "run.sh: skipping etcd: Debian's etcd-server could not be fetched" >&2
   fi
 }
 
@@ -115,7 +115,7 @@ build_revision() {
   if [[ ! -e $place/.git ]]; then
     rm -rf "$place"
     git worktree prune
-    git worktree add --quiet --detach --force "$place" "$1" || refuse "there is no worktree for $1"
+    git worktree add --quiet --detach --force "$place" "$1" || refuse "cannot create a worktree for $1"
     # Older programs round CPU times to two digits, which is more than what is looked for.
     sed -Ei 's/number\(r\.cpu_(seconds|servers|client), [23]\)/number(r.cpu_\1, 5)/' \
       "$place"/tests/bench/{compare,client_load}.cpp
@@ -159,10 +159,10 @@ versus() {
     done
   done < <(tests/bench/versus.py order "$pairs")
   {
-    [[ -n $smoke ]] || echo "This tree after $(git log -1 --format='%h (%s)' "$rev"), before. Load of the machine: $(cut -d' ' -f1-3 /proc/loadavg)."
+    [[ -n $smoke ]] || echo "After: this tree. Before: $(git log -1 --format='%h (%s)' "$rev"). Load average: $(cut -d' ' -f1-3 /proc/loadavg)."
     tests/bench/versus.py "$place"
   } | tee "$output/versus.md"
-  echo "run.sh: written into $output" >&2
+  echo "run.sh: results written to $output" >&2
 }
 
 case "$what" in
@@ -193,4 +193,4 @@ else
   [[ $what != sync ]] || "$built/tests/bench/sync_costs" $smoke --output="$output"
   "$built/tests/bench/${programs[0]}" $smoke --output="$output" "$@"
 fi
-echo "run.sh: written into $output" >&2
+echo "run.sh: results written to $output" >&2

@@ -96,7 +96,7 @@ measure() {
     needed = policy == "local" ? 2 : 2 + 2 / 3
     first = policy == "local" ? 2 : 2 * 1 / 3 + 2 / 3  # over the interface of the first node
     printf "  %.2f copies of each value were sent, %.2f are needed; ", (n > 0 ? total / n / bytes : 0), needed
-    printf "what is needed took %.0f %% of the first link\n", 100 * n * first * bytes * 8 / (rate * 1000 * ms) }'
+    printf "the required traffic used %.0f %% of the first link\n", 100 * n * first * bytes * 8 / (rate * 1000 * ms) }'
   ((lost == 0)) || printf '  connections were lost %d times\n' "$lost"
 }
 

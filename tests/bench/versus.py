@@ -5,12 +5,11 @@
   versus.py order N       the sides of N pairs in the order in which they are measured, one line per pair
   versus.py self-test
 
-All ratios are "worse is larger": CPU time per command after / before, throughput before / after. Of the ratios of all
-pairs the median is given, with its 90 % interval, from order statistics: the k-th smallest and the k-th largest ratio
-hold the median with a probability that the binomial distribution gives, whatever the ratios' distribution; between two
-k's is interpolated (T. Hettmansperger, S. Sheather, "Confidence intervals based on interpolated order statistics",
-1986). "Within 3 %" is said where the bound, 1.03, lies above the interval's lower end: where these pairs do not show that
-it is exceeded.
+Larger ratios are worse: CPU time per command is after / before, and throughput is before / after. The table shows the
+median ratio of all pairs and its distribution-free 90 % confidence interval. The k-th smallest and k-th largest ratios
+enclose the median with a binomial probability, and the interval interpolates between two values of k
+(T. Hettmansperger, S. Sheather, "Confidence intervals based on interpolated order statistics", 1986).
+"Within 3 %" means that the interval's lower end is below 1.03, so the pairs do not demonstrate a larger regression.
 """
 import math
 import pathlib
@@ -48,7 +47,7 @@ def figures_of(program, markdown):
                 continue  # the floor
             out[tuple(row[name] for name in names)] = (float(row[throughput]), sum(float(row[c]) for c in cpu))
         except (KeyError, ValueError) as fault:
-            raise Fault(f"{program}.md is not what this reads: {fault}") from None
+            raise Fault(f"{program}.md has an unexpected format: {fault}") from None
     return out
 
 
@@ -96,7 +95,7 @@ def ratios_of(pairs):
         for program in TABLES:
             before, after = pair["before"].get(program, {}), pair["after"].get(program, {})
             if before.keys() != after.keys():
-                raise Fault(f"{program}: the sides have not measured the same")
+                raise Fault(f"{program}: the two builds measured different loads")
             for key in before:
                 for figure, ratio in (("throughput", before[key][0] / after[key][0]),
                                       ("CPU per command", after[key][1] / before[key][1])):
@@ -104,13 +103,13 @@ def ratios_of(pairs):
                     means.setdefault(figure, []).append(math.log(ratio))
         # Their geometric mean says less about each, and more about all.
         for figure, logs in means.items():
-            out.setdefault(("all of these", figure), []).append(math.exp(sum(logs) / len(logs)))
+            out.setdefault(("overall", figure), []).append(math.exp(sum(logs) / len(logs)))
     return out
 
 
 def table(ratios, bound):
-    rows = [("measured", "figure", "median", "90 % interval", "")]
-    for (what, figure), values in sorted(ratios.items(), key=lambda one: one[0][0] == "all of these"):
+    rows = [("benchmark", "metric", "median", "90 % interval", "")]
+    for (what, figure), values in sorted(ratios.items(), key=lambda one: one[0][0] == "overall"):
         lower, upper, _ = interval(values)
         rows.append((what, figure, f"{median(values):.3f}", f"{lower:.3f} to {upper:.3f}", verdict(values, bound)))
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
@@ -132,7 +131,7 @@ def page(folder, bound):
     ratios = ratios_of(pairs)
     if not ratios:
         raise Fault(f"{folder} has no measurements")
-    return [f"{len(pairs)} pairs, in the order ABBA. Ratios: worse is larger (CPU per command after / before, throughput",
+    return [f"{len(pairs)} pairs, in the order ABBA. Larger ratios are worse (CPU per command after / before, throughput",
             "before / after). Median of the pairs' ratios and its 90 % interval, from interpolated order statistics.",
             ""] + table(ratios, bound)
 
@@ -164,13 +163,13 @@ def self_test():
     assert verdict([1, 1], 1.03).startswith("too few pairs")
 
     text = ("| system | clients | writes/s | CPU s per 10,000 |\n|---|---|---|---|\n"
-            "| paxos | 16 | {} | {} |\n| the floor | 16 | 9000 | |\n")
+            "| paxos | 16 | {} | {} |\n| baseline | 16 | 9000 | |\n")
     sides = [figures_of("compare", text.format(*cells)) for cells in ((1000, "2.00"), (500, "3.00"))]
     assert sides[0] == {("paxos", "16"): (1000, 2)}
     ratios = ratios_of([{"before": {"compare": sides[0]}, "after": {"compare": sides[1]}}])
     # Half as many a second is worse by two, half as much CPU more by one and a half.
     assert ratios[("compare paxos 16", "throughput")] == [2] and ratios[("compare paxos 16", "CPU per command")] == [1.5]
-    assert abs(ratios[("all of these", "throughput")][0] - 2) < 1e-12
+    assert abs(ratios[("overall", "throughput")][0] - 2) < 1e-12
     for wrong in ("", "| a |\n|---|\n| 1 |\n"):
         try:
             figures_of("compare", wrong)

@@ -246,7 +246,7 @@ try {
   await check("a banner says that the serving node is silent, and goes when it is back", async () => {
     mayFail = true;
     await control("stop", "n1");
-    await untilSeen(15, "#banner", "does not answer");
+    await untilSeen(15, "#banner", "is not responding");
     await control("start", "n1");
     await untilGone(60, "#banner");
     for (const node of ["n1", "n2", "n3"]) await untilState(30, node, "up");
@@ -284,7 +284,7 @@ try {
   await check("a token that is taken back while the page is open brings the form back", async () => {
     const {number} = await page.evaluate(() => JSON.parse(sessionStorage.getItem("quorate-login")));
     await ask("DELETE", `/access/tokens/${number}`);
-    await untilSeen(15, ".login [role=alert]", "Your login has ended");
+    await untilSeen(15, ".login [role=alert]", "Your session has expired or was revoked");
     await logIn(password);
     await untilSeen(15, "main section");
   });

@@ -12,11 +12,10 @@ Usage: tests/fuzz/run.sh [SECONDS [TARGET...]]
        tests/fuzz/run.sh --build
 
 Builds the targets (preset fuzz, clang) and runs each for SECONDS (default: QUORATE_FUZZ_SECONDS, else 60), two
-at a time, all of them unless some are named. With --in, SECONDS are for all of them together, but each gets at least
-three, and each begins from the same random seed every time: what CI says is about the change, not about luck.
---build only builds them. What they find on top of tests/fuzz/corpus stays in build/fuzz/corpus. A crash ends it with
-exit code 1 and the command that repeats it; put its input into tests/fuzz/corpus/TARGET, where the usual tests
-(fuzz_test) go through it for ever.
+at a time, all of them unless some are named. With --in, SECONDS is the total for all targets (at least three
+seconds each), and the random seed is fixed so that CI results are repeatable. --build only builds the targets.
+New inputs are kept in build/fuzz/corpus. After a crash, the script prints a command to reproduce it and exits
+with code 1. Add the input to tests/fuzz/corpus/TARGET to make it a regression test (fuzz_test).
 TEXT
     exit 0
     ;;
@@ -28,7 +27,7 @@ case "${1:-}" in
 esac
 seconds=${1:-${QUORATE_FUZZ_SECONDS:-60}}
 shift || true
-[[ $seconds =~ ^[1-9][0-9]*$ ]] || { echo "tests/fuzz/run.sh: $seconds is no number of seconds" >&2; exit 2; }
+[[ $seconds =~ ^[1-9][0-9]*$ ]] || { echo "tests/fuzz/run.sh: $seconds is not a valid number of seconds" >&2; exit 2; }
 
 export QUORATE_CLANG=1
 . cmake/setup.sh || exit 1
@@ -58,7 +57,7 @@ fuzz() {
   tail -n 40 "build/fuzz/$target.log" >&2
   local input
   input=$(sed -n 's/.*Test unit written to //p' "build/fuzz/$target.log" | tail -n 1)
-  echo "$target failed; again with: QUORATE_FUZZ_TARGET=$target $program $input" >&2
+  echo "$target failed; reproduce with: QUORATE_FUZZ_TARGET=$target $program $input" >&2
   return 1
 }
 

@@ -13,6 +13,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SAMPLE = ROOT / "samples/observe"
 TABLE = ROOT / "runtime/docs/metrics.md"
+RUNBOOK = "docs/monitoring.md"
 # What Prometheus adds by itself, or by samples/observe/prometheus.yml.
 SCRAPED = {"job", "cluster", "instance"}
 
@@ -37,7 +38,8 @@ def faults():
         yield f"{TABLE} has {len(known)} metrics: is its form another one?"
     texts = {file.name: file.read_text() for file in SAMPLE.iterdir() if file.is_file()}
     texts["grafana.json"] = "\n".join(query for _, query in queries("1m"))
-    for file in ("rules.yml", "rules_test.yml", "grafana.json", "README.md"):
+    texts[RUNBOOK] = (ROOT / RUNBOOK).read_text()
+    for file in ("rules.yml", "rules_test.yml", "grafana.json", "README.md", RUNBOOK):
         for name, labels in re.findall(r'\b((?:quorate|process)_\w+)(?:\{((?:[^"}]|"[^"]*")*)\})?', texts[file]):
             base = re.sub("_(bucket|sum|count)$", "", name)
             kind, own = known.get(name) or known.get(base, ("", []))
@@ -49,16 +51,16 @@ def faults():
                 yield f"{file}: {name} has no label {label}"
 
     alerts = re.findall(r"alert: (\w+)", texts["rules.yml"])
-    links = re.findall(r"runbook: samples/observe/README\.md#(\S+)", texts["rules.yml"])
-    headings = {line.lstrip("# ").lower().replace(" ", "-") for line in texts["README.md"].splitlines() if line[:1] == "#"}
+    links = re.findall(r"runbook: docs/monitoring\.md#(\S+)", texts["rules.yml"])
+    headings = {line.lstrip("# ").lower().replace(" ", "-") for line in texts[RUNBOOK].splitlines() if line[:1] == "#"}
     expected = re.findall(r"alertname: (\w+),?\s+exp_alerts:\s*(\[\])?", texts["rules_test.yml"])
     if len(links) != len(alerts):
         yield f"rules.yml: {len(alerts)} alerts have {len(links)} runbooks"
     for link in sorted(set(links) - headings):
-        yield f"rules.yml: README.md has no heading {link}"
+        yield f"rules.yml: {RUNBOOK} has no heading {link}"
     for alert in alerts:
-        if alert not in texts["README.md"]:
-            yield f"README.md: says nothing of {alert}"
+        if alert not in texts[RUNBOOK]:
+            yield f"{RUNBOOK}: does not mention {alert}"
         if (alert, "") not in expected:
             yield f"rules_test.yml: {alert} never fires"
         if (alert, "[]") not in expected:

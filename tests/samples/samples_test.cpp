@@ -12,6 +12,7 @@
 #include <csignal>
 #include <cstdio>
 #include <fstream>
+#include <map>
 #include <sstream>
 #include <thread>
 
@@ -124,13 +125,13 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
   }
   auto failed = s.run(program, with({"run", "bad", "--function=fails"}, {files[3]}));
   CHECK(failed.end == badly);
-  CHECK(failed.errors.find("text3: as it is told") != std::string::npos);
+  CHECK(failed.errors.find("text3: deliberate failure") != std::string::npos);
   failed = s.run(program, {"run", "gone", s.files.path() / "nowhere"});
   CHECK(failed.errors.find("nowhere: the file cannot be read") != std::string::npos);
   auto waits = s.begin(program, with({"run", "taken", "--wait-ms=3000"}, {files[3]}));
   std::this_thread::sleep_for(1s);
   failed = s.run(program, with({"run", "taken"}, {files[3]}));
-  CHECK(failed.errors.find("there is a job \"taken\" already") != std::string::npos);
+  CHECK(failed.errors.find("job \"taken\" already exists") != std::string::npos);
   CHECK(waits.wait(30s) == well);
   // An empty file has no words.
   std::ofstream{s.files.path() / "empty"}.close();
@@ -138,7 +139,7 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
   const auto lost =
       run_program({program, "--cluster=processes", "--nodes=127.0.0.1:1", "work"}, s.files.path(), 20s);
   CHECK(lost.end == badly);
-  CHECK_MESSAGE(lost.errors.find("nobody answers at 127.0.0.1:1") != std::string::npos, lost.errors);
+  CHECK_MESSAGE(lost.errors.find("no response from 127.0.0.1:1") != std::string::npos, lost.errors);
 }
 
 TEST_CASE("stream counts every event once, though a producer, a consumer and a node are killed") {
@@ -260,6 +261,34 @@ TEST_CASE(
   trouble.join();
   std::printf("%s", table.c_str());
   CHECK(table.find("learner") != std::string::npos);
+}
+
+TEST_CASE("lease list prints one row per lease") {
+  stage s;
+  const auto lease = [&](words arguments) {
+    arguments.insert(arguments.begin(),
+                     {QUORATE_COMMAND, "--endpoints=" + s.addresses(&process_cluster::http_port), "lease"});
+    const auto result = run_program(arguments, s.files.path());
+    REQUIRE_MESSAGE(result.end == well, result.errors);
+    return result.output;
+  };
+  CHECK(lease({"list"}) == "");
+  std::map<std::string, std::uint64_t> granted;
+  for (const auto ttl_ms : {600'000U, 700'000U, 800'000U})
+    granted[lease({"grant", std::to_string(ttl_ms)})] = ttl_ms;
+  REQUIRE(granted.size() == 3);
+
+  std::istringstream table{lease({"list"})};
+  for (std::string line; std::getline(table, line);) {
+    CAPTURE(line);
+    std::string id;
+    std::uint64_t remaining_ms = 0;
+    std::istringstream{line} >> id >> remaining_ms;
+    CHECK(remaining_ms > 0);
+    CHECK(line.ends_with("\t" + std::to_string(granted.at(id))));
+    granted.erase(id);
+  }
+  CHECK(granted.empty());
 }
 
 TEST_CASE("the Python client loses nothing while a node is killed") {

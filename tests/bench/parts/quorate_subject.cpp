@@ -41,7 +41,7 @@ stream_factory quorate_subject::streams() const {
 }
 
 std::size_t quorate_subject::leader() {
-  constexpr std::string_view words = "leads in term ";
+  constexpr std::string_view words = "became leader in term ";
   std::size_t leader = 0;
   std::uint64_t latest = 0;
   for (std::size_t n = 1; n <= cluster_.size(); ++n)

@@ -108,11 +108,11 @@ TEST_CASE("whoever cannot prove who he is is refused with his own sentence, and 
     std::string words;
   };
   const stranger strangers[] = {
-      {"nobody", {"", {"host"}}, "its certificate names no spiffe:// identity"},
+      {"nobody", {"", {"host"}}, "its certificate has no spiffe:// identity"},
       {"two", {"spiffe://demo/node/n2,URI:spiffe://demo/node/n3", {}}, "more than one identity"},
-      {"elsewhere", {"spiffe://prod/node/n2", {}}, "and this cluster is spiffe://demo"},
+      {"elsewhere", {"spiffe://prod/node/n2", {}}, "but this cluster is spiffe://demo"},
       {"thing", {"spiffe://demo/thing/n2", {}}, "neither a node nor a user"},
-      {"old", {"spiffe://demo/node/n2", {}, hours{1}, hours{-48}}, "has expired on "},
+      {"old", {"spiffe://demo/node/n2", {}, hours{1}, hours{-48}}, ".pem expired on "},
       {"early", {"spiffe://demo/node/n2", {}, hours{48}, hours{24}}, "certificate is not yet valid"},
   };
   const auto judge = [&](const tls_files& files, const std::string& cluster, const std::string& words) {
@@ -133,10 +133,10 @@ TEST_CASE("whoever cannot prove who he is is refused with his own sentence, and 
   };
   for (const auto& s : strangers)
     CHECK_MESSAGE(judge(all.issue(s.name, s.wanted), "demo", s.words), s.name);
-  CHECK(judge(all.issue("prod", {"spiffe://prod/node/n2", {}}), "prod", "and this cluster is spiffe://demo"));
+  CHECK(judge(all.issue("prod", {"spiffe://prod/node/n2", {}}), "prod", "but this cluster is spiffe://demo"));
   // Signed by somebody else: who has his own authority's file believes in himself.
   auto foreign = others.issue("n2", {"spiffe://demo/node/n2", {}});
-  CHECK(judge(foreign, "demo", "it does not accept this node's certificate"));
+  CHECK(judge(foreign, "demo", "the peer does not accept this node's certificate"));
   foreign.ca = all.place.path() / "ca.pem";
   CHECK(judge(foreign, "demo", "is not signed by"));
 
@@ -148,7 +148,7 @@ TEST_CASE("whoever cannot prove who he is is refused with his own sentence, and 
   REQUIRE(::send(pair.ends[0], "GET / HTTP/1.1\r\n\r\n", 18, 0) == 18);
   std::array<char, 100> part{};
   CHECK(b->read(part.data(), part.size()).what == transfer::outcome::failed);
-  CHECK(why == "it does not speak TLS");
+  CHECK(why == "the peer does not speak TLS");
 }
 
 TEST_CASE("a client shows its certificate, and nobody takes it for a node") {
@@ -200,7 +200,7 @@ TEST_CASE("a client may show a token instead, and nothing of it is read before t
       std::array<char, 100> part{};
       for (int i = 0; i < 100 && client_heard.empty(); ++i)
         static_cast<void>(a->read(part.data(), part.size()));
-      CHECK(client_heard == "it does not accept this token");
+      CHECK(client_heard == "the server does not accept this token");
       return node_heard;
     }
     const auto [at_a, at_b] = talk(*a, *b, std::string(100'000, 'q'), "short");
@@ -279,7 +279,8 @@ TEST_CASE("of two authorities each revokes what it has signed, and half a change
   std::ofstream{ca + ".key"} << good;
 
   REQUIRE_FALSE(replace_authority(ca));
-  CHECK(replace_authority(ca)->message.find("forget the old one first") != std::string::npos);
+  CHECK(replace_authority(ca)->message.find("run quorate cert authority --forget-old first") !=
+        std::string::npos);
   const auto after = all.issue("after", {"spiffe://demo/node/n1", {}});
   const auto accepted = [&](tls_files files) {
     files.crl = all.place.path() / "crl.pem";
