@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Sourced: leaves the path of clang's tool $1 (clang-format, clang-tidy) in $tool; nothing is built with it, so
-# cmake/setup.sh does not install it. Version 14 only: another one wants other line breaks. Where there is none it is
+# cmake/setup.sh installs it only for tests. Version 14 only: another one wants other line breaks. Where there is none it is
 # downloaded and unpacked into the cache folder (QUORATE_CACHE), and not installed. Fails where it cannot be had.
 find_tool() {
   local name=$1
@@ -32,4 +32,4 @@ find_tool() {
 }
 
 # Tells CTest that a test was left out (SKIP_RETURN_CODE).
-leave_out() { echo "$1 is left out: $2"; exit 77; }
+leave_out() { echo "SKIPPED: $1: $2"; exit 77; }

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Plans and runs clang-tidy."""
+import re
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+from compile_database import CompileDatabase
+from result_cache import Check
+from source_files import HEADER_SUFFIXES, ROOT, is_test
+from toolchain import debian_tool, execute, filtered_findings, version
+
+PROGRAM = "clang-tidy-14"
+CONFIG_FILE = ROOT / ".clang-tidy"
+DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\S+)\]$"
+
+
+def clang_tidy(files: list[Path], flags: list[str]) -> str:
+    """Compiles the first file and reports the findings in all of them."""
+    def keep(diagnostic: re.Match[str]) -> bool:
+        # Code that does not compile is not analyzed, so a compiler error counts wherever it is.
+        if not diagnostic["file"] or diagnostic["check"] == "clang-diagnostic-error":
+            return True
+        return (ROOT / diagnostic["file"]).resolve() in files
+
+    # Each assertion multiplies the paths through a test, so a deep analysis would always exhaust its budget.
+    analysis = "mode=shallow,max-nodes=10000" if is_test(files[0]) else "mode=deep,max-nodes=50000"
+    language = "c++-header" if files[0].suffix in HEADER_SUFFIXES else "c++"
+    result = execute(debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
+                     files[0], "--", "-x", language, "-w", *flags,
+                     "-Xclang", "-analyzer-config", "-Xclang", analysis)
+    return filtered_findings(result, DIAGNOSTIC, keep)
+
+
+def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
+    """Yields a check for each .cpp file, and for each header that none of them includes."""
+    database = CompileDatabase(build)
+    covered: set[Path] = set()
+    for path in sorted(selected, key=lambda file: file.suffix in HEADER_SUFFIXES):
+        includes = database.includes(path)
+        if path.suffix not in HEADER_SUFFIXES:
+            covered |= includes
+        elif path in covered:
+            continue
+        files = [path, *sorted(includes & new)]
+        flags = database.flags(path)
+        yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)], [version(PROGRAM), *flags],
+                    partial(clang_tidy, files, flags))
