@@ -196,7 +196,7 @@ access_rules::result access_rules::answer(const principal_view& who, std::string
                                           const store_view& view) const {
   access::Query asked;
   if (!asked.ParseFromArray(query.data(), static_cast<int>(query.size())))
-    return {errc::invalid_command, "This query about users cannot be read."};
+    return {errc::invalid_command, "The access control query is malformed."};
   access::Page page;
   page.set_judged(judged_);
   if (asked.what() == access::Query::NOTHING)

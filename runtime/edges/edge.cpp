@@ -20,20 +20,20 @@ const payload not_ordered_in_time{"the command could not be ordered by its deadl
                                   "members up?); it was not and will "
                                   "not be executed"};
 const payload not_read_in_time{
-    "the read could not be made sure of by its deadline (is a majority of the members up?)"};
-const payload no_cluster_yet{"this node has no cluster yet; the request was not and will not be executed"};
+    "the read could not be confirmed by its deadline (is a majority of the members up?)"};
+const payload no_cluster_yet{
+    "this node has not joined a cluster yet; the request was not and will not be executed"};
 const payload nobody_knows{
     "the deadline has passed; the command may or may not have been executed, and may still be"};
-const payload nobody_has_a_majority{"neither this node nor any that it reaches hears a majority of the "
-                                    "members; the request was not and will not be "
-                                    "executed (with wait=true it waits for its deadline)"};
-const payload no_room{"fewer than a majority of the members could take a write above the reserve of their "
-                      "disks; the command was not "
-                      "and will not be executed"};
+const payload nobody_has_a_majority{
+    "neither this node nor its reachable peers can reach a majority of the members; the request was not and "
+    "will not be executed (use wait=true to wait until the deadline)"};
+const payload no_room{"fewer than a majority of the members have free disk space above the reserve; the "
+                      "command was not and will not be executed"};
 /// The number of a service, which a gateway has put in front of the body, does not count.
-const payload too_long{"a command may have " + std::to_string(limits::command_bytes_max) +
-                       " bytes, its key " + std::to_string(limits::key_bytes_max)};
-const payload full{"this node has as many unanswered requests as it may have; the command was not executed"};
+const payload too_long{"a command is limited to " + std::to_string(limits::command_bytes_max) +
+                       " bytes and its key to " + std::to_string(limits::key_bytes_max)};
+const payload full{"too many pending requests on this node; the command was not executed"};
 
 }  // namespace
 
@@ -75,7 +75,7 @@ std::pair<errc, payload> edge::judge(const client_request& r) const {
       (r.key.size() > limits::key_bytes_max || r.key.size() + r.body.size() > limits::command_bytes_max + 1))
     return {errc::too_large, too_long};
   if (r.idempotency.size() > limits::idempotency_bytes_max)
-    return {errc::too_large, payload{"an idempotency key, with who has sent it, may have " +
+    return {errc::too_large, payload{"an idempotency key, including the user name, is limited to " +
                                      std::to_string(limits::idempotency_bytes_max) + " bytes"}};
   if (r.kind == request_kind::read && may_.majority_lost && !r.wait)
     return {errc::no_quorum, nobody_has_a_majority};

@@ -2,6 +2,7 @@
 #include "runtime/edges/reply_router.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/messages/stored_texts.hpp"
 
 #include <algorithm>
 
@@ -16,6 +17,8 @@ void reply_router::add(edge_id edge, sink to) {
 void reply_router::deliver(std::vector<client_reply> replies) const {
   if (replies.empty())
     return;
+  for (auto& r : replies)
+    translate_error(r.code, r.body);
   const auto first = edge_of(replies.front().id);
   const auto same = [&](const client_reply& r) { return edge_of(r.id) == first; };
   // Mostly one edge has asked for all of it, and nothing is sorted.

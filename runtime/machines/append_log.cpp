@@ -271,15 +271,15 @@ std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes) {
 machine_answer append_log::query(std::string_view request, const store_view& view) const {
   auto wanted = decode_log_query(request);
   if (!wanted)
-    return {errc::invalid_command, "The query is not one that an append log can read."};
+    return {errc::invalid_command, "The append log cannot parse this query."};
   const auto ends = ends_of(view);
   if (!ends)
     return damaged_ends;
   if (wanted->from_first)
     wanted->from = ends->first;
   if (wanted->from < ends->first)
-    return {errc::compacted,
-            "The log begins at entry " + std::to_string(ends->first) + ": what was before it is forgotten."};
+    return {errc::compacted, "The log begins at entry " + std::to_string(ends->first) +
+                                 ": earlier entries have been trimmed."};
   // A reader that stands beyond the end, of a node that is behind, goes on where there will be something to read.
   if (wanted->from >= ends->count)
     return {errc::ok, log_page_writer{}.finish(ends->first, ends->count, ends->count)};

@@ -35,7 +35,7 @@ std::unique_ptr<state_machine> make_services() {
 
 std::vector<machine_row>& all() {
   static std::vector<machine_row> rows{
-      {several, "append_log and key_value beside each other, with what a program adds", make_services},
+      {several, "append_log, key_value and any custom services, side by side", make_services},
       {"append_log", "a log of JSON values, over POST /append_log and GET /log",
        [] { return std::make_unique<append_log>(); }},
       {"key_value", "an ordered map with revisions, transactions and leases",
@@ -60,22 +60,21 @@ const machine_row* find_machine(std::string_view name) {
 
 status add_service(service_row own) {
   if (own.id < own_services_from)
-    return failure{errc::bad_config, "the service " + quoted(own.name) + " has the number " +
-                                         std::to_string(own.id) + ": a program's own begin at " +
+    return failure{errc::bad_config, "the service " + quoted(own.name) + " has ID " + std::to_string(own.id) +
+                                         ": custom service IDs start at " +
                                          std::to_string(own_services_from)};
   auto& rows = all_services();
   const auto same =
       std::ranges::find_if(rows, [&](const service_row& r) { return r.id == own.id || r.name == own.name; });
   if (same != rows.end())
-    return failure{errc::bad_config, "the service " + quoted(own.name) + " has the number " +
-                                         std::to_string(own.id) + ", and " + quoted(same->name) + " has " +
-                                         std::to_string(same->id)};
+    return failure{errc::bad_config, "the service " + quoted(own.name) + " has ID " + std::to_string(own.id) +
+                                         ", and " + quoted(same->name) + " has " + std::to_string(same->id)};
   rows.push_back(std::move(own));
   std::ranges::sort(rows, {}, &service_row::id);
   // A row for the name that such a cluster is founded with; the table keeps no names.
   static std::deque<std::string> names;
   names.push_back(founded_machine(several));
-  return add_machine({names.back(), "the same, as a cluster was founded", make_services});
+  return add_machine({names.back(), "the services that the cluster was bootstrapped with", make_services});
 }
 
 std::string founded_machine(std::string_view name) {

@@ -74,7 +74,7 @@ std::string founding_difference(const wire::Founding& ours, const wire::Founding
   if (names_text(ours) != names_text(theirs))
     return differ("cluster.nodes", names_text(ours), names_text(theirs));
   if (!numbered_alike(ours, theirs))
-    return "cluster.nodes differs: the same names, but under other numbers";
+    return "cluster.nodes differs: the names match but the node IDs do not";
   if (ours.protocol() != theirs.protocol())
     return differ("cluster.protocol", ours.protocol(), theirs.protocol());
   if (options_text(ours) != options_text(theirs))
@@ -148,7 +148,7 @@ void founding::mind_addresses(out& o) {
     o.save_lazy(std::string{address_prefix} + name, address);
   }
   if (!moved.empty())
-    o.note(severity::info, "since the last start the spec has other addresses, which count: " + moved);
+    o.note(severity::info, "using addresses that changed in the spec since the last start: " + moved);
 }
 
 void founding::start(out& o) {
@@ -156,7 +156,8 @@ void founding::start(out& o) {
   // apart.
   if (phase_ != wire::Hello::BLANK)
     if (const auto difference = founding_difference(setup_.spec, list_); !difference.empty())
-      fatal_storage_error("this node does not run with what was founded: " + difference);
+      fatal_storage_error("this node's configuration conflicts with the settings fixed at bootstrap: " +
+                          difference);
   mind_addresses(o);
   if (phase_ == wire::Hello::FOUNDED) {
     announce(o);
@@ -164,7 +165,7 @@ void founding::start(out& o) {
     if (list_.forced() > 0)
       o.set_timer(hello_timer, setup_.hello_every);
   } else {
-    tell_why(setup_.self, "waits for all members of the spec to be heard once", severity::info, o);
+    tell_why(setup_.self, "bootstrap: waiting for all configured members", severity::info, o);
     confirm_when_complete(o);
     say_hello(others(), o);
     o.set_timer(hello_timer, setup_.hello_every);
@@ -212,15 +213,16 @@ void founding::adopt(const epoch_view& newest, out&) {
 void founding::join(const wire::Hello& msg, out& o) {
   if (msg.founding().machine() != setup_.spec.machine()) {
     tell_why(setup_.self,
-             "this node runs the state machine " + quoted(setup_.spec.machine()) + ", and the cluster " +
+             "this node runs the state machine " + quoted(setup_.spec.machine()) + ", but the cluster runs " +
                  quoted(msg.founding().machine()) + " (cluster.machine)",
              severity::error, o);
     return;
   }
   if (msg.founding().users() != setup_.spec.users()) {
     tell_why(setup_.self,
-             std::string{"this node's spec says cluster.access = "} +
-                 (setup_.spec.users() ? "\"users\"" : "\"open\"") + ", and the cluster was founded otherwise",
+             std::string{"this node's spec sets cluster.access = "} +
+                 (setup_.spec.users() ? "\"users\"" : "\"open\"") +
+                 ", but the cluster was bootstrapped with a different mode",
              severity::error, o);
     return;
   }
@@ -231,7 +233,7 @@ void founding::join(const wire::Hello& msg, out& o) {
   save(o);
   o.cancel_timer(hello_timer);
   o.note(severity::info,
-         "joins the cluster " + quoted(list_.cluster()) + " as #" + std::to_string(admitted_));
+         "joining the cluster " + quoted(list_.cluster()) + " as #" + std::to_string(admitted_));
   announce(o);
 }
 
@@ -255,8 +257,9 @@ void founding::answer(node_id node, const wire::Hello& msg, out& o) {
   if (msg.phase() == wire::Hello::FOUNDED) {
     if (msg.founding().forced() > list_.forced() && msg.founding().cluster() == list_.cluster())
       tell_why(setup_.self,
-               "the cluster went on without this node, by force, at index " +
-                   std::to_string(msg.founding().forced_at()) + ": empty its directory to join again",
+               "the cluster was forcibly reconfigured without this node at index " +
+                   std::to_string(msg.founding().forced_at()) +
+                   ": empty this node's data directory to rejoin",
                severity::error, o);
     return;
   }
@@ -289,8 +292,8 @@ void founding::answer(node_id node, const wire::Hello& msg, out& o) {
       m != nullptr && m->disk() != msg.disk() &&
       std::exchange(strangers_[node], disk_id{msg.disk()}) != disk_id{msg.disk()})
     o.note(severity::warning,
-           msg.name() + " has come with a disk that is not a member's (was it wiped?): it has no vote "
-                        "until it is replaced");
+           msg.name() +
+               " connected with an unknown disk ID (was it wiped?): it cannot vote until it is replaced");
   const std::array to{node};
   say_hello(to, o);
 }
@@ -299,20 +302,20 @@ void founding::hear_of_founded(const std::string& who, const wire::Founding& lis
   const auto self = name_of_node(setup_.self);
   const auto* us = find(list, self);
   if (us == nullptr && setup_.purpose != observer_purpose::joining) {
-    tell_why(setup_.self, "this node is to follow the cluster without a vote: it waits to be taken in",
-             severity::info, o);
+    tell_why(setup_.self, "waiting to be admitted to the cluster as a non-voting observer", severity::info,
+             o);
   } else if (us == nullptr) {
     tell_why(setup_.self,
-             "the cluster was founded without " + self + " (its members: " + names_text(list) +
-                 "): this node has no vote until it is added",
+             "the cluster was bootstrapped without " + self + " (its members: " + names_text(list) +
+                 "): this node cannot vote until it is added",
              severity::warning, o);
   } else if (us->disk() != setup_.disk.value) {
     tell_why(setup_.self,
-             "the cluster was founded with another disk of " + self +
-                 " (was this one wiped?): this node has no vote until it is replaced",
+             "the cluster was bootstrapped with a different disk for " + self +
+                 " (was this one wiped?): this node cannot vote until it is replaced",
              severity::warning, o);
   } else if (const auto difference = founding_difference(setup_.spec, list); !difference.empty()) {
-    tell_why(*number_of(who), who + " has another spec: " + difference, severity::error, o);
+    tell_why(*number_of(who), who + " has a different spec: " + difference, severity::error, o);
   } else {
     found(list, o);
   }
@@ -336,7 +339,7 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
   if (find_id(setup_.spec, *from) == nullptr)
     return;
   if (const auto difference = founding_difference(setup_.spec, msg.founding()); !difference.empty()) {
-    tell_why(*from, msg.name() + " has another spec: " + difference, severity::error, o);
+    tell_why(*from, msg.name() + " has a different spec: " + difference, severity::error, o);
     return;
   }
   disks_[*from] = disk_id{msg.disk()};
@@ -368,9 +371,8 @@ bool founding::stands_by(node_id node, const wire::Founding& list, out& o) {
   if (confirmed_.at(node) == bytes_of(list))
     return true;
   tell_why(node,
-           name_of_node(node) +
-               " has confirmed a different set of disk ids: a data directory was wiped while the "
-               "cluster was being founded; empty all data directories and start again",
+           name_of_node(node) + " has confirmed a different set of disk ids: a data directory was wiped "
+                                "during bootstrap; empty all data directories and start again",
            severity::error, o);
   return false;
 }
@@ -393,7 +395,7 @@ void founding::found(const wire::Founding& list, out& o) {
   save(o);
   o.cancel_timer(hello_timer);
   say_hello(others(), o);
-  o.note(severity::info, "the cluster \"" + list_.cluster() + "\" is founded: " + names_text(list_) +
+  o.note(severity::info, "the cluster \"" + list_.cluster() + "\" is bootstrapped: " + names_text(list_) +
                              ", protocol " + list_.protocol());
   announce(o);
 }

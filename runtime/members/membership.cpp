@@ -270,12 +270,12 @@ std::vector<node_id> membership::heard_by(node_id node) const {
 
 std::string membership::why_unreachable(node_id node, time_point now) const {
   if (is_heard(node, now))
-    return " does not hear this node: the way there is cut";
+    return " does not receive this node's messages: outbound one-way partition";
   const auto others = heard_by(node);
   return others.empty()
-             ? " is silent"
-             : " is silent, but " + name_of(others.front(), setup_.members, setup_.newest.observers) +
-                   " hears it: the way from there is cut";
+             ? " is unreachable"
+             : " is unreachable, but " + name_of(others.front(), setup_.members, setup_.newest.observers) +
+                   " receives its messages: inbound one-way partition";
 }
 
 /// Whether a majority of the members says that it does not hear this one.
@@ -315,10 +315,11 @@ void membership::mind_absent(out& o) {
       continue;
     if (standby == setup_.newest.observers.end()) {
       o.note(severity::warning,
-             m.name + " has been away for long, and there is no standby that could take its place");
+             m.name + " has been unreachable for too long, and no standby is available to replace it");
       continue;
     }
-    o.note(severity::warning, m.name + " has been away for long: " + standby->name + " is to take its place");
+    o.note(severity::warning,
+           m.name + " has been unreachable for too long: " + standby->name + " will replace it");
     change_request wish;
     wish.what.what = cluster_wish::kind::relieve;
     wish.what.node.name = m.name;
@@ -426,15 +427,14 @@ void membership::admit(out& o) {
     return;
   if (now.room_to_grow != told_.room_to_grow)
     o.note(now.room_to_grow ? severity::info : severity::warning,
-           now.room_to_grow
-               ? "takes writes again: a majority has room on its disks"
-               : "refuses writes: fewer than a majority could take one above the reserve of their "
-                 "disks; below it: " +
-                     names_of_full());
+           now.room_to_grow ? "accepting writes again: a majority has free disk space"
+                            : "rejecting writes: fewer than a majority have free disk space above the "
+                              "reserve; below the reserve: " +
+                                  names_of_full());
   if (now.majority_lost != told_.majority_lost && belongs())
     o.note(now.majority_lost ? severity::warning : severity::info,
-           now.majority_lost ? "refuses writes and linearizable reads at once: no majority is in sight"
-                             : "a majority is in sight again");
+           now.majority_lost ? "rejecting writes and linearizable reads: no majority is reachable"
+                             : "a majority is reachable again");
   told_ = now;
   o.send_now(setup_.self, admission{now});
   o.send_now(setup_.self, client_admission{now});

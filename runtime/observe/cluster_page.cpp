@@ -146,20 +146,20 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
 
 health_state health_of(const status_board::contents& board, node_id self) {
   if (!board.founded)
-    return {false, "this node has no cluster yet: " + board.reason, errc::not_founded};
+    return {false, "this node has not joined a cluster yet: " + board.reason, errc::not_founded};
   if (!board.replica.quarantine.empty())
     return {false, board.replica.quarantine, errc::state_differs};
   if (const auto* record = board.replica.epoch.get();
       record != nullptr && !board.replica.member &&
       std::ranges::none_of(record->observers(), [&](const auto& o) { return o.node().id() == self.value; }))
-    return {false, "this node is no member any more; members are " + members_in(*record), errc::moved};
+    return {false, "this node is no longer a member; members are " + members_in(*record), errc::moved};
   if (board.peers.majority && !board.peers.takes_writes) {
     std::string full;
     for (const auto& m : board.members)
       if (const auto p = board.peers.peers.find(m.id);
           (p == board.peers.peers.end() ? board.peers.disk : p->second.disk) >= disk_level::full)
         full += (full.empty() ? "" : ", ") + m.name;
-    return {false, "writes are refused: the disks of too many members are below their reserve: " + full,
+    return {false, "writes are rejected: free disk space is below the reserve on too many members: " + full,
             errc::disk_full};
   }
   if (board.peers.majority)
@@ -168,7 +168,7 @@ health_state health_of(const status_board::contents& board, node_id self) {
   for (const auto& m : board.members)
     if (const auto p = board.peers.peers.find(m.id); p != board.peers.peers.end() && !p->second.reachable)
       silent += (silent.empty() ? "" : ", ") + m.name;
-  return {false, "this node reaches no majority of the members: silent: " + silent};
+  return {false, "this node cannot reach a majority of the members; unreachable: " + silent};
 }
 
 }  // namespace quorate

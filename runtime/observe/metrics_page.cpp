@@ -59,7 +59,7 @@ private:
                                         const std::string& about) {
     last_ = nullptr;
     if (families_.empty() || families_.back().name != full_name(name))
-      families_.push_back({full_name(name), "Not of Quorate itself.", type, {}});
+      families_.push_back({full_name(name), "Application-defined metric.", type, {}});
     auto& m = families_.back().metric.emplace_back();
     if (!about.empty())
       m.label.push_back({"node", about});

@@ -51,11 +51,11 @@ std::string name_in(const wire::Epoch& record, std::uint32_t id) {
 }
 
 failure no_other_disk(const std::string& name) {
-  return {errc::not_following, name + " has not come with another disk: start it on an empty directory"};
+  return {errc::not_following, name + " has not connected with a new disk: start it on an empty directory"};
 }
 
 failure not_following(const std::string& name) {
-  return {errc::not_following, name + " has not asked to join: start it with --join"};
+  return {errc::not_following, name + " has not requested to join: start it with --join"};
 }
 
 }  // namespace
@@ -199,7 +199,7 @@ change_desk::decision change_desk::seat(plan p, const wire::Epoch& record, const
   }
   if (holder != nullptr && !instead) {
     if (node.disk != disk_id{})
-      return failure{errc::name_in_use, node.name + " is a member already, on another disk: replace it"};
+      return failure{errc::name_in_use, node.name + " is already a member with a different disk: replace it"};
     p.members.push_back(holder->id());
     return p;
   }
@@ -250,7 +250,8 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
     else if (find(record, what.node.name) == nullptr && !removed_.contains(what.node.name))
       break;
     if (p.members.empty())
-      return failure{errc::bad_members, "no members: " + what.node.name + " is the last one"};
+      return failure{errc::bad_members,
+                     "the member list must not be empty: " + what.node.name + " is the last member"};
     return p;
   case cluster_wish::kind::members:
     for (const auto& name : what.names) {
@@ -267,7 +268,7 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
     if (!seat_.protocols.empty() &&
         std::ranges::find(seat_.protocols, what.protocol) == seat_.protocols.end())
       return failure{errc::unknown_protocol,
-                     "there is no protocol " + quoted(what.protocol) + "; known: " + listed(seat_.protocols)};
+                     "unknown protocol " + quoted(what.protocol) + "; known: " + listed(seat_.protocols)};
     p.protocol = what.protocol;
     p.options = what.options;
     return p;
@@ -282,15 +283,14 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
       p.members.push_back(standby->id());
       return p;
     }
-    return failure{errc::no_such_node, "there is no such member, or no such standby, any more"};
+    return failure{errc::no_such_node, "the member or its standby is no longer in the cluster"};
   case cluster_wish::kind::follow:
     take_all_but({});
     if (find_disk(record, what.node.disk) == nullptr)
       p.newcomer = what.node;
     return p;
   }
-  return failure{errc::no_such_node,
-                 "there is no node " + what.node.name + "; members are " + names_of(record)};
+  return failure{errc::no_such_node, "unknown node " + what.node.name + "; members are " + names_of(record)};
 }
 
 // --- on its way ----------------------------------------------------------------------------------
@@ -395,9 +395,9 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
   if (begins && around.now - w.began >= answer_within) {
     if (!majority{p.members.size()}.reached(there)) {
       reply(w, errc::no_majority,
-            "of the " + std::to_string(p.members.size()) + " new members " + std::to_string(there) +
-                " answer (" + listed(names) + "), and " + std::to_string(majority{p.members.size()}.size()) +
-                " are needed: the cluster would stand still",
+            "of the " + std::to_string(p.members.size()) + " new members, " + std::to_string(there) +
+                " responded (" + listed(names) + "), but " +
+                std::to_string(majority{p.members.size()}.size()) + " are needed: the cluster would stall",
             out);
       return false;
     }
@@ -440,7 +440,7 @@ bool change_desk::holder_is_gone(wish& w, const plan& p, const surroundings& aro
   if (answers.value_or(false))
     reply(w, errc::name_in_use,
           w.asked.what.node.name +
-              " is a member already, and answers: stop it first, or replace it with force=true",
+              " is already a member and still responds: stop it first, or replace it with force=true",
           out);
   return answers && !*answers;
 }
@@ -473,7 +473,9 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   std::sort(p.members.begin(), p.members.end());
   if (std::adjacent_find(p.members.begin(), p.members.end()) != p.members.end()) {
     reply(w, errc::bad_members,
-          name_in(record, *std::adjacent_find(p.members.begin(), p.members.end())) + " twice", out);
+          name_in(record, *std::adjacent_find(p.members.begin(), p.members.end())) +
+              " is listed more than once",
+          out);
     return true;
   }
   std::vector<std::uint32_t> present;
@@ -498,16 +500,14 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     return closed;
   }
   if (!is_member(record, self_)) {
-    reply(w, errc::moved, "this node is no member; members are " + names_of(record), out);
+    reply(w, errc::moved, "this node is not a member; members are " + names_of(record), out);
     return true;
   }
   if (w.asked.what.expect.value_or(w.from) != current &&
       (w.asked.what.expect || w.asked.what.what == cluster_wish::kind::members)) {
     reply(w, errc::epoch_changed,
-          "the cluster is in epoch " + std::to_string(current.value) +
-              ", and this change was made for epoch " +
-              std::to_string(w.asked.what.expect.value_or(w.from).value) +
-              "; look at GET /cluster and ask again",
+          "the cluster is in epoch " + std::to_string(current.value) + ", but this change expects epoch " +
+              std::to_string(w.asked.what.expect.value_or(w.from).value) + "; check GET /cluster and retry",
           out);
     return true;
   }
@@ -546,7 +546,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
           out.questions.push_back(
               {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});
         }
-        enter(w, stage::catching_up, around.now, name_in(record, id) + " has not been heard yet");
+        enter(w, stage::catching_up, around.now, name_in(record, id) + " has not responded yet");
         return false;
       }
       if (durable.value + caught_up_within >= around.next.value)
@@ -597,7 +597,7 @@ change_desk::steps change_desk::turn(const surroundings& around) {
     wishes_.erase(answered);
   }
   if (wishes_.size() > wishes_max) {
-    reply(wishes_.back(), errc::overloaded, "as many changes of the cluster are under way as may be", out);
+    reply(wishes_.back(), errc::overloaded, "too many reconfigurations in progress; retry later", out);
     wishes_.pop_back();
   }
   for (auto w = wishes_.begin(); w != wishes_.end();) {
@@ -607,7 +607,7 @@ change_desk::steps change_desk::turn(const surroundings& around) {
       reply_stage(*w, around.record, out);
     ended = ended || around.now - w->since > kept_for;
     if (w->at != before && w->at != stage::asking)
-      out.notes.push_back("a change of the cluster is " + std::string{to_string(w->at)} +
+      out.notes.push_back("reconfiguration is " + std::string{to_string(w->at)} +
                           (w->detail.empty() ? "" : ": " + w->detail));
     w = ended ? wishes_.erase(w) : std::next(w);
   }

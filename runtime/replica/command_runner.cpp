@@ -37,7 +37,7 @@ std::optional<std::string> thrown_by(const state_machine& machine, F f) {
     return text_of(e);
   } catch (...) {
     throw std::runtime_error{"the state machine " + quoted(machine.name()) +
-                             " has thrown what is no std::exception"};
+                             " threw an object that is not a std::exception"};
   }
 }
 

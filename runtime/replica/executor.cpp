@@ -51,11 +51,11 @@ status executor::load() {
   if (const auto saved = store_.get(store_keys::applied)) {
     const auto point = decode_applied_point(*saved);
     if (!point)
-      return failure{errc::corrupt, "the store does not say where it stands"};
+      return failure{errc::corrupt, "the applied log position in the store cannot be read"};
     point_ = *point;
   }
   if (const auto saved = store_.get(store_keys::epoch); saved && !record_.ParseFromString(*saved))
-    return failure{errc::corrupt, "the record of the epoch in the store cannot be read"};
+    return failure{errc::corrupt, "the epoch record in the store cannot be read"};
   ++record_version_;
   auto rules = access_rules::load(store_, record_.users());
   if (auto* failed = std::get_if<failure>(&rules))

@@ -34,7 +34,7 @@ void feed::on(node_id, const feed_subscribe& msg, out& o) {
                                    {},
                                    errc::invalid_command,
                                    payload{"this cluster's state machine (" + machine_ +
-                                           ") has no log that can be followed"}}}});
+                                           ") does not support event streams"}}}});
     return;
   }
   subscribers_[msg.id] = {.service = msg.service,
@@ -131,8 +131,8 @@ void feed::judge(feed_parts& parts) {
   for (auto& [id, s] : subscribers_) {
     if (rules && s.judged_at == rules->version())
       continue;
-    auto why =
-        rules ? rules->refuse(s.who, s.needs) : std::optional<std::string>{"The users cannot be read."};
+    auto why = rules ? rules->refuse(s.who, s.needs)
+                     : std::optional<std::string>{"The access rules cannot be read."};
     if (!why) {
       s.judged_at = rules->version();
       continue;

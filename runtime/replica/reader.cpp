@@ -9,7 +9,7 @@ namespace quorate {
 namespace {
 
 const payload no_memory{
-    "the node has reached answer_bytes_max: too many answers to reads wait for their clients"};
+    "the node has reached answer_bytes_max: too many read responses are waiting to be sent"};
 const payload too_late{"the read's deadline has passed"};
 const payload unreadable{"the users in this node's store cannot be read"};
 

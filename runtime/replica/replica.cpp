@@ -7,6 +7,7 @@
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
+#include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/log_rows.hpp"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ constexpr std::string_view mark_key = "d";  // saved to make everything before i
 std::string why_thrown(const std::vector<outcome>& results) {
   for (auto i = results.rbegin(); i != results.rend(); ++i)
     if (i->code == errc::invalid_command)
-      return ": " + std::string{i->body.view()};
+      return ": " + display_text(i->code, i->body.view());
   return {};
 }
 
@@ -39,7 +40,7 @@ std::optional<wire::Epoch> forced_in(const journal_view& saved) {
   const auto row = saved.get(replica_rows::forced);
   wire::Epoch record;
   if (row && !record.ParseFromString(*row))
-    fatal_storage_error("the record of an epoch that was begun by force cannot be read");
+    fatal_storage_error("the record of a forced epoch cannot be read");
   return row ? std::optional{std::move(record)} : std::nullopt;
 }
 
@@ -114,13 +115,13 @@ void replica::start(out& o) {
   }
   peers_.begin(next(), o.now());
   flushes_.begin(setup_.state->flushed().value_or(log_index{0}), o.now());
-  o.note(severity::info, "stands at index " + std::to_string(next().value) + ", its log begins at " +
+  o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.first().value));
   o.set_timer(tick, setup_.timings.applied_every);
   tell_rules();
   agreement_.own(next(), executor_.point().state_hash);
   if (differs_) {
-    o.note(severity::error, why_quarantined() + " any more (this was found before this start)");
+    o.note(severity::error, why_quarantined() + " (detected before this start)");
     begin_quarantine(o);
   }
   // What has executed a seal without having said so goes on from there.
@@ -144,7 +145,8 @@ void replica::tell_rules() {
 std::optional<outcome> replica::refuse(const command& c) const {
   if (executor_.record().level() < 2 && (!c.idempotency.empty() || c.kind == command_kind::access))
     return outcome{c.id, errc::not_spoken,
-                   payload{"some member's program does not know this yet: raise the cluster's level to 2"}};
+                   payload{"this command requires feature level 2: upgrade all members, then raise the "
+                           "cluster's level to 2"}};
   const auto counts = c.kind == command_kind::machine || c.kind == command_kind::access;
   // What became of somebody else's command is not for everybody who can count.
   if (counts && executor_.access()->judged() && executor_.open_sessions().is_others(c.id.session, c.who))
@@ -312,8 +314,8 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   auto results = executor_.apply(value.body.view(), epoch, at, waiting_.size() > 0);
   // Once, and whenever there are twice as many: anybody may send such commands.
   if (const auto all = executor_.thrown(); std::bit_width(all) > std::bit_width(thrown))
-    o.note(severity::warning,
-           "the state machine has thrown at " + std::to_string(all) + " commands" + why_thrown(results));
+    o.note(severity::warning, "the state machine threw an exception for " + std::to_string(all) +
+                                  " commands" + why_thrown(results));
   log_.append({epoch, at, value.body.size()});
   flushes_.wrote(value.body.size());
   log_server_.applied(index, {epoch, at, value});
@@ -350,7 +352,7 @@ void replica::answer_from_sessions(out& o) {
       return std::nullopt;
     // Its session was opened or closed within the snapshot: whether it was executed there nobody can say.
     return outcome{c.id, errc::unknown_outcome,
-                   payload{"this node has skipped the place where it may stand"}};
+                   payload{"this node skipped the log entries that may contain the command"}};
   }),
          o);
 }

@@ -66,7 +66,7 @@ void replica::recover_epochs(const journal_view& saved) {
     byte_reader in{*row};
     retired_below_ = epoch_id{in.little<std::uint64_t>()};
     if (!in.ok())
-      fatal_storage_error("which epochs are retired cannot be read");
+      fatal_storage_error("the record of retired epochs cannot be read");
   }
   saved.scan(own_prefix, own_end, [&](journal_row&& row) {
     byte_reader key{std::string_view{row.key}.substr(own_prefix.size())};
@@ -220,7 +220,7 @@ void replica::adopt(const epoch_view& newest, out& o) {
 }
 
 payload replica::why_moved() const {
-  return payload{"this node is no member; members are " + names_of(executor_.record())};
+  return payload{"this node is not a member; members are " + names_of(executor_.record())};
 }
 
 void replica::turn_away(out& o) {
@@ -286,7 +286,7 @@ void replica::retire_epochs(out& o) {
   count_members();
   o.note(severity::info,
          "the epochs before " + std::to_string(below.value) + " are closed" +
-             (is_member() || follows() ? "" : ": this node is no member any more, and may be switched off"));
+             (is_member() || follows() ? "" : ": this node is no longer a member and can be shut down"));
   o.send(setup_.self, epochs_retired{below});
 }
 

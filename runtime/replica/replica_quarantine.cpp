@@ -23,8 +23,8 @@ constexpr int sums_told = 4;
 }  // namespace
 
 std::string replica::why_quarantined() const {
-  return "this node's state differs from that of a majority of the members at index " +
-         std::to_string(differs_->value) + ": it votes on, but serves nobody";
+  return "this node's state diverged from the majority at index " + std::to_string(differs_->value) +
+         ": it still votes but no longer serves clients";
 }
 
 void replica::recover_quarantine(const journal_view& saved) {
@@ -33,7 +33,7 @@ void replica::recover_quarantine(const journal_view& saved) {
     differs_ = log_index{in.little<std::uint64_t>()};
     agreed_ = log_index{in.little<std::uint64_t>()};
     if (!in.ok())
-      fatal_storage_error("what was saved of the quarantine cannot be read");
+      fatal_storage_error("the quarantine record cannot be read");
   }
 }
 
@@ -77,9 +77,8 @@ void replica::compare_states(out& o) {
   if (!found.nobody_can_know)
     found.nobody_can_know = by_content.nobody_can_know;
   for (const auto& [node, at] : found.strayed)
-    o.note(severity::error, name_of(node, members_) +
-                                "'s state differs from that of a majority of the members at index " +
-                                std::to_string(at.value) + ": it has to stop serving");
+    o.note(severity::error, name_of(node, members_) + "'s state diverged from the majority at index " +
+                                std::to_string(at.value) + ": it must stop serving clients");
   if (found.differs && !differs_)
     enter_quarantine(*found.differs, o);
   mind_dispute(found.nobody_can_know, o);
@@ -107,8 +106,8 @@ void replica::mind_dispute(std::optional<log_index> at, out& o) {
     who += (who.empty() ? "" : ", ") + name_of(node, members_);
   o.note(severity::error,
          "the members' states differ at index " + std::to_string(at->value) +
-             (who.empty() ? "" : " (this node's from that of " + who + ")") +
-             ", and no majority of them agrees: nobody can know which is right, and all serve on");
+             (who.empty() ? "" : " (this node differs from " + who + ")") +
+             ", and no majority agrees: the correct state is unknown, so all members keep serving");
 }
 
 void replica::enter_quarantine(log_index differs, out& o) {
@@ -122,7 +121,7 @@ void replica::enter_quarantine(log_index differs, out& o) {
   // Before anybody hears of it: from now on it holds for as long as this disk lives.
   o.save(std::string{quarantine_key}, row);
   o.note(severity::error,
-         why_quarantined() + " any more (is the state machine not deterministic, or has a disk failed?)");
+         why_quarantined() + " (check for a non-deterministic state machine or a failed disk)");
   // They have been submitted, and what this node would answer is not to be believed.
   auto left = waiting_.take_all(errc::unknown_outcome, payload{why_quarantined()});
   if (!left.clients.list.empty())
@@ -190,7 +189,7 @@ void replica::go_on_repairing(out& o) {
 }
 
 void replica::stop_repairing(out& o) {
-  o.note(severity::info, "has cut the log that a sound state needs: asks for a newer one");
+  o.note(severity::info, "the log needed for the repair snapshot was truncated: requesting a newer snapshot");
   const auto transfer = repair_->transfer;
   repair_.reset();
   o.send_now(setup_.self, came_to{transfer, next()});
@@ -208,9 +207,9 @@ void replica::end_quarantine(out& o) {
     publish_stats(o);
     return;
   }
-  o.note(severity::warning, "has a sound state again, at index " + std::to_string(next().value) +
-                                ", and serves (it had differed at index " + std::to_string(differs_->value) +
-                                ")");
+  o.note(severity::warning, "state repaired at index " + std::to_string(next().value) +
+                                ", serving clients again (diverged at index " +
+                                std::to_string(differs_->value) + ")");
   differs_.reset();
   o.save(std::string{quarantine_key}, {});
   o.send_now(setup_.self, quarantined{});

@@ -170,9 +170,9 @@ void replica::on(node_id, const begin_other& msg, out& o) {
         const auto own = i == 1 ? name : name + "-" + std::to_string(i);
         failed = state->keep_copy(own);
         if (!failed)
-          return "the state that differs is kept as " + own;
+          return "the diverged state was saved as " + own;
       }
-      return "the state that differs is not kept: " + failed->message;
+      return "the diverged state could not be saved: " + failed->message;
     };
   o.send_now(setup_.self, std::move(answer));
 }
@@ -218,8 +218,8 @@ void replica::take_other(log_index at, out& o) {
     o.count("snapshots_taken");
     log_.restart(next());
     o.erase(std::string{log_rows::prefix}, std::string{log_rows::end});
-    o.note(severity::info, "went from index " + std::to_string(before.value) + " to " +
-                               std::to_string(at.value) + " by a snapshot");
+    o.note(severity::info, "advanced from index " + std::to_string(before.value) + " to " +
+                               std::to_string(at.value) + " by installing a snapshot");
   }
   if (differs_)
     end_quarantine(o);

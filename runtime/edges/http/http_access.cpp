@@ -22,8 +22,8 @@ http_answer unknown_caller(http_error error, std::string_view message) {
 http_answer wait_for(duration time) {
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(time).count();
   return error_answer(http_error::too_many_attempts,
-                      "Too many wrong attempts came from there: try again in " + std::to_string(seconds) +
-                          " s.");
+                      "Too many failed authentication attempts from this address: try again in " +
+                          std::to_string(seconds) + " s.");
 }
 
 /// What stands behind "Bearer " or "Basic "; schemes are told apart without regard to case.
@@ -39,7 +39,7 @@ std::optional<std::string_view> behind(std::string_view scheme, std::string_view
 }  // namespace
 
 http_answer http_access::wrong_credentials() {
-  return unknown_caller(http_error::wrong_credentials, "User and password do not belong together.");
+  return unknown_caller(http_error::wrong_credentials, "Invalid user name or password.");
 }
 
 http_access::finding http_access::by_token(const access_rules& rules, std::string_view text,
@@ -60,8 +60,9 @@ http_access::finding http_access::by_password(const access_rules& rules, std::st
   const auto both = decode_secret(encoded);
   const auto colon = both ? both->reveal().find(':') : std::string_view::npos;
   if (colon == std::string_view::npos)
-    return {.answer = error_answer(http_error::malformed_request,
-                                   "The Authorization field is not \"Basic\" and user:password in base64.")};
+    return {.answer = error_answer(
+                http_error::malformed_request,
+                "Basic credentials in the Authorization header must be user:password in base64.")};
   auto check = std::make_shared<password_check>();
   check->user = both->reveal().substr(0, colon);
   check->network = network_of(caller.address);
@@ -108,13 +109,13 @@ http_access::finding http_access::recognize(const access_rules& rules, const req
     else if (const auto encoded = behind("Basic ", fields.authorization))
       found = by_password(rules, *encoded, caller, sure, now);
     else
-      found.answer =
-          error_answer(http_error::malformed_request, "The Authorization field is neither Bearer nor Basic.");
+      found.answer = error_answer(http_error::malformed_request,
+                                  "The Authorization header must use the Bearer or Basic scheme.");
     // A node's or a program's own certificate may carry others' requests only where it is theirs.
     if (!found.who.name.empty() && !caller.certificate.empty() && caller.certificate != found.who.name)
       return {.answer = error_answer(http_error::malformed_request,
                                      "The certificate is for " + std::string{caller.certificate} +
-                                         ", and the Authorization field for " + found.who.name + ".")};
+                                         ", but the Authorization header is for " + found.who.name + ".")};
     return found;
   }
   if (caller.certificate.empty())
@@ -123,8 +124,8 @@ http_access::finding http_access::recognize(const access_rules& rules, const req
     return {.who = std::move(*who), .via = "certificate"};
   if (!sure)
     return {.unsure = true};
-  return {.answer = error_answer(http_error::forbidden, "There is no " + std::string{caller.certificate} +
-                                                            " in this cluster, or he is disabled.")};
+  return {.answer = error_answer(http_error::forbidden, "The identity " + std::string{caller.certificate} +
+                                                            " is unknown to this cluster or disabled.")};
 }
 
 std::optional<http_answer> http_access::refuse(const access_rules& rules, const finding& found,
@@ -135,14 +136,14 @@ std::optional<http_answer> http_access::refuse(const access_rules& rules, const 
     return found.answer;
   if (found.who.name.empty())
     return unknown_caller(http_error::unauthenticated,
-                          "This page needs a user: a client certificate, a token or a password.");
+                          "Authentication required: send a client certificate, token or password.");
   if (right == page_right::joining && found.who.name.starts_with(node_prefix))
     return std::nullopt;
   if (right == page_right::observe || right == page_right::admin || right == page_right::joining) {
     const std::array needs{
         access_need{right == page_right::observe ? access_verb::observe : access_verb::admin}};
     if (const auto why = rules.refuse(found.who, needs))
-      return error_answer(http_error::forbidden, *why);
+      return error_answer(errc::forbidden, *why);
   }
   return std::nullopt;
 }

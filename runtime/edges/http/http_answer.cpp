@@ -2,6 +2,7 @@
 #include "runtime/edges/http/http_answer.hpp"
 
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/messages/stored_texts.hpp"
 
 namespace quorate {
 
@@ -14,23 +15,23 @@ std::string_view sentence_of(errc code) {
   case errc::session_expired:
     return "The node's session has expired; the command was not executed.";
   case errc::overloaded:
-    return "A limit of this node is reached; the command was not executed.";
+    return "This node is overloaded; the command was not executed.";
   case errc::too_large:
-    return "The command is larger than a limit of this cluster.";
+    return "The command exceeds a size limit of this cluster.";
   case errc::invalid_command:
-    return "The state machine cannot read the command.";
+    return "The state machine cannot parse the command.";
   case errc::not_founded:
     return "This node does not belong to a cluster yet; the command was not executed.";
   case errc::moved:
-    return "This node is not a member any more; the command was not executed.";
+    return "This node is no longer a member; the command was not executed.";
   case errc::shutting_down:
     return "This node is stopping; the command was not executed.";
   case errc::disk_full:
-    return "Too few members have room on their disks; the command was not executed and never will be.";
+    return "Too few members have free disk space; the command was not executed and never will be.";
   case errc::state_differs:
-    return "This node's state differs from that of a majority; the command was not executed.";
+    return "This node's state has diverged from the majority; the command was not executed.";
   default:
-    return "The node has failed to answer.";
+    return "The node failed to process the request.";
   }
 }
 
@@ -48,7 +49,7 @@ http_answer error_answer(http_error error, std::string_view message) {
 }
 
 http_answer error_answer(errc code, std::string_view message) {
-  return error_answer(http_error_of(code), message.empty() ? sentence_of(code) : message);
+  return error_answer(http_error_of(code), display_text(code, message.empty() ? sentence_of(code) : message));
 }
 
 http_answer too_large_answer(std::string_view what, std::string_view limit, std::size_t bytes) {

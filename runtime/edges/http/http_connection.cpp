@@ -313,8 +313,8 @@ void http_connection::collect_answers() {
   for (; !slots_.empty() && slots_.front().ready && !output_.in_pieces(); slots_.pop_front(), ++first_slot_) {
     auto& next = slots_.front();
     if (next.ready->pieces && next.is_http_1_0)
-      next.ready =
-          error_answer(http_error::version_not_supported, "This page needs HTTP/1.1: it comes in chunks.");
+      next.ready = error_answer(http_error::version_not_supported,
+                                "This endpoint requires HTTP/1.1 because its response is chunked.");
     reads_ -= next.reads ? 1 : 0;
     if (next.what == slot::kind::word_to_continue) {
       output_.put_word_to_continue(next.due);
@@ -429,7 +429,7 @@ void http_connection::check_deadlines(clock::time_point now) {
   } else if (parser_.in_request() && !last_) {
     if (now - request_began_ > options.request_timeout) {
       refuse(error_answer(http_error::request_timeout,
-                          "The request did not come in within request_timeout (" +
+                          "The request was not received within request_timeout (" +
                               std::to_string(options.request_timeout.count()) + " ms)."));
       resume();
     }

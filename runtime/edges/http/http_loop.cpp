@@ -54,7 +54,7 @@ http_answer verdict_answer(admission_verdict verdict, const http_options& option
   case admission_verdict::admitted:
     break;
   }
-  return error_answer(http_error::internal, "A request that was let in has no answer yet.");
+  return error_answer(http_error::internal, "Internal error: an admitted request produced no response.");
 }
 
 }  // namespace
@@ -104,7 +104,7 @@ status http_loop::listen(listening_socket socket) {
   port_ = acceptor_.local_endpoint(error).port();
   any_socket_.assign(sockets_.descriptor(), error);
   if (error)
-    return failure{errc::io_failed, "clients' connections cannot be waited for: " + error.message()};
+    return failure{errc::io_failed, "cannot wait for client connections: " + error.message()};
   wait_for_sockets();
   accept();
   tick();
@@ -387,8 +387,7 @@ void http_loop::deliver_one(client_reply reply, const asker& to) {
   // That this question was not answered says nothing of the command: whoever is told that it was not executed sends it again.
   const auto not_shown = [](std::string_view why) {
     return error_answer(http_error::unknown_outcome,
-                        "The command was executed, and what it has found cannot be shown. " +
-                            std::string{why});
+                        "The command was executed, but its result cannot be returned. " + std::string{why});
   };
   auto answer = to.answer && reply.code == errc::ok ? to.answer(reply.body.view())
                                                     : answer_of(*to.page, reply, options_.node);
@@ -426,7 +425,7 @@ void http_loop::publish_counts() {
 std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_connection>& from,
                                                   std::uint64_t slot, http_call call) {
   if (!backend_.subscribe || !backend_.credit)
-    return error_answer(http_error::not_implemented, "This node has no event streams.");
+    return error_answer(http_error::not_implemented, "This node does not support event streams.");
   if (streams_.size() >= options_.streams_max)
     return error_answer(http_error::too_many_connections,
                         "The node has reached streams_max (" + std::to_string(options_.streams_max) + ").");

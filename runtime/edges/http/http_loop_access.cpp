@@ -60,7 +60,7 @@ http_loop::parsed_request http_loop::look_at(const std::shared_ptr<http_connecti
   });
   if (begun)
     return held_request{};
-  return error_answer(http_error::too_many_connections, "Too many passwords wait to be looked at.");
+  return error_answer(http_error::too_many_connections, "Too many password checks are pending; retry later.");
 }
 
 std::optional<std::string> http_loop::judge(const access_rules& rules, http_call& call) const {
@@ -117,8 +117,7 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
     const auto& from_page = request.fields.fetch_site;
     if ((from_page == "cross-site" || from_page == "same-site") && request.method != "GET" &&
         request.method != "HEAD")
-      return error_answer(http_error::forbidden,
-                          "A page of another site has asked for this; it was not executed.");
+      return error_answer(http_error::forbidden, "Cross-site request rejected; not executed.");
     must_be_sure = judged && !sure && !found.who.name.empty() &&
                    (page.right == page_right::admin || page.right == page_right::joining);
     if (must_be_sure)
@@ -129,7 +128,7 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
       if (!why && page.right != page_right::anybody &&
           access_.too_fast(*rules, found.who, request.body.size(), now_here()))
         why = error_answer(http_error::rate_limited,
-                           found.who.name + " sends more than he may; this was not executed.");
+                           found.who.name + " exceeded the rate limit; not executed.");
       if (why)
         return why;
     }
@@ -144,9 +143,8 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
       return std::nullopt;
     audited = std::make_shared<audit_entry>(line("begun"));
     if (!write_down(*audited))
-      return error_answer(
-          http_error::audit_failed,
-          "This has to be written into the node's audit log, which failed; it was not executed.");
+      return error_answer(http_error::audit_failed,
+                          "The request could not be recorded in the node's audit log; not executed.");
     return std::nullopt;
   };
   auto out = routes_.find(request, backend_, options_.answer_timeout, guard);
@@ -157,7 +155,7 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
   if (judged && call != nullptr && call->page->right == page_right::content) {
     call->request.who = found.who;
     if (const auto why = judge(*rules, *call)) {
-      out = error_answer(http_error::forbidden, *why);
+      out = error_answer(errc::forbidden, *why);
       call = nullptr;
       refused = true;
     }
@@ -165,7 +163,7 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
   if (call != nullptr && call->page->right == page_right::joining &&
       found.who.name.starts_with(node_prefix) && call->request.change &&
       found.who.name != std::string{node_prefix} + call->request.change->node.name) {
-    out = error_answer(http_error::forbidden, found.who.name + " may add itself only.");
+    out = error_answer(http_error::forbidden, found.who.name + " may only add itself.");
     call = nullptr;
   }
   if (call != nullptr && call->slow && !call->slow->guesses_for.empty()) {
@@ -227,7 +225,7 @@ std::optional<http_answer> http_loop::do_beside(const std::shared_ptr<http_conne
   if (begun)
     return std::nullopt;
   return error_answer(http_error::overloaded,
-                      "Too many passwords wait to be looked at; this was not executed.");
+                      "Too many password checks are pending; not executed. Retry later.");
 }
 
 }  // namespace quorate

@@ -143,9 +143,9 @@ private:
     switch (name) {
     case http::field::host:
       if (++text_.hosts > 1)
-        refuse(http_error::malformed_request, "There are two Host fields.", error);
+        refuse(http_error::malformed_request, "Duplicate Host header.", error);
       else if (!is_host_and_port(view_of(value)))
-        refuse(http_error::malformed_request, "The Host field is not host or host:port.", error);
+        refuse(http_error::malformed_request, "The Host header must be host or host:port.", error);
       break;
     case http::field::expect:
       on_expect(view_of(value), error);
@@ -156,7 +156,7 @@ private:
     case http::field::content_length:
       // Beast takes several that are equal; whoever is between us and the client may take them for something else.
       if (++text_.lengths > 1 || view_of(value).find(',') != std::string_view::npos)
-        refuse(http_error::malformed_request, "There are two Content-Lengths.", error);
+        refuse(http_error::malformed_request, "Duplicate Content-Length header.", error);
       break;
     case http::field::content_encoding:
       text_.encoded = text_.encoded || !is_identity(view_of(value));
@@ -193,14 +193,14 @@ private:
   void add(std::string_view name, std::string& list, string_view value, socket_error& error) {
     // Whoever sends a condition relies on it, also where a program of his has left it empty.
     if (value.empty())
-      refuse(http_error::malformed_request, "An " + std::string{name} + " field has no value.", error);
+      refuse(http_error::malformed_request, "The " + std::string{name} + " header is empty.", error);
     list += list.empty() ? "" : ", ";
     list += view_of(value);
   }
 
   void once(std::string_view name, std::string& text, string_view value, socket_error& error) {
     if (!text.empty())
-      refuse(http_error::malformed_request, "There are two " + std::string{name} + " fields.", error);
+      refuse(http_error::malformed_request, "Duplicate " + std::string{name} + " header.", error);
     text = view_of(value);
   }
 
@@ -208,7 +208,9 @@ private:
     constexpr std::size_t bytes_max = 128;
     if (value.size() > bytes_max || !is_field_value(view_of(value)))
       refuse(http_error::malformed_request,
-             "An Idempotency-Key has 1 to " + std::to_string(bytes_max) + " visible characters.", error);
+             "The Idempotency-Key header must have 1 to " + std::to_string(bytes_max) +
+                 " visible characters.",
+             error);
     else
       once("Idempotency-Key", text_.idempotency_key, value, error);
   }
@@ -225,20 +227,21 @@ private:
   void on_transfer_encoding(std::string_view value, socket_error& error) {
     text_.chunked = true;
     if (text_.is_http_1_0)
-      refuse(http_error::malformed_request, "HTTP/1.0 has no Transfer-Encoding.", error);
+      refuse(http_error::malformed_request, "Transfer-Encoding is not allowed in HTTP/1.0.", error);
     else if (const auto coding = coding_of(value); coding == body_coding::unknown)
       refuse(http_error::not_implemented, "A Transfer-Encoding other than chunked is not supported.", error);
     else if (coding == body_coding::malformed)
-      refuse(http_error::malformed_request, "In a Transfer-Encoding, chunked must come last, and once.",
-             error);
+      refuse(http_error::malformed_request,
+             "Transfer-Encoding must list chunked exactly once, in last position.", error);
   }
 
   void on_header_impl(socket_error& error) override {
     error = {};
     if (text_.hosts == 0 && !text_.is_http_1_0)
-      refuse(http_error::malformed_request, "There is no Host field.", error);
+      refuse(http_error::malformed_request, "The Host header is missing.", error);
     else if (text_.encoded && (text_.chunked || content_length().value_or(0) > 0))
-      refuse(http_error::unsupported_encoding, "The body must come without a Content-Encoding.", error);
+      refuse(http_error::unsupported_encoding, "Content-Encoding is not supported; send the body unencoded.",
+             error);
   }
 
   void on_body_init_impl(const boost::optional<std::uint64_t>& bytes, socket_error& error) override {
@@ -275,7 +278,7 @@ http_answer header_too_large(std::size_t header_bytes_max) {
 }
 
 http_answer target_too_long(std::size_t header_bytes_max) {
-  return error_answer(http_error::target_too_long, "The first line is larger than header_bytes_max (" +
+  return error_answer(http_error::target_too_long, "The request line is larger than header_bytes_max (" +
                                                        std::to_string(header_bytes_max) + " bytes).");
 }
 
@@ -339,7 +342,7 @@ private:
       failure_ =
           text_.method.empty() ? target_too_long(header_bytes_max_) : header_too_large(header_bytes_max_);
     else if (error == http::error::bad_version && other_version_)
-      failure_ = error_answer(http_error::version_not_supported, "This node speaks HTTP/1.0 and HTTP/1.1.");
+      failure_ = error_answer(http_error::version_not_supported, "Only HTTP/1.0 and HTTP/1.1 are supported.");
     else if (error == http::error::body_limit)
       failure_ =
           error_answer(http_error::too_large, "The body is larger than command_bytes_max (" +

@@ -23,9 +23,9 @@ std::variant<http_query, std::string> http_query::parse(std::string_view text,
     if (!name || !is_utf8(*name))
       return "The parameter " + in_quotes(part.substr(0, equals)) + " has a name that cannot be decoded.";
     if (std::ranges::find(known, *name) == known.end())
-      return "The parameter " + in_quotes(*name) + " is unknown here.";
+      return "The parameter " + in_quotes(*name) + " is not supported by this endpoint.";
     if (result.find(*name) != nullptr)
-      return "The parameter \"" + *name + "\" is there twice.";
+      return "The parameter \"" + *name + "\" is given more than once.";
     // It is on where it is named.
     constexpr std::string_view switched_on = "verbose";
     if (equals == part.npos && *name != switched_on)
@@ -55,7 +55,7 @@ std::optional<std::string> http_query::read(std::string_view name, std::uint64_t
     value = number;
     return std::nullopt;
   }
-  return "The parameter \"" + std::string{name} + "\" must be a whole number from " + std::to_string(low) +
+  return "The parameter \"" + std::string{name} + "\" must be an integer from " + std::to_string(low) +
          " to " + std::to_string(high) + ".";
 }
 

@@ -28,9 +28,10 @@ http_answer options_answer(method_set allow) {
 
 http_answer target_answer(target_fault fault) {
   return fault == target_fault::bad_host
-             ? error_answer(http_error::malformed_request, "The target's host is not host or host:port.")
+             ? error_answer(http_error::malformed_request,
+                            "The host in the request target must be host or host:port.")
              : error_answer(http_error::bad_path,
-                            "The path has a percent sign without two hexadecimal digits behind it.");
+                            "A percent sign in the path must be followed by two hexadecimal digits.");
 }
 
 constexpr std::string_view any_segment = "{name}";
@@ -154,11 +155,11 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
                                                        const page_guard& guard) const {
   const auto asked = method_named(request.method);
   if (!asked)
-    return error_answer(http_error::not_implemented, "The method " + in_quotes(request.method) +
-                                                         " is unknown; pages take " +
-                                                         text(allowed_somewhere_) + ".");
+    return error_answer(http_error::not_implemented,
+                        "The method " + in_quotes(request.method) +
+                            " is unknown; supported methods: " + text(allowed_somewhere_) + ".");
   if (asked == http_method::connect)
-    return refuse_method("This node is no proxy.", allowed_somewhere_);
+    return refuse_method("This node is not a proxy.", allowed_somewhere_);
   auto read = read_target(request.target);
   if (const auto* fault = std::get_if<target_fault>(&read))
     return target_answer(*fault);
@@ -172,8 +173,8 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
     auto named = wanted.segments;
     named.back() = any_segment;
     if (!find_row(named, method).allow.empty())
-      return error_answer(http_error::bad_path, "A name is missing behind " + in_quotes(wanted.path) +
-                                                    ": it has at least one byte.");
+      return error_answer(http_error::bad_path, "A name is missing after " + in_quotes(wanted.path) +
+                                                    ": it must be at least one byte long.");
   }
   if (found.allow.empty())
     return error_answer(http_error::not_found,
@@ -181,8 +182,8 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
   if (asked == http_method::options)
     return options_answer(found.allow);
   if (!found.page)
-    return refuse_method("The page " + std::string{found.path} + " takes " + text(found.allow) + " only.",
-                         found.allow);
+    return refuse_method(
+        "The endpoint " + std::string{found.path} + " accepts " + text(found.allow) + " only.", found.allow);
   if (auto refused = guard ? guard(*found.page) : std::nullopt)
     return std::move(*refused);
   auto query = http_query::parse(wanted.query, found.page->parameters);

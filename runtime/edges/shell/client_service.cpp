@@ -5,6 +5,7 @@
 #include "actors/shell/io_bound.hpp"
 #include "actors/wording.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/messages/stored_texts.hpp"
 
 #include <caf/actor_system.hpp>
 
@@ -105,17 +106,18 @@ void client_service::on(client_hello& msg) {
   }
   std::string why;
   if (msg.version != client_wire_version)
-    why = "this node speaks version " + std::to_string(client_wire_version) + " to clients";
+    why = "this node requires version " + std::to_string(client_wire_version) + " of the client protocol";
   else if (msg.cluster != setup_.cluster)
     why = "this node belongs to cluster \"" + setup_.cluster + "\"";
   else if (known == clients_.end() && clients_.size() >= limits::clients_max)
-    why = "this node has as many clients as it may have";
+    why = "this node has reached its client limit";
   else if (!who_is(asks))
-    why = asks.principal.empty() ? "this cluster has users: a client needs a certificate of one"
-                                 : "there is no " + asks.principal + " in this cluster, or he is disabled";
+    why = asks.principal.empty()
+              ? "access control is enabled: the client needs a user certificate"
+              : "the identity " + asks.principal + " is unknown to this cluster or disabled";
   if (!why.empty()) {
     if (refusals_.size() < refusals_max && refusals_.insert(why + msg.cluster).second)
-      setup_.log(severity::warning, "refuses a client of cluster " + quoted(msg.cluster) + ": " + why);
+      setup_.log(severity::warning, "rejected a client of cluster " + quoted(msg.cluster) + ": " + why);
     enqueue(self_, msg.answerer, client_refusal{msg.attempt, why});
     return;
   }
@@ -125,7 +127,7 @@ void client_service::on(client_hello& msg) {
     stop_streams(c);
     c.answerer = msg.answerer;
     self_->monitor(caf::actor_cast<caf::actor>(msg.answerer));
-    setup_.log(severity::info, "serves a client of another process");
+    setup_.log(severity::info, "accepted an external client");
   }
   c.unfetched = msg.unfetched;
   c.principal = std::move(asks.principal);
@@ -279,7 +281,7 @@ void client_service::on(client_replies& msg) {
       continue;
     if (r.body.size() > answer_bytes_max) {
       r.code = errc::too_large;
-      r.body = payload{"the answer has " + std::to_string(r.body.size()) + " bytes, and may have " +
+      r.body = payload{"the response has " + std::to_string(r.body.size()) + " bytes; the limit is " +
                        std::to_string(answer_bytes_max)};
     }
     // Not all in one message: what is too long for a frame would end the connection.
@@ -320,8 +322,10 @@ void client_service::on(client_follow& msg) {
     const auto stop = over || msg.what == client_follow::step::stop;
     if (over)
       enqueue(self_, c.answerer,
-              client_rows{
-                  {{msg.id, {}, errc::forbidden, payload{"This user or his token is not good any more."}}}});
+              client_rows{{{msg.id,
+                            {},
+                            errc::forbidden,
+                            payload{"The user or token is no longer valid; authenticate again."}}}});
     if (feed)
       enqueue(
           self_, feed, setup_.own,
@@ -373,6 +377,7 @@ void client_service::on(feed_parts& msg) {
     const auto to = found->second;
     const auto c = clients_.find(to.client);
     p.id = to.id;
+    translate_error(p.code, p.why);
     if (p.code != errc::ok) {
       streams_.erase(found);
       c->second.streams.erase(to.id);
@@ -390,9 +395,11 @@ void client_service::on(feed_parts& msg) {
 }
 
 void client_service::answer(const client& to, std::vector<outcome> list) {
-  for (const auto& one : list)
+  for (auto& one : list) {
+    translate_error(one.code, one.body);
     if (one.id.session != session_id{0})
       setup_.counts->add(one.code);
+  }
   enqueue(self_, to.answerer, client_results{setup_.own.node, setup_.own.boot, std::move(list)});
 }
 

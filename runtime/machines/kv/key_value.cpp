@@ -71,15 +71,16 @@ std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const h
       continue;
     }
     if (!op.has_range())
-      return failure{errc::invalid_command, "A transaction that writes is a command, and no query."};
+      return failure{errc::invalid_command,
+                     "A transaction that writes must be sent as a command, not as a query."};
     if (auto wrong = check_revision(op.range().revision(), h))
       return wrong;
     moment at{rows, place_of(op.range().revision()), nullptr, &budget};
     *answer.mutable_range() = read_range(at, op.range(), h, room);
   }
   if (budget.exceeded)
-    return failure{errc::too_large, "One query with several parts passes at most " +
-                                        std::to_string(looked_rows_max) + " rows: do it in parts."};
+    return failure{errc::too_large, "A multi-part query may scan at most " + std::to_string(looked_rows_max) +
+                                        " rows: split it into smaller queries."};
   return std::nullopt;
 }
 
@@ -162,14 +163,14 @@ machine_answer repeat(const msg::Again& asked, const store_view& rows, const hea
   msg::Command command;
   msg::Answer answer;
   if (!command.ParseFromString(asked.command()) || !answer.ParseFromString(asked.answer()))
-    return {errc::invalid_command, "The command or its answer cannot be read."};
+    return {errc::invalid_command, "The command or its result cannot be parsed."};
   // Anybody may ask this, also of a command that was never executed.
   if (command.has_txn())
     if (auto wrong = check_shape(command.txn()))
       return refused(*wrong);
   machine_answer forgotten{
       errc::unknown_outcome,
-      "The command was executed, and what it has found is forgotten since: look at the keys."};
+      "The command was executed, but its result has been compacted: read the keys instead."};
   // What it has read is the state in front of it.
   if (static_cast<std::uint64_t>(std::max<std::int64_t>(answer.revision(), 0)) < h.compacted)
     return forgotten;
@@ -186,9 +187,8 @@ machine_answer repeat(const msg::Again& asked, const store_view& rows, const hea
     again.txn(command.txn(), *answer.mutable_txn());
   }
   if (again.too_much())
-    return {
-        errc::unknown_outcome,
-        "The command was executed, and what it has found is too much to be shown again: look at the keys."};
+    return {errc::unknown_outcome,
+            "The command was executed, but its result is too large to return again: read the keys instead."};
   return again.forgotten() ? forgotten : answered(answer);
 }
 
@@ -273,7 +273,7 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
   case msg::Query::WHAT_NOT_SET:
     break;
   }
-  return {errc::invalid_command, "The key-value store does not know this query."};
+  return {errc::invalid_command, "Unknown key-value query."};
 }
 
 }  // namespace
@@ -363,7 +363,7 @@ std::vector<access_need> key_value::needs_to_ask(std::string_view request) const
 machine_answer key_value::query(std::string_view request, const store_view& view) const {
   msg::Query asked;
   if (!parse(asked, request))
-    return {errc::invalid_command, "The key-value store cannot read this query."};
+    return {errc::invalid_command, "The key-value store cannot parse this query."};
   try {
     return answer(asked, view);
   } catch (const damaged& d) {

@@ -16,8 +16,8 @@ std::optional<failure> read_changes(std::string_view row, std::optional<place>& 
       continue;
     // Revisions, and the changes in each, are numbered without a gap.
     if (next && c->at > *next)
-      return failure{errc::compacted, "What was before revision " + std::to_string(c->at.main) +
-                                          " is forgotten, and some of it was still to be told."};
+      return failure{errc::compacted, "The history before revision " + std::to_string(c->at.main) +
+                                          " was compacted before this watch delivered all of it."};
     each(*c);
     next = c->last ? place{c->at.main + 1, 0} : place{c->at.main, c->at.sub + 1};
   }

@@ -64,7 +64,7 @@ TEST_CASE("a program's own service has a number and a name of its own") {
   const auto row = [](service_id id, std::string name) {
     return service_row{id, std::move(name), [] { return std::make_unique<append_log>(); }};
   };
-  CHECK(add_service(row(7, "low"))->message.find("begin at 64") != std::string::npos);
+  CHECK(add_service(row(7, "low"))->message.find("start at 64") != std::string::npos);
   CHECK(add_service(row(64, "append_log")));
   CHECK(founded_machine("services") == "services");
   CHECK(!add_service(row(64, "second_log")));

@@ -75,7 +75,7 @@ TEST_CASE("a blank node says hello again and again and tells what it waits for")
   memory_journal journal;
   fixture d{journal};
   const auto first = d.start();
-  CHECK(d.notes() == "waits for all members of the spec to be heard once");
+  CHECK(d.notes() == "bootstrap: waiting for all configured members");
   CHECK(d.sent<not_founded>().size() == 1);
   CHECK(d.sent_to<wire::Hello>() == std::vector{n2, n3});
   CHECK(has(first, "set_timer 1 200000us"));
@@ -102,7 +102,7 @@ TEST_CASE("blank, confirmed, founded: each step is saved before anybody hears of
   const auto told = d.sent<founded>().front();
   CHECK(told.members.at(2) == member{n3, "n3", disk_id{13}});
   CHECK(told.protocol == "paxos");
-  CHECK(d.notes() == "the cluster \"demo\" is founded: n1, n2, n3, protocol paxos");
+  CHECK(d.notes() == "the cluster \"demo\" is bootstrapped: n1, n2, n3, protocol paxos");
   CHECK(d.tick() == "");
 }
 
@@ -144,9 +144,8 @@ TEST_CASE("a wiped disk does not join a founded cluster, and hears of it once") 
   const auto other = hello(n2, 12, wire::Hello::FOUNDED, list_of({11, 12, 13}));
   d.on(n2, other);
   CHECK(d.sent<founded>().empty());
-  CHECK(d.notes() ==
-        "the cluster was founded with another disk of n1 (was this one wiped?): this node has no "
-        "vote until it is replaced");
+  CHECK(d.notes() == "the cluster was bootstrapped with a different disk for n1 (was this one wiped?): this "
+                     "node cannot vote until it is replaced");
   CHECK(d.on(n2, other) == "");
   CHECK(d.on(n3, hello(n3, 13, wire::Hello::FOUNDED, list_of({11, 12, 13}))) == "");
 }
@@ -178,13 +177,13 @@ TEST_CASE("a founded node answers who is not, and tells of a wiped disk once") {
   CHECK(d.notes() == "");
 
   d.on(n3, blank(n3, 99));
-  CHECK(has(d.notes(), "n3 has come with a disk that is not a member's"));
+  CHECK(has(d.notes(), "n3 connected with an unknown disk ID"));
   CHECK(d.sent<wire::Hello>().size() == 1);
   d.on(n3, blank(n3, 99));
   CHECK(d.notes() == "");
   CHECK(d.sent<wire::Hello>().size() == 1);
   d.on(n3, blank(n3, 98));
-  CHECK(has(d.notes(), "n3 has come"));
+  CHECK(has(d.notes(), "n3 connected"));
 }
 
 TEST_CASE("specs that differ refuse each other and name the key, once per node") {
@@ -208,10 +207,10 @@ TEST_CASE("specs that differ refuse each other and name the key, once per node")
     fixture d{journal};
     d.start();
     d.on(n2, blank(n2, 12, r.other));
-    CHECK(d.notes() == "n2 has another spec: " + std::string{r.key});
+    CHECK(d.notes() == "n2 has a different spec: " + std::string{r.key});
     CHECK(d.on(n2, blank(n2, 12, r.other)) == "");
     d.on(n3, blank(n3, 13, r.other));
-    CHECK(d.notes() == "n3 has another spec: " + std::string{r.key});
+    CHECK(d.notes() == "n3 has a different spec: " + std::string{r.key});
     // Neither counts as heard, and they do not make one another news again.
     CHECK(d.on(n2, blank(n2, 12, r.other)) == "");
     d.tick();
@@ -225,7 +224,7 @@ TEST_CASE("specs that differ refuse each other and name the key, once per node")
   swapped.mutable_members(0)->set_id(1);
   swapped.mutable_members(2)->set_id(3);
   CHECK(founding_difference(spec_of(3), swapped) ==
-        "cluster.nodes differs: the same names, but under other numbers");
+        "cluster.nodes differs: the names match but the node IDs do not");
 }
 
 TEST_CASE("a node that is not in the spec is not counted") {
@@ -312,18 +311,18 @@ TEST_CASE("addresses that have changed since the last start are one line, and co
     const auto notes = d.notes();
     return notes.substr(0, notes.find('\n'));
   };
-  constexpr std::string_view waits = "waits for all members of the spec to be heard once";
+  constexpr std::string_view waits = "bootstrap: waiting for all configured members";
   CHECK(start({{"n1", "10.0.0.1:7"}, {"n2", "10.0.0.2:7"}}) == waits);
   CHECK(start({{"n1", "10.0.0.1:7"}, {"n2", "10.0.0.2:7"}}) == waits);
   CHECK(start({{"n1", "10.0.0.1:8"}, {"n2", "10.0.0.9:7"}, {"n3", "10.0.0.3:7"}}) ==
-        "since the last start the spec has other addresses, which count: n1 at 10.0.0.1:8 (it was "
+        "using addresses that changed in the spec since the last start: n1 at 10.0.0.1:8 (it was "
         "10.0.0.1:7), n2 at "
         "10.0.0.9:7 (it was 10.0.0.2:7)");
   // One that the spec has left out for a while is not forgotten.
   CHECK(start({{"n3", "10.0.0.3:7"}}) == waits);
   CHECK(
       start({{"n1", "10.0.0.1:9"}}) ==
-      "since the last start the spec has other addresses, which count: n1 at 10.0.0.1:9 (it was 10.0.0.1:8)");
+      "using addresses that changed in the spec since the last start: n1 at 10.0.0.1:9 (it was 10.0.0.1:8)");
 }
 
 TEST_CASE("a hello counts by the name in it, whatever number its sender has for itself") {
@@ -358,7 +357,7 @@ TEST_CASE("a node that was not founded is told so, and says what it is") {
   d.start();
   d.on(n2, hello(n2, 12, wire::Hello::FOUNDED, list));
   CHECK(d.notes() ==
-        "the cluster was founded without n0 (its members: n1, n2, n3): this node has no vote until "
+        "the cluster was bootstrapped without n0 (its members: n1, n2, n3): this node cannot vote until "
         "it is added");
   CHECK(d.on(n2, hello(n2, 12, wire::Hello::FOUNDED, list)) == "");
 }

@@ -106,7 +106,7 @@ TEST_CASE("a node becomes reachable with its first heartbeat and silent without,
     ++ticks;
     notes = m.notes();
   }
-  CHECK(notes == "n2 is silent");
+  CHECK(notes == "n2 is unreachable");
   CHECK(ticks <= 10);
   CHECK(!belief(m).majority);
   CHECK(belief(m).peers.at(n2).silence >= 200ms);
@@ -220,7 +220,7 @@ TEST_CASE("a majority counts as lost once nobody in sight has heard one for long
   // At once when somebody has one again.
   m.on(n2, beat(true));
   CHECK(told(m) == "admission{majority}");
-  CHECK(m.notes() == "a majority is in sight again");
+  CHECK(m.notes() == "a majority is reachable again");
   // What somebody said before he fell silent counts no longer than he does.
   CHECK(pass_with(m, 3s, {}) == "admission{no majority}");
 }
@@ -248,9 +248,8 @@ TEST_CASE("a node alone in its cluster always has its majority") {
   CHECK(pass_with(m, 5s, {}) == "");
   m.on(n1, disk_room{disk_level::full});
   CHECK(told(m) == "admission{majority, no room to grow}");
-  CHECK(m.notes() ==
-        "refuses writes: fewer than a majority could take one above the reserve of their disks; below "
-        "it: n1");
+  CHECK(m.notes() == "rejecting writes: fewer than a majority have free disk space above the reserve; below "
+                     "the reserve: n1");
   m.on(n1, disk_room{disk_level::full});
   CHECK(told(m) == "");
   m.on(n1, disk_room{disk_level::spent});
@@ -258,7 +257,7 @@ TEST_CASE("a node alone in its cluster always has its majority") {
   CHECK(m.notes() == "");
   m.on(n1, disk_room{disk_level::low});
   CHECK(told(m) == "admission{majority}");
-  CHECK(m.notes() == "takes writes again: a majority has room on its disks");
+  CHECK(m.notes() == "accepting writes again: a majority has free disk space");
 }
 
 TEST_CASE("writes are refused exactly where fewer than a majority could take them") {

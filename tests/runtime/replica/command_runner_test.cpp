@@ -126,7 +126,7 @@ TEST_CASE(
   CHECK(answer.body.find('\n') == std::string::npos);
   CHECK_THROWS_AS(static_cast<void>(run_query(machine, "memory", store)), std::bad_alloc);
   CHECK_THROWS_WITH_AS(static_cast<void>(run_query(machine, "number", store)),
-                       "the state machine \"moody\" has thrown what is no std::exception",
+                       "the state machine \"moody\" threw an object that is not a std::exception",
                        std::runtime_error);
 }
 

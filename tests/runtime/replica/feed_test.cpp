@@ -137,7 +137,7 @@ TEST_CASE("where the node serves nobody, or the machine tells nothing, a stream 
   REQUIRE(ends.size() == 1);
   CHECK(ends[0].list.at(0).code == errc::invalid_command);
   CHECK(ends[0].list.at(0).why.view() ==
-        "this cluster's state machine (mute) has no log that can be followed");
+        "this cluster's state machine (mute) does not support event streams");
 }
 
 TEST_CASE("however slowly it takes them, every subscriber gets each row once and in order") {

@@ -56,11 +56,11 @@ TEST_CASE("a replica that differs from a majority saves that, says it once, and 
   const auto said = d.on(n3, otherwise(own));
   CHECK(said.starts_with("save q"));
   CHECK(d.role().notes() ==
-        "this node's state differs from that of a majority of the members at index 3: it votes on, "
-        "but serves nobody any more (is the state machine not deterministic, or has a disk failed?)");
+        "this node's state diverged from the majority at index 3: it still votes but no longer serves "
+        "clients (check for a non-deterministic state machine or a failed disk)");
   CHECK(d.sent<quarantined>().size() == 1);
   CHECK(d.sent<stop_serving>().size() == 1);
-  CHECK(has(d.sent<replica_stats>().at(0).quarantine, "differs from that of a majority"));
+  CHECK(has(d.sent<replica_stats>().at(0).quarantine, "diverged from the majority"));
   CHECK(d.on(n3, otherwise(own)) == "");
 }
 
@@ -73,8 +73,7 @@ TEST_CASE("the others name who differs, once, and ask it for nothing") {
   CHECK(d.role().notes() == "");
   auto other = otherwise(own);
   d.on(n3, other);
-  CHECK(d.role().notes() ==
-        "n3's state differs from that of a majority of the members at index 3: it has to stop serving");
+  CHECK(d.role().notes() == "n3's state diverged from the majority at index 3: it must stop serving clients");
   CHECK(d.on(n3, other) == "");
   CHECK(d.sent<quarantined>().empty());
   other.set_quarantined(true);
@@ -168,7 +167,7 @@ TEST_CASE("a restart does not lift the quarantine, whatever the others say then"
   d.restart();
   CHECK(d.sent<quarantined>().size() == 1);
   CHECK(d.sent<stop_serving>().size() == 1);
-  CHECK(has(d.role().notes(), "serves nobody any more (this was found before this start)"));
+  CHECK(has(d.role().notes(), "no longer serves clients (detected before this start)"));
   REQUIRE(d.sent<wire::Applied>().size() == 1);
   CHECK(d.sent<wire::Applied>().at(0).quarantined());
   CHECK(d.sent<wire::Applied>().at(0).durable() == 3);
@@ -192,9 +191,8 @@ TEST_CASE("where no majority agrees nobody can know: that is said once, after a 
   d.pass_and_tick(1s);
   CHECK(d.role().notes() == "");
   d.pass_and_tick(1500ms);
-  CHECK(d.role().notes() ==
-        "the members' states differ at index 1 (this node's from that of n2), and no majority of them "
-        "agrees: nobody can know which is right, and all serve on");
+  CHECK(d.role().notes() == "the members' states differ at index 1 (this node differs from n2), and no "
+                            "majority agrees: the correct state is unknown, so all members keep serving");
   d.pass_and_tick(10s);
   CHECK(d.role().notes() == "");
   CHECK(d.sent<replica_stats>().at(0).divergences == 1);

@@ -164,7 +164,7 @@ TEST_CASE("a log that was cut below the flushed state is used") {
 TEST_CASE("a blank replica starts at nothing and says so") {
   replica_fixture d;
   const auto said = d.restart();
-  CHECK(has(said, "note stands at index 0, its log begins at 0"));
+  CHECK(has(said, "note starting at index 0, log begins at 0"));
   CHECK(d.role().role.epochs_to_run().at(0).at == cursor{0});
   CHECK(!has(said, "erase"));
 }

@@ -80,7 +80,7 @@ TEST_CASE("another state is switched to once it is whole, and the protocol is to
   const auto said = d.on(n1, all);
   CHECK(has(said, "erase l..m"));
   CHECK(has(said, "send_now n1 fast_forward{105}\nsend_now n1 came_to{6}"));
-  CHECK(has(said, "went from index 2 to 6 by a snapshot"));
+  CHECK(has(said, "advanced from index 2 to 6 by installing a snapshot"));
   CHECK(d.value_of("x") == "5");
   CHECK(d.log_range() == "6..6");
   CHECK(pairs_of(d.state) == snapshot(6));

@@ -7,6 +7,7 @@
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/messages/stored_texts.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <algorithm>
@@ -58,12 +59,12 @@ problem read_object(std::string_view body, std::string_view example, Take take) 
   const auto all = parse_json_body(body);
   if (all.is_discarded() || !all.is_object())
     return error_answer(http_error::malformed_json,
-                        "The body must be an object without repeated names: " + std::string{example} + ".");
+                        "The body must be an object without duplicate fields: " + std::string{example} + ".");
   for (const auto& [name, value] : all.items()) {
     problem found;
     if (!take(name, value, found))
-      return error_answer(http_error::unknown_field, "There is no field " + in_quotes(name) +
-                                                         "; an example: " + std::string{example} + ".");
+      return error_answer(http_error::unknown_field,
+                          "Unknown field " + in_quotes(name) + "; example: " + std::string{example} + ".");
     if (found)
       return found;
   }
@@ -81,14 +82,14 @@ problem read_names(const std::string& field, const json& value, const std::funct
 problem read_number(const std::string& field, const json& value,
                     const std::function<void(std::uint64_t)>& set) {
   if (!value.is_number_unsigned())
-    return must_be(field, "a whole number from 0 on");
+    return must_be(field, "a non-negative integer");
   set(value.get<std::uint64_t>());
   return std::nullopt;
 }
 
 problem read_password(const json& value, secret_text& out) {
   if (!value.is_string())
-    return must_be("password", "a text");
+    return must_be("password", "a string");
   out = secret_text{value.get<std::string>()};
   const auto bytes = out.reveal().size();
   if (bytes < password_bytes_min || bytes > password_bytes_max)
@@ -129,7 +130,7 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
     return must_be("grants", "a list of objects");
   if (value.contains("key") + value.contains("prefix") + (value.contains("from") || value.contains("to")) > 1)
     return error_answer(http_error::wrong_field,
-                        "A grant has one of \"key\", \"prefix\", and \"from\" with \"to\".");
+                        "A grant accepts only one of \"key\", \"prefix\", or \"from\" with \"to\".");
   for (const auto& [name, v] : value.items()) {
     problem found;
     const auto text = v.is_string() ? v.get<std::string>() : std::string{};
@@ -139,13 +140,13 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
       const auto id = service_named(text);
       if (!id)
         found =
-            must_be("service", "\"append_log\", \"key_value\" or the number of a program's own, as a text");
+            must_be("service", "\"append_log\", \"key_value\" or the ID of a custom service, as a string");
       // Where there is one machine alone, whatever it is called, it has the number 0.
       else
         out.set_service(several_services ? *id + 1U : 1U);
     } else if (name == "prefix" || name == "from" || name == "to" || name == "key") {
       if (!v.is_string() || (name != "prefix" && text.empty()))
-        found = must_be(name, "a text, and only a prefix can be empty");
+        found = must_be(name, "a string (only a prefix may be empty)");
       else if (name == "prefix")
         out.set_from(text), out.set_to(end_of_prefix(text));
       else if (name == "key")
@@ -155,7 +156,7 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
       else
         out.set_to(text);
     } else {
-      return error_answer(http_error::unknown_field, "A grant has no field " + in_quotes(name) +
+      return error_answer(http_error::unknown_field, "Unknown grant field " + in_quotes(name) +
                                                          "; known: verbs, service, key, prefix, from, to.");
     }
     if (found)
@@ -342,8 +343,7 @@ page_result put_user(const page_request& asked, const edge_backend&) {
   return slow_page{[change, password]() mutable -> std::variant<own_request, http_answer> {
     change.mutable_set_user()->set_password(hash_password(password));
     if (change.set_user().password().empty())
-      return error_answer(http_error::overloaded,
-                          "There is no memory to hash a password; this was not executed.");
+      return error_answer(http_error::overloaded, "Not enough memory to hash the password; not executed.");
     return own_request{request_for(change), [](std::string_view) { return access_done({}, {}); }};
   }};
 }
@@ -397,7 +397,7 @@ page_result post_token(const page_request& asked, const edge_backend&) {
                                R"({"user":"alice","label":"backup","expires_in_s":86400})",
                                [&](const std::string& name, const json& v, problem& f) {
                                  if ((name == "user" || name == "label") && !v.is_string())
-                                   f = must_be(name, "a text");
+                                   f = must_be(name, "a string");
                                  else if (name == "user")
                                    token.set_user(v.get<std::string>());
                                  else if (name == "label")
@@ -421,7 +421,7 @@ page_result delete_token(const page_request& asked, const edge_backend&) {
   const auto* const end = asked.name.data() + asked.name.size();
   const auto [stopped, failed] = std::from_chars(asked.name.data(), end, number);
   if (failed != std::errc{} || stopped != end)
-    return bad_parameter("A token is named by its number.");
+    return bad_parameter("The token ID must be an integer.");
   access::Change change;
   change.set_delete_token(number);
   return request_for(change);
@@ -435,7 +435,7 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
                                  if (name != "user" && name != "password")
                                    return false;
                                  if (!v.is_string())
-                                   f = must_be(name, "a text");
+                                   f = must_be(name, "a string");
                                  else if (name == "user")
                                    user = v.get<std::string>();
                                  else
@@ -455,7 +455,7 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
     const auto who = rules->recognize(std::string{user_prefix} + user);
     const auto good = password_matches(who && known != nullptr ? known->password() : std::string{}, password);
     if (!good || !who)
-      return error_answer(http_error::wrong_credentials, "User and password do not belong together.");
+      return error_answer(http_error::wrong_credentials, "Invalid user name or password.");
     access::Token token;
     token.set_user(user);
     token.set_login(true);
@@ -475,7 +475,8 @@ page_result get_changes(const page_request& asked, const edge_backend&) {
 
 http_answer changes_answer(std::string_view body, std::string_view) {
   return list_answer(body, "changes", &access::Page::past, [](const access::Past& one) {
-    return ordered_json{{"index", one.index()}, {"by", one.by()}, {"what", one.what()}};
+    return ordered_json{
+        {"index", one.index()}, {"by", one.by()}, {"what", display_text(errc::ok, one.what())}};
   });
 }
 

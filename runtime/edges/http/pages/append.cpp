@@ -18,7 +18,7 @@ page_result post_append(const page_request& asked, const edge_backend& node) {
   if (entry.key.size() > limits::key_bytes_max)
     return too_large_answer("key", "key_bytes_max", limits::key_bytes_max);
   if (entry.key.size() + entry.value.size() > limits::command_bytes_max)
-    return too_large_answer("key with its value", "command_bytes_max", limits::command_bytes_max);
+    return too_large_answer("combined size of key and value", "command_bytes_max", limits::command_bytes_max);
   client_request request;
   request.kind = request_kind::write;
   request.key = std::move(entry.key);
@@ -29,7 +29,7 @@ page_result post_append(const page_request& asked, const edge_backend& node) {
 http_answer append_answer(std::string_view body, std::string_view node) {
   const auto index = decode_index(body);
   if (!index)
-    return error_answer(http_error::internal, "The state machine's answer is not an index.");
+    return error_answer(http_error::internal, "The state machine's response is not a log index.");
   http_answer answer;
   answer.body.reserve(64 + node.size());
   answer.body += R"({"status":"success","index":)";

@@ -37,7 +37,7 @@ public:
     ++members_;
     const auto wraps = level_ == 1 && name == "log_entry";
     if (level_ == 1 && (wraps ? members_ > 1 && !wrapped_ : wrapped_))
-      fail("unknown_field", "Where there is a field \"log_entry\", it must be the only one.");
+      fail("unknown_field", "If the field \"log_entry\" is present, it must be the only field.");
     member_ = member::other;
     if (name == "key")
       take(member::key, has_key_, name);
@@ -94,7 +94,7 @@ private:
 
   void take(member what, bool& seen, const std::string& name) {
     if (seen)
-      fail("duplicate_field", "The field \"" + name + "\" is there twice.");
+      fail("duplicate_field", "The field \"" + name + "\" is given more than once.");
     seen = true;
     member_ = what;
   }
@@ -135,7 +135,7 @@ private:
       return true;
     fault_ = append_fault{"too_deep", "The value has more than json_depth_max (" +
                                           std::to_string(limits::json_depth_max) +
-                                          ") arrays and objects within one another."};
+                                          ") levels of nested arrays and objects."};
     // Nothing that follows can make it better, and the rest may be long.
     return false;
   }
@@ -259,7 +259,7 @@ std::variant<append_body, append_fault> read_append_body(std::string_view body) 
   // The library skips this mark; RFC 8259 does not want it.
   if (body.starts_with("\xef\xbb\xbf"))
     return append_fault{"malformed_json",
-                        "The body begins with a byte order mark, which JSON does not have."};
+                        "The body begins with a byte order mark, which JSON does not allow."};
 
   envelope_check check;
   auto accepted = false;

@@ -16,7 +16,7 @@ page_result put_balancer(const page_request& asked, const edge_backend& backend)
     return error_answer(bad_body_error(fault->code), fault->message);
   auto& chosen = std::get<balancers::chosen_policy>(read);
   if (!backend.balance)
-    return error_answer(errc::not_founded, "There is no balancer here.");
+    return error_answer(errc::not_founded, "This node has no balancer.");
   const auto name = chosen.name;
   if (const auto failed = backend.balance(std::move(chosen)))
     return error_answer(http_error_of(failed->code), failed->message);

@@ -26,14 +26,14 @@ fault read_fields(std::string_view body, std::string_view example, Take take) {
   const auto all = parse_json_body(body.empty() ? "{}" : body);
   if (all.is_discarded())
     return append_fault{"malformed_json",
-                        "The body must be JSON without repeated names: " + std::string{example} + "."};
+                        "The body must be JSON without duplicate fields: " + std::string{example} + "."};
   if (!all.is_object())
     return append_fault{"wrong_field", "The body must be an object."};
   for (const auto& [name, value] : all.items()) {
     auto found = take(name, value);
     if (found && found->code == "?")
-      return append_fault{"unknown_field", "There is no field " + in_quotes(name) +
-                                               "; an example: " + std::string{example} + "."};
+      return append_fault{"unknown_field",
+                          "Unknown field " + in_quotes(name) + "; example: " + std::string{example} + "."};
     if (found)
       return found;
   }
@@ -42,14 +42,14 @@ fault read_fields(std::string_view body, std::string_view example, Take take) {
 
 fault read_text(std::string_view name, const json& value, std::string& out) {
   if (!value.is_string() || value.get_ref<const std::string&>().empty())
-    return wrong(name, "a text");
+    return wrong(name, "a string");
   out = value.get<std::string>();
   return std::nullopt;
 }
 
 fault read_expect(const json& value, cluster_wish& out) {
   if (!value.is_number_unsigned())
-    return wrong("expect", "the number of an epoch");
+    return wrong("expect", "an epoch number");
   out.expect = epoch_id{value.get<std::uint64_t>()};
   return std::nullopt;
 }
@@ -86,7 +86,7 @@ fault read_node_body(std::string_view body, member& out) {
                                return read_text(name, value, out.http);
                              if (name == "port") {
                                if (!value.is_number_unsigned() || value.get<std::uint64_t>() > 65'535)
-                                 return wrong(name, "a port");
+                                 return wrong(name, "a port number");
                                port = value.get<std::uint64_t>();
                                return std::nullopt;
                              }
@@ -108,7 +108,7 @@ fault read_node_body(std::string_view body, member& out) {
                              const auto* end = text.data() + text.size();
                              const auto [last, error] = std::from_chars(text.data(), end, out.disk.value, 16);
                              if (last != end || error != std::errc{})
-                               return wrong(name, "a number in hexadecimal digits");
+                               return wrong(name, "a hexadecimal number");
                              return std::nullopt;
                            });
   if (found)
@@ -116,13 +116,13 @@ fault read_node_body(std::string_view body, member& out) {
   if (out.name.empty())
     return append_fault{"missing_field", "The field \"name\" is missing."};
   if (!in_path.empty() && out.name != in_path)
-    return wrong("name", "the one in the path");
+    return wrong("name", "the same as the name in the path");
   if (!is_node_name(out.name) && out.name != "-")
-    return wrong("name", "a name: 1 to 32 of a-z, 0-9, - and _");
+    return wrong("name", "a name of 1 to 32 characters from a-z, 0-9, - and _");
   if (!is_place(host) || !is_place(out.http))
-    return wrong(is_place(host) ? "http" : "host", "a host's address or name");
+    return wrong(is_place(host) ? "http" : "host", "a host name or IP address");
   if (host.empty() != (port == 0))
-    return append_fault{"missing_field", "The fields \"host\" and \"port\" belong together."};
+    return append_fault{"missing_field", "The fields \"host\" and \"port\" must be given together."};
   if (!host.empty())
     out.address = host + ":" + std::to_string(port);
   return std::nullopt;
@@ -143,7 +143,7 @@ fault read_members_body(std::string_view body, cluster_wish& out) {
                              return std::nullopt;
                            });
   if (!found && out.names.empty())
-    return append_fault{"bad_members", "no members"};
+    return append_fault{"bad_members", "the member list must not be empty"};
   return found;
 }
 
@@ -170,7 +170,7 @@ fault read_level_body(std::string_view body, cluster_wish& out) {
     if (name != "level")
       return unknown;
     if (!value.is_number_unsigned() || value.get<std::uint64_t>() > UINT32_MAX)
-      return wrong(name, "a whole number");
+      return wrong(name, "an integer");
     out.level = value.get<std::uint32_t>();
     return std::nullopt;
   });

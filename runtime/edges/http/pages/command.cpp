@@ -22,7 +22,8 @@ std::optional<http_answer> read_body(const page_request& asked, const edge_backe
   if (auto fault = asked.query.read("service", 0, std::numeric_limits<service_id>::max(), service))
     return error_answer(http_error::bad_parameter, *fault);
   if (!node.services)
-    return error_answer(http_error::bad_parameter, "This cluster has one state machine, and no services.");
+    return error_answer(http_error::bad_parameter,
+                        "This cluster runs a single state machine without services; omit \"service\".");
   request.body = to_service(static_cast<service_id>(service), asked.body);
   return std::nullopt;
 }
@@ -37,7 +38,8 @@ page_result post_command(const page_request& asked, const edge_backend& node) {
   if (request.key.size() > limits::key_bytes_max)
     return too_large_answer("key", "key_bytes_max", limits::key_bytes_max);
   if (request.key.size() + asked.body.size() > limits::command_bytes_max)
-    return too_large_answer("key with its command", "command_bytes_max", limits::command_bytes_max);
+    return too_large_answer("combined size of key and command", "command_bytes_max",
+                            limits::command_bytes_max);
   if (auto wrong = read_body(asked, node, request))
     return std::move(*wrong);
   return request;

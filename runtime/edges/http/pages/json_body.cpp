@@ -38,7 +38,7 @@ std::optional<append_fault> read_json_options(const json& given, std::map<std::s
       out[name] = value.dump();
     else
       return append_fault{"wrong_field",
-                          "The option " + in_quotes(name) + " must be a whole number or a text."};
+                          "The option " + in_quotes(name) + " must be an integer or a string."};
   return std::nullopt;
 }
 

@@ -49,14 +49,14 @@ std::optional<http_answer> read_conditions(const page_request& asked, msg::Txn& 
   const auto match = asked.fields.if_match;
   const auto none = asked.fields.if_none_match;
   if (!match.empty() && !none.empty())
-    return bad_parameter("If-Match and If-None-Match exclude one another.");
+    return bad_parameter("If-Match and If-None-Match are mutually exclusive.");
   if (match.empty() && none.empty())
     return std::nullopt;
   auto& c = *out.add_compare();
   c.set_key(std::string{asked.name});
   if (!none.empty()) {
     if (none != "*")
-      return bad_parameter("If-None-Match must be * here: the key must not be there.");
+      return bad_parameter("If-None-Match must be *, which requires that the key does not exist.");
     c.set_target(msg::Compare::VERSION);
     return std::nullopt;
   }
@@ -72,7 +72,7 @@ std::optional<http_answer> read_conditions(const page_request& asked, msg::Txn& 
   const auto [end, failed] = std::from_chars(inner.data(), inner.data() + inner.size(), revision);
   if (inner.empty() || failed != std::errc{} || end != inner.data() + inner.size() || revision <= 0)
     return bad_parameter(
-        "If-Match must be * or one ETag of this page, such as \"5\": neither a weak one nor a list.");
+        "If-Match must be * or a single ETag, such as \"5\"; weak ETags and lists are not supported.");
   c.set_target(msg::Compare::MOD);
   c.set_mod_revision(revision);
   return std::nullopt;
@@ -113,7 +113,7 @@ std::variant<msg::OpAnswer, http_answer> response_in(std::string_view body, std:
     return unreadable_answer();
   if (!answer.txn().succeeded())
     return error_answer(http_error::precondition_failed,
-                        "The key is not as If-Match or If-None-Match wants it; nothing was changed.");
+                        "The If-Match or If-None-Match condition failed; nothing was changed.");
   if (answer.txn().responses_size() != 1)
     return unreadable_answer();
   return std::move(*answer.mutable_txn()->mutable_responses(0));
@@ -175,7 +175,7 @@ page_result put_key(const page_request& asked, const edge_backend& node) {
   if (auto fault = asked.query.read("lease", 1, INT64_MAX, lease))
     return bad_parameter(*fault);
   if (asked.name.size() + asked.body.size() + asked.fields.content_type.size() > pair_bytes_max)
-    return too_large_answer("value with its key", "pair_bytes_max", pair_bytes_max);
+    return too_large_answer("combined size of key and value", "pair_bytes_max", pair_bytes_max);
   put.set_key(std::string{asked.name});
   put.set_value(std::string{asked.body});
   put.set_content_type(std::string{asked.fields.content_type});
@@ -236,7 +236,7 @@ http_answer get_key_answer(std::string_view body, std::string_view) {
     return unreadable_answer();
   http_answer out;
   if (answer.entries_size() == 0)
-    out = error_answer(http_error::no_such_key, "There is no such key.");
+    out = error_answer(http_error::no_such_key, "Key not found.");
   out.fields.add("X-Quorate-Revision", std::to_string(answer.revision()));
   if (answer.entries_size() == 0)
     return out;
@@ -259,7 +259,7 @@ page_result list_keys(const page_request& asked, const edge_backend& node) {
   msg::Query q;
   auto& range = *q.mutable_range();
   if (const auto* to = asked.query.find("to"); to != nullptr && to->empty())
-    return bad_parameter("The parameter \"to\" must not be empty: without it a range has no end.");
+    return bad_parameter("The parameter \"to\" must not be empty; omit it for an unbounded range.");
   read_range(asked.query, range);
   std::uint64_t limit = listed;
   std::uint64_t revision = 0;
@@ -269,7 +269,7 @@ page_result list_keys(const page_request& asked, const edge_backend& node) {
     return bad_parameter(*fault);
   range.set_revision(static_cast<std::int64_t>(revision));
   if (const auto* after = asked.query.find("after"); after != nullptr && !read_place(*after, range))
-    return bad_parameter("The parameter \"after\" must be what an answer had as \"next\".");
+    return bad_parameter("The parameter \"after\" must be the \"next\" value of a previous response.");
   for (const auto* flag : {"keys_only", "count_only"}) {
     const auto* text = asked.query.find(flag);
     if (text != nullptr && *text != "true" && *text != "false")
@@ -317,12 +317,12 @@ http_answer list_keys_answer(std::string_view body, std::string_view) {
 page_result increment_key(const page_request& asked, const edge_backend& node) {
   if (auto wrong = refuse_key(asked.name))
     return std::move(*wrong);
-  if (auto wrong = refuse_conditions(asked, "An increment has no conditions: use /txn."))
+  if (auto wrong = refuse_conditions(asked, "An increment does not support conditions: use /txn."))
     return std::move(*wrong);
   const auto given = parse_json_body(asked.body.empty() ? R"({"by":1})" : asked.body);
   if (!given.is_object() || given.size() != 1 || !given.contains("by") || !given["by"].is_number_integer() ||
       (given["by"].is_number_unsigned() && given["by"].get<std::uint64_t>() > INT64_MAX))
-    return error_answer(http_error::wrong_field, R"(The body must be {"by":<a whole number of 64 bits>}.)");
+    return error_answer(http_error::wrong_field, R"(The body must be {"by":<a 64-bit integer>}.)");
   msg::Command command;
   command.mutable_increment()->set_key(std::string{asked.name});
   command.mutable_increment()->set_by(given["by"].get<std::int64_t>());
@@ -340,7 +340,8 @@ http_answer increment_answer(std::string_view body, std::string_view) {
 }
 
 page_result post_txn(const page_request& asked, const edge_backend& node) {
-  if (auto wrong = refuse_conditions(asked, "A transaction has its conditions in \"compare\"."))
+  if (auto wrong =
+          refuse_conditions(asked, "A transaction does not support conditional headers: use \"compare\"."))
     return std::move(*wrong);
   msg::Command command;
   if (auto fault = read_txn_body(asked.body, *command.mutable_txn()))

@@ -37,14 +37,14 @@ struct field_reader {
   field_reader& bytes(const std::string& name, std::string* out) {
     fields[name] = [=](const json& v) -> fault {
       if (!v.is_string())
-        return wrong(name, "a text");
+        return wrong(name, "a string");
       *out = v.get<std::string>();
       return std::nullopt;
     };
     fields[name + "_base64"] = [=](const json& v) -> fault {
       auto read = v.is_string() ? from_base64(v.get_ref<const std::string&>()) : std::nullopt;
       if (!read)
-        return wrong(name + "_base64", "bytes in base64");
+        return wrong(name + "_base64", "a base64 string");
       *out = std::move(*read);
       return std::nullopt;
     };
@@ -53,7 +53,7 @@ struct field_reader {
   field_reader& number(const std::string& name, const std::function<void(std::int64_t)>& set) {
     fields[name] = [=](const json& v) -> fault {
       if (!v.is_number_integer() || (v.is_number_unsigned() && v.get<std::uint64_t>() > INT64_MAX))
-        return wrong(name, "a whole number of 64 bits");
+        return wrong(name, "a 64-bit integer");
       set(v.get<std::int64_t>());
       return std::nullopt;
     };
@@ -79,7 +79,7 @@ struct field_reader {
     bytes("prefix", &prefix).bytes("from", &named.from).bytes("to", &named.to);
     name_range = [this, &m, by_prefix = has("prefix"), ends = has("to"), one = has("key")]() -> fault {
       if (ends && named.to.empty())
-        return wrong("to", "a key: without it a range has no end");
+        return wrong("to", "a non-empty key; omit it for an unbounded range");
       if (!one)
         (by_prefix ? key_range::under(prefix) : named).name(m);
       return std::nullopt;
@@ -92,15 +92,15 @@ struct field_reader {
       return wrong(what, "an object");
     if (ways != 1)
       return append_fault{"wrong_field", "The field " + in_quotes(what) +
-                                             R"( needs one of "key", "prefix", and "from" with "to".)"};
+                                             R"( needs one of "key", "prefix", or "from" with "to".)"};
     for (const auto& [name, value] : object.items()) {
       const auto known = fields.find(name);
       if (known == fields.end())
         return append_fault{"unknown_field",
-                            "There is no field " + in_quotes(name) + " in " + in_quotes(what) + "."};
+                            "Unknown field " + in_quotes(name) + " in " + in_quotes(what) + "."};
       if (object.contains(name + "_base64"))
         return append_fault{"wrong_field", "The fields " + in_quotes(name) + " and " +
-                                               in_quotes(name + "_base64") + " exclude one another."};
+                                               in_quotes(name + "_base64") + " are mutually exclusive."};
       if (auto bad = known->second(value))
         return bad;
     }
@@ -183,7 +183,7 @@ fault read_op(const json& from, msg::Op& out, int depth) {
     auto& d = *out.mutable_delete_range();
     f.range(d).flag("previous", [&d](bool yes) { d.set_prev_kv(yes); });
   } else {
-    return append_fault{"unknown_field", "There is no operation " + in_quotes(name) +
+    return append_fault{"unknown_field", "Unknown operation " + in_quotes(name) +
                                              R"(: an operation is "put", "get", "delete" or "txn".)"};
   }
   return f.read(name);
@@ -191,7 +191,7 @@ fault read_op(const json& from, msg::Op& out, int depth) {
 
 fault read_txn(const json& from, msg::Txn& out, int depth) {
   if (depth > depth_max)
-    return append_fault{"too_deep", "Transactions are nested too deep."};
+    return append_fault{"too_deep", "Transactions are nested too deeply."};
   field_reader f{from, {}};
   const auto list = [&](const std::string& name, auto add) {
     f.fields[name] = [=](const json& v) -> fault {
@@ -324,7 +324,7 @@ fault read_txn_body(std::string_view body, msg::Txn& out) {
   const auto all = parse_json_body(body);
   if (all.is_discarded())
     return append_fault{"malformed_json",
-                        "The body must be JSON without repeated names, such as "
+                        "The body must be JSON without duplicate fields, such as "
                         R"({"compare":[{"key":"a","is":"=","version":0}],"success":[{"put":{"key":"a",)"
                         R"("value":"1"}}]}.)"};
   return read_txn(all, out, 0);

@@ -29,7 +29,7 @@ std::optional<http_answer> read_id(const page_request& asked, std::int64_t& id) 
   const auto [stopped, failed] = std::from_chars(asked.name.data(), end, id);
   if (failed == std::errc{} && stopped == end && id > 0)
     return std::nullopt;
-  return error_answer(http_error::bad_parameter, "A lease is a number from 1 on.");
+  return error_answer(http_error::bad_parameter, "The lease ID must be a positive integer.");
 }
 
 /// An id that nobody has drawn. Here and not in the state machine, which must come to the same on all nodes. Who asks again under an
@@ -68,7 +68,7 @@ page_result post_lease(const page_request& asked, const edge_backend& node) {
       (given.contains("id") &&
        (!given["id"].is_number_unsigned() || given["id"].get<std::uint64_t>() > INT64_MAX)))
     return error_answer(http_error::wrong_field,
-                        R"(The body must be {"ttl_ms":<milliseconds>}, and may have an "id" of your own.)");
+                        R"(The body must be {"ttl_ms":<milliseconds>}, with an optional "id".)");
   const auto& ttl = given["ttl_ms"];
   if (!ttl.is_number_unsigned() || ttl.get<std::uint64_t>() == 0 || ttl.get<std::uint64_t>() > ttl_ms_max)
     return error_answer(http_error::wrong_field,
@@ -94,7 +94,7 @@ http_answer lease_answer(std::string_view body, std::string_view) {
     return unreadable_answer();
   http_answer out;
   if (answer.has_leases() && (answer.leases().list_size() != 1 || answer.leases().list(0).ttl_ms() == 0))
-    return error_answer(http_error::no_such_lease, "The lease has ended, or never was.");
+    return error_answer(http_error::no_such_lease, "The lease has expired or does not exist.");
   append_lease(out.body, answer.has_leases() ? answer.leases().list(0) : answer.lease());
   return out;
 }
@@ -153,7 +153,7 @@ http_answer one_lease_answer(std::string_view body, std::string_view) {
   if (!answer.ParseFromArray(body.data(), static_cast<int>(body.size())) || answer.list_size() != 1)
     return unreadable_answer();
   if (answer.list(0).ttl_ms() < 0)
-    return error_answer(http_error::no_such_lease, "The lease has ended, or never was.");
+    return error_answer(http_error::no_such_lease, "The lease has expired or does not exist.");
   http_answer out;
   append_lease(out.body, answer.list(0));
   return out;

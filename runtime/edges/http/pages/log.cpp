@@ -19,8 +19,7 @@ namespace quorate::pages {
 
 namespace {
 
-constexpr std::string_view no_text =
-    "The parameter \"key\" has a value that is no text: the log's keys are UTF-8.";
+constexpr std::string_view no_text = "The parameter \"key\" must be valid UTF-8.";
 
 /// {"index":…,"key":…,"value":…}
 void append_entry(std::string& out, const log_entry& entry) {
@@ -103,7 +102,7 @@ page_result watch_log(const page_request& asked, const edge_backend&) {
   const auto* end = asked.fields.last_event.data() + asked.fields.last_event.size();
   const auto [rest, failed] = std::from_chars(asked.fields.last_event.data(), end, last);
   if (failed != std::errc{} || rest != end || last == std::numeric_limits<std::uint64_t>::max())
-    return bad_parameter("Last-Event-ID is no index of the log.");
+    return bad_parameter("Last-Event-ID is not a valid log index.");
   wish.from = last + 1;
   return wish;
 }
@@ -114,7 +113,7 @@ std::optional<failure> log_events(std::string& out, const feed_row& row, stream_
   const auto anywhere = std::exchange(wish.from_first, false);
   if (row.position() > next && !anywhere)
     return failure{errc::compacted, "The log begins at entry " + std::to_string(row.position()) +
-                                        ", and some that lie before it were still to be told."};
+                                        "; earlier entries were trimmed before this stream delivered them."};
   for (const auto& entry : entries_in(row.position(), row.bytes.view())) {
     if (entry.index < next)
       continue;
@@ -132,7 +131,7 @@ std::optional<failure> log_events(std::string& out, const feed_row& row, stream_
 http_answer log_answer(std::string_view body, std::string_view) {
   const auto page = decode_log_page(body);
   if (!page)
-    return error_answer(http_error::internal, "The state machine's answer is not a page of the log.");
+    return error_answer(http_error::internal, "The state machine's response is not a list of log entries.");
   http_answer answer;
   auto& out = answer.body;
   // An entry's numbers and names take about as much more as its binary head does.

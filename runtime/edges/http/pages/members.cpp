@@ -94,11 +94,11 @@ page_result get_welcome(const page_request& asked, const edge_backend& backend) 
   member node;
   const auto* disk = asked.query.find("disk");
   if (disk == nullptr || read_node_body(R"({"name":"-","disk":)" + nlohmann::json(*disk).dump() + "}", node))
-    return error_answer(http_error::bad_parameter,
-                        "The parameter \"disk\" must be a number in hexadecimal digits.");
+    return error_answer(http_error::bad_parameter, "The parameter \"disk\" must be a hexadecimal number.");
   const auto found = backend.welcome ? backend.welcome(node.disk) : std::nullopt;
   if (!found)
-    return error_answer(http_error::not_following, "No node of this cluster has this disk: add it first.");
+    return error_answer(http_error::not_following,
+                        "No node of this cluster has this disk ID: add the node first.");
   http_answer answer;
   answer.body = R"({"status":"success","welcome":")";
   constexpr char digits[] = "0123456789abcdef";
@@ -119,7 +119,7 @@ page_result get_snapshot(const page_request&, const edge_backend& backend) {
   if (backend.snapshot)
     answer.pieces = backend.snapshot();
   if (!answer.pieces)
-    return error_answer(errc::not_founded, "This node has no cluster yet.");
+    return error_answer(errc::not_founded, "This node has not joined a cluster yet.");
   return answer;
 }
 
@@ -128,7 +128,7 @@ http_answer change_answer(std::string_view body, std::string_view) {
   wire::Epoch record;
   if (line.size() == body.size() ||
       !record.ParseFromArray(body.data() + line.size() + 1, static_cast<int>(body.size() - line.size() - 1)))
-    return error_answer(http_error::internal, "The node's answer cannot be read.");
+    return error_answer(http_error::internal, "The node's response cannot be parsed.");
   const auto state = line.substr(0, line.find(' '));
   const auto closed = state == "closed";
   nlohmann::ordered_json out;
@@ -143,7 +143,7 @@ http_answer change_answer(std::string_view body, std::string_view) {
     out["members"].push_back(m.name());
   if (const auto count = record.members_size(); closed && count % 2 == 0)
     out["note"] =
-        std::to_string(count) + " members survive no more failures than " + std::to_string(count - 1);
+        std::to_string(count) + " members tolerate no more failures than " + std::to_string(count - 1);
   return {.status = closed ? 200u : 202u,
           .body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
 }

@@ -9,7 +9,7 @@ namespace quorate::pages {
 namespace {
 
 http_answer nothing_there() {
-  return error_answer(http_error::not_found, "This node does not show that.");
+  return error_answer(http_error::not_found, "This endpoint is not available on this node.");
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ page_result get_console_state(const page_request& asked, const edge_backend& nod
 page_result get_trace(const page_request& asked, const edge_backend& node) {
   auto found = node.trace ? node.trace(std::string{asked.name}) : std::nullopt;
   if (!found)
-    return error_answer(http_error::not_found, "This node knows no such trace, or no more.");
+    return error_answer(http_error::not_found, "Trace not found on this node; it may have been evicted.");
   return http_answer{.body = std::move(*found)};
 }
 
@@ -73,9 +73,9 @@ page_result put_log_level(const page_request& asked, const edge_backend& node) {
       wanted.for_s = value.get<std::uint32_t>();
     } else if (name != "level" && name != "area") {
       return error_answer(http_error::unknown_field,
-                          "There is no field \"" + name + "\"; an example: " + std::string{example} + ".");
+                          "Unknown field \"" + name + "\"; example: " + std::string{example} + ".");
     } else if (!value.is_string()) {
-      return error_answer(http_error::wrong_field, "The field \"" + name + "\" must be a text.");
+      return error_answer(http_error::wrong_field, "The field \"" + name + "\" must be a string.");
     } else {
       (name == "level" ? wanted.level : wanted.area) = value.get<std::string>();
     }

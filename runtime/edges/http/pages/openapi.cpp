@@ -21,61 +21,61 @@ constexpr sentence sentences[] = {
     {http_method::post, "/append_log", "Append an entry to the log."},
     {http_method::get, "/log", "Read the log."},
     {http_method::get, "/log/watch", "Follow the log, as server-sent events."},
-    {http_method::post, "/log/trim", "Forget the entries of the log before an index."},
-    {http_method::post, "/command", "Have the bytes of the body executed by a state machine."},
-    {http_method::post, "/query", "Ask a state machine without changing anything."},
-    {http_method::get, "/livez", "Whether this process goes on; if not, a restart helps."},
-    {http_method::get, "/readyz", "Whether clients are to be sent to this node."},
-    {http_method::get, "/healthz", "The same as /readyz."},
-    {http_method::get, "/metrics", "Figures of this node, in Prometheus' text format."},
-    {http_method::get, "/console/", "A page that shows the cluster."},
-    {http_method::get, "/console/state", "What that page shows."},
-    {http_method::get, "/console/{name}", "A file of that page."},
-    {http_method::get, "/trace/{name}", "What this node has done for a trace."},
-    {http_method::get, "/log_level", "What this node logs."},
-    {http_method::put, "/log_level", "Change what it logs, for some time, for one part of it."},
-    {http_method::get, "/cluster", "What this node knows of its cluster."},
-    {http_method::put, "/balancer", "Choose the policy by which nodes are given commands."},
-    {http_method::post, "/cluster/nodes", "Add a node that has asked to join."},
+    {http_method::post, "/log/trim", "Delete the log entries before an index."},
+    {http_method::post, "/command", "Execute the request body as a state machine command."},
+    {http_method::post, "/query", "Run a read-only state machine query."},
+    {http_method::get, "/livez", "Check liveness; restart the process if this fails."},
+    {http_method::get, "/readyz", "Check whether this node is ready for client requests."},
+    {http_method::get, "/healthz", "Check readiness (alias of /readyz)."},
+    {http_method::get, "/metrics", "Get this node's metrics in the Prometheus text format."},
+    {http_method::get, "/console/", "Open the web console."},
+    {http_method::get, "/console/state", "Get the data that the web console displays."},
+    {http_method::get, "/console/{name}", "Get a static file of the web console."},
+    {http_method::get, "/trace/{name}", "Get the spans that this node recorded for a trace."},
+    {http_method::get, "/log_level", "Get this node's log level."},
+    {http_method::put, "/log_level", "Set the log level, optionally for one component or a limited time."},
+    {http_method::get, "/cluster", "Get the cluster status as seen by this node."},
+    {http_method::put, "/balancer", "Set the load balancing policy."},
+    {http_method::post, "/cluster/nodes", "Add a node that has requested to join."},
     {http_method::del, "/cluster/nodes/{name}", "Remove a node."},
-    {http_method::post, "/cluster/nodes/{name}/replace", "Have a node with another disk take its own place."},
-    {http_method::put, "/cluster/members", "Say who the members are."},
-    {http_method::put, "/cluster/protocol", "Change the protocol that orders commands."},
-    {http_method::put, "/cluster/level", "Allow what newer programs write."},
+    {http_method::post, "/cluster/nodes/{name}/replace",
+     "Replace a member with a node of the same name on a new disk."},
+    {http_method::put, "/cluster/members", "Set the voting members."},
+    {http_method::put, "/cluster/protocol", "Change the consensus protocol."},
+    {http_method::put, "/cluster/level", "Raise the cluster's feature level."},
     {http_method::get, "/cluster/welcome",
-     "What a node that joins has to know; nodes ask for it by themselves."},
-    {http_method::get, "/snapshot", "The whole state as a file."},
+     "Get the cluster configuration for a joining node (used by nodes)."},
+    {http_method::get, "/snapshot", "Download a snapshot of the full state."},
     {http_method::put, "/kv/{name}", "Set a key."},
-    {http_method::get, "/kv/{name}", "The value of a key."},
+    {http_method::get, "/kv/{name}", "Get the value of a key."},
     {http_method::del, "/kv/{name}", "Delete a key."},
-    {http_method::get, "/kv", "Keys and values in order."},
-    {http_method::post, "/kv/{name}/increment", "Add to a number."},
-    {http_method::post, "/compact", "Forget what was before a revision."},
-    {http_method::get, "/history", "How much of the past the key-value store keeps, and has."},
-    {http_method::put, "/history", "Change how much of the past is kept."},
-    {http_method::post, "/txn", "Compare, and change or read several keys at one moment."},
-    {http_method::get, "/watch", "Changes of keys as they happen, as server-sent events."},
+    {http_method::get, "/kv", "List keys and values in key order."},
+    {http_method::post, "/kv/{name}/increment", "Increment an integer value atomically."},
+    {http_method::post, "/compact", "Compact the history before a revision."},
+    {http_method::get, "/history", "Get the size and retention limits of the key-value history."},
+    {http_method::put, "/history", "Set the history retention limits."},
+    {http_method::post, "/txn", "Run a transaction: compare, then read or write several keys atomically."},
+    {http_method::get, "/watch", "Watch keys for changes, as server-sent events."},
     {http_method::post, "/leases", "Grant a lease."},
-    {http_method::get, "/leases", "All leases."},
-    {http_method::get, "/leases/{name}", "What is left of a lease, and its keys."},
+    {http_method::get, "/leases", "List leases."},
+    {http_method::get, "/leases/{name}", "Get the remaining TTL and the keys of a lease."},
     {http_method::put, "/leases/{name}", "Renew a lease."},
-    {http_method::del, "/leases/{name}", "End a lease, and delete its keys."},
-    {http_method::get, "/access/me", "Who you are."},
-    {http_method::get, "/access/mode", "Whether everybody has to be allowed what he does."},
-    {http_method::put, "/access/mode", "Turn that on or off."},
-    {http_method::get, "/access/users", "All users; who is no administrator sees himself."},
-    {http_method::put, "/access/users/{name}", "Make a user, or change one."},
-    {http_method::del, "/access/users/{name}", "Delete a user, and his tokens."},
-    {http_method::get, "/access/roles", "All roles."},
-    {http_method::put, "/access/roles/{name}", "Say what a role may do."},
+    {http_method::del, "/leases/{name}", "Revoke a lease and delete its keys."},
+    {http_method::get, "/access/me", "Get the authenticated identity."},
+    {http_method::get, "/access/mode", "Check whether access control is enabled."},
+    {http_method::put, "/access/mode", "Enable or disable access control."},
+    {http_method::get, "/access/users", "List users; non-administrators see only their own account."},
+    {http_method::put, "/access/users/{name}", "Create or update a user."},
+    {http_method::del, "/access/users/{name}", "Delete a user and the user's tokens."},
+    {http_method::get, "/access/roles", "List roles."},
+    {http_method::put, "/access/roles/{name}", "Create or update a role and its grants."},
     {http_method::del, "/access/roles/{name}", "Delete a role."},
-    {http_method::get, "/access/tokens", "All tokens, without their secrets."},
-    {http_method::post, "/access/tokens", "Make a token, which is shown once."},
+    {http_method::get, "/access/tokens", "List tokens, without their secrets."},
+    {http_method::post, "/access/tokens", "Create a token; its secret is returned only once."},
     {http_method::del, "/access/tokens/{name}", "Revoke a token."},
-    {http_method::post, "/access/login", "A token for a user and his password."},
-    {http_method::get, "/access/changes",
-     "What has changed of users, roles and tokens, with its place in the log."},
-    {http_method::get, "/openapi.json", "This description."},
+    {http_method::post, "/access/login", "Exchange a user name and password for a token."},
+    {http_method::get, "/access/changes", "List changes to users, roles and tokens, with their log indexes."},
+    {http_method::get, "/openapi.json", "Get this OpenAPI description."},
 };
 
 std::string small(http_method method) {
@@ -111,7 +111,7 @@ void append_operation(std::string& out, const http_page& page, http_method metho
   if (method == http_method::put || method == http_method::post)
     out += R"(,"requestBody":{"content":{"*/*":{}}})";
   const auto type = page.kind == page_class::stream ? "text/event-stream" : "*/*";
-  out.append(R"(,"responses":{"200":{"description":"It is done.","content":{")")
+  out.append(R"(,"responses":{"200":{"description":"Success.","content":{")")
       .append(type)
       .append(R"(":{}}},)");
   out += R"("default":{"$ref":"#/components/responses/Error"}}})";
@@ -122,7 +122,7 @@ void append_operation(std::string& out, const http_page& page, http_method metho
 std::string openapi_text() {
   std::string out =
       R"({"openapi":"3.0.3","info":{"title":"Quorate","version":"0.1.0",)"
-      R"("description":"Any node answers. See runtime/docs/http.md and runtime/docs/kv.md."},"paths":{)";
+      R"("description":"Any node accepts requests. See docs/http.md and docs/kv.md."},"paths":{)";
   std::map<std::string_view, std::vector<const http_page*>> paths;
   for (const auto& page : http_pages())
     paths[page.path].push_back(&page);
@@ -144,8 +144,7 @@ std::string openapi_text() {
         }
     out += "}";
   }
-  out += "},\n\"components\":{\"responses\":{\"Error\":{\"description\":\"What is wrong, with one of these "
-         "codes:";
+  out += "},\n\"components\":{\"responses\":{\"Error\":{\"description\":\"An error, with one of these codes:";
   std::map<unsigned, std::set<std::string_view>> codes;
   for (const auto& row : http_errors())
     codes[row.status].insert(row.code);

@@ -288,14 +288,14 @@ std::span<const http_page> http_pages() {
 
 status add_page(const http_page& own) {
   const auto fail = [&](const std::string& why) {
-    return failure{errc::bad_config, "the page \"" + std::string{own.path} + "\" " + why};
+    return failure{errc::bad_config, "the endpoint \"" + std::string{own.path} + "\" " + why};
   };
   if (!own.path.starts_with('/') || own.handle == nullptr ||
       (own.kind != page_class::at_once && own.answer == nullptr && own.events == nullptr))
-    return fail("must begin with a slash, and have functions that answer it");
+    return fail("must begin with a slash and have handler functions");
   for (const auto& page : all_pages())
     if (page.path == own.path && page.methods.meets(own.methods))
-      return fail("is there already");
+      return fail("is already registered");
   all_pages().push_back(own);
   return std::nullopt;
 }
@@ -305,7 +305,7 @@ http_answer pages::bad_parameter(std::string_view message) {
 }
 
 http_answer pages::unreadable_answer() {
-  return error_answer(http_error::internal, "The state machine's answer cannot be read.");
+  return error_answer(http_error::internal, "The state machine's response cannot be parsed.");
 }
 
 payload pages::bytes_for(service_id service, std::string_view bytes, const edge_backend& node) {

@@ -12,7 +12,7 @@ std::variant<balancers::chosen_policy, append_fault> read_policy_body(std::strin
   if (all.is_discarded())
     return append_fault{
         "malformed_json",
-        "The body must be JSON without repeated names: {\"policy\":\"adaptive\",\"options\":{}}."};
+        "The body must be JSON without duplicate fields: {\"policy\":\"adaptive\",\"options\":{}}."};
   if (!all.is_object())
     return append_fault{"wrong_field", "The body must be an object."};
   std::string policy;
@@ -20,14 +20,14 @@ std::variant<balancers::chosen_policy, append_fault> read_policy_body(std::strin
   for (const auto& [name, value] : all.items()) {
     if (name == "policy") {
       if (!value.is_string())
-        return append_fault{"wrong_field", "The field \"policy\" must be a text."};
+        return append_fault{"wrong_field", "The field \"policy\" must be a string."};
       policy = value.get<std::string>();
     } else if (name == "options") {
       if (auto fault = read_json_options(value, options))
         return std::move(*fault);
     } else {
       return append_fault{"unknown_field",
-                          "There is no field " + in_quotes(name) + "; known: \"policy\", \"options\"."};
+                          "Unknown field " + in_quotes(name) + "; known: \"policy\", \"options\"."};
     }
   }
   if (!all.contains("policy"))

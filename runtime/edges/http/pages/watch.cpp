@@ -45,7 +45,7 @@ page_result watch_keys(const page_request& asked, const edge_backend& node) {
   const auto* key = query.find("key");
   const auto* prefix = query.find("prefix");
   if (key != nullptr && prefix != nullptr)
-    return bad_parameter("The parameters \"key\" and \"prefix\" exclude one another.");
+    return bad_parameter("The parameters \"key\" and \"prefix\" are mutually exclusive.");
   if (key != nullptr) {
     wish.key = *key;
   } else if (prefix != nullptr) {
@@ -66,7 +66,7 @@ page_result watch_keys(const page_request& asked, const edge_backend& node) {
   const auto* end = text.data() + text.size();
   const auto [rest, failed] = std::from_chars(text.data(), end, last);
   if (failed != std::errc{} || rest != end || last >= INT64_MAX)
-    return bad_parameter("Last-Event-ID is no revision of this store.");
+    return bad_parameter("Last-Event-ID is not a valid revision.");
   wish.from = std::max<std::uint64_t>(last + 1, 2);
   wish.only_new = false;
   return wish;

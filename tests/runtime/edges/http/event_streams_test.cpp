@@ -171,7 +171,7 @@ TEST_CASE("a client that comes back says which event it has had last") {
   CHECK(g.await(1).at(0).from == 42);
   auto wrong = g.client();
   wrong.send("GET /log/watch HTTP/1.1\r\nHost: x\r\nLast-Event-ID: x41\r\n\r\n");
-  CHECK(wrong.read_until("no index of the log").find("400 Bad Request") != std::string::npos);
+  CHECK(wrong.read_until("not a valid log index").find("400 Bad Request") != std::string::npos);
 }
 
 TEST_CASE("where there cannot be a stream, the answer says why; where one ends, its last event does") {

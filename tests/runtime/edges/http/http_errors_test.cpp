@@ -26,10 +26,10 @@ std::vector<std::string> cells_of(const std::string& line) {
   return out;
 }
 
-/// What runtime/docs/http.md says of errors: rows "| 413, 431 | `one`, `other` | …", the n-th status with the
+/// What docs/http.md says of errors: rows "| 413, 431 | `one`, `other` | …", the n-th status with the
 /// n-th code where there are several.
 table documented() {
-  std::ifstream file{quorate::testing::source_dir() + "/runtime/docs/http.md"};
+  std::ifstream file{quorate::testing::source_dir() + "/docs/http.md"};
   REQUIRE(file);
   table out;
   auto inside = false;
@@ -62,7 +62,7 @@ table documented() {
 
 }  // namespace
 
-TEST_CASE("runtime/docs/http.md names every error that a client can get, with its status, and no other") {
+TEST_CASE("docs/http.md names every error that a client can get, with its status, and no other") {
   table known;
   for (const auto& row : http_errors())
     known.emplace(row.status, row.code);
@@ -71,10 +71,9 @@ TEST_CASE("runtime/docs/http.md names every error that a client can get, with it
   const auto told = documented();
   CHECK(told.size() > 20);
   for (const auto& [status, code] : known)
-    CHECK_MESSAGE(told.contains({status, code}), status << " " << code << " is not in runtime/docs/http.md");
+    CHECK_MESSAGE(told.contains({status, code}), status << " " << code << " is not in docs/http.md");
   for (const auto& [status, code] : told)
-    CHECK_MESSAGE(known.contains({status, code}),
-                  status << " " << code << " is in runtime/docs/http.md only");
+    CHECK_MESSAGE(known.contains({status, code}), status << " " << code << " is in docs/http.md only");
 }
 
 TEST_CASE("whatever goes wrong has an error for clients") {

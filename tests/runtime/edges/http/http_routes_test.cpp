@@ -45,16 +45,15 @@ TEST_CASE("bad targets are refused with a message that names the parameter") {
       {"//log", 404, "not_found", "\"//log\""},
       {"/\"\\\x01\xff", 404, "not_found", "Unknown endpoint"},
       {"/append_log", 405, "method_not_allowed", "POST"},
-      {"/log?from=-1", 400, "bad_parameter",
-       "\"from\" must be a whole number from 0 to 18446744073709551615"},
+      {"/log?from=-1", 400, "bad_parameter", "\"from\" must be an integer from 0 to 18446744073709551615"},
       {"/log?from=18446744073709551616", 400, "bad_parameter", "\"from\""},
       {"/log?from=", 400, "bad_parameter", "\"from\" must be"},
       {"/log?from", 400, "bad_parameter", "\"from\" has no value"},
       {"/log?from=1x", 400, "bad_parameter", "\"from\""},
       {"/log?from=+1", 400, "bad_parameter", "\"from\""},
       {"/log?from=1.0", 400, "bad_parameter", "\"from\""},
-      {"/log?from=0&from=0", 400, "bad_parameter", "\"from\" is there twice"},
-      {"/log?limit=0", 400, "bad_parameter", "\"limit\" must be a whole number from 1 to 1000"},
+      {"/log?from=0&from=0", 400, "bad_parameter", "\"from\" is given more than once"},
+      {"/log?limit=0", 400, "bad_parameter", "\"limit\" must be an integer from 1 to 1000"},
       {"/log?limit=1001", 400, "bad_parameter", "\"limit\""},
       {"/log?limit=4294967297", 400, "bad_parameter", "\"limit\""},
       {"/log?key=%", 400, "bad_parameter", "\"key\" has a value that cannot be decoded"},
@@ -64,21 +63,21 @@ TEST_CASE("bad targets are refused with a message that names the parameter") {
       {"/log?key=" + std::string(limits::key_bytes_max + 1, 'k'), 400, "bad_parameter",
        "key_bytes_max (4096 bytes)"},
       {"/log?consistency=strong", 400, "bad_parameter", "\"consistency\" must be"},
-      {"/log?timeout_ms=0", 400, "bad_parameter", "\"timeout_ms\" must be a whole number from 1 to 60000"},
+      {"/log?timeout_ms=0", 400, "bad_parameter", "\"timeout_ms\" must be an integer from 1 to 60000"},
       {"/log?timeout_ms=60001", 400, "bad_parameter", "\"timeout_ms\""},
-      {"/log?form=1", 400, "bad_parameter", "\"form\" is unknown"},
-      {"/log?From=1", 400, "bad_parameter", "\"From\" is unknown"},
-      {"/log?=1", 400, "bad_parameter", "\"\" is unknown"},
+      {"/log?form=1", 400, "bad_parameter", "\"form\" is not supported"},
+      {"/log?From=1", 400, "bad_parameter", "\"From\" is not supported"},
+      {"/log?=1", 400, "bad_parameter", "\"\" is not supported"},
       {"/log?%ff=1", 400, "bad_parameter", "\"%ff\" has a name that cannot be decoded"},
-      {"/healthz?x=1", 400, "bad_parameter", "\"x\" is unknown"},
-      {"/cluster?timeout_ms=5", 400, "bad_parameter", "\"timeout_ms\" is unknown"},
+      {"/healthz?x=1", 400, "bad_parameter", "\"x\" is not supported"},
+      {"/cluster?timeout_ms=5", 400, "bad_parameter", "\"timeout_ms\" is not supported"},
   };
   for (const auto& row : table)
     check_error(refusal("GET", row.body_or_target), row);
   check_error(refusal("POST", "/append_log?timeout_ms=x", R"({"key":"k","value":1})"),
               {"timeout", 400, "bad_parameter", "\"timeout_ms\""});
   check_error(refusal("POST", "/append_log?from=0", R"({"key":"k","value":1})"),
-              {"from", 400, "bad_parameter", "\"from\" is unknown"});
+              {"from", 400, "bad_parameter", "\"from\" is not supported"});
 }
 
 TEST_CASE("a wrong method is told which ones are right, and one that nobody knows that it is unknown") {
@@ -160,7 +159,7 @@ TEST_CASE("an index and a page become JSON") {
 
   for (const auto* path : {"/append_log", "/log"})
     check_error(answer_of(page_at(path), {token{1}, errc::ok, payload{std::string{"odd"}}}, "n2"),
-                {"odd", 500, "internal", "The state machine's answer"});
+                {"odd", 500, "internal", "The state machine's response"});
 }
 
 TEST_CASE("every failure has its status, and its sentence or ours") {

@@ -12,9 +12,9 @@
 
 namespace quorate::openapi_test {
 
-TEST_CASE("runtime/docs/openapi.json has every page, every method and every error, each with a sentence") {
+TEST_CASE("docs/openapi.json has every page, every method and every error, each with a sentence") {
   const auto text = pages::openapi_text();
-  const auto path = testing::source_dir() + "/runtime/docs/openapi.json";
+  const auto path = testing::source_dir() + "/docs/openapi.json";
   if (std::getenv("QUORATE_WRITE_OPENAPI") != nullptr)
     std::ofstream{path} << text;
   std::ifstream file{path};

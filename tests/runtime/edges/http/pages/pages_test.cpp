@@ -154,20 +154,20 @@ TEST_CASE("a policy is read with its options, and what it answers with") {
   check_error(at_once("PUT", "/balancer", R"({"policy":"local"})", backend),
               {"", 503, "not_founded", "None yet."});
   check_error(at_once("PUT", "/balancer", R"({"policy":"local"})"),
-              {"", 503, "not_founded", "There is no balancer here."});
+              {"", 503, "not_founded", "This node has no balancer."});
 }
 
 TEST_CASE("bad policies are refused with a message that names what is wrong") {
   const std::vector<bad_request> table{
       {"", 400, "malformed_json", "The body must be JSON"},
       {R"({"policy":"local"} x)", 400, "malformed_json", "JSON"},
-      {R"({"policy":"local","policy":"random"})", 400, "malformed_json", "without repeated names"},
+      {R"({"policy":"local","policy":"random"})", 400, "malformed_json", "without duplicate fields"},
       {R"({"policy":"adaptive","options":{"explore_percent":1,"explore_percent":2}})", 400, "malformed_json",
-       "repeated"},
+       "duplicate"},
       {"[]", 400, "wrong_field", "The body must be an object."},
       {"{}", 400, "missing_field", "The field \"policy\" is missing."},
-      {R"({"policy":7})", 400, "wrong_field", "The field \"policy\" must be a text."},
-      {R"({"policy":"local","option":{}})", 400, "unknown_field", "There is no field \"option\""},
+      {R"({"policy":7})", 400, "wrong_field", "The field \"policy\" must be a string."},
+      {R"({"policy":"local","option":{}})", 400, "unknown_field", "Unknown field \"option\""},
       {R"({"policy":"local","options":[]})", 400, "wrong_field", "The field \"options\" must be an object."},
       {R"({"policy":"adaptive","options":{"explore_percent":1.5}})", 400, "wrong_field",
        "\"explore_percent\""},
