@@ -13,6 +13,8 @@ from toolchain import debian_tool, execute, filtered_findings, version
 PROGRAM = "clang-tidy-14"
 CONFIG_FILE = ROOT / ".clang-tidy"
 DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\S+)\]$"
+# A template, or a function with an `auto` parameter.
+TEMPLATE = re.compile(r"\btemplate\s*<|\w\([^()]*\bauto\b")
 
 
 def clang_tidy(files: list[Path], flags: list[str]) -> str:
@@ -26,10 +28,16 @@ def clang_tidy(files: list[Path], flags: list[str]) -> str:
     # Each assertion multiplies the paths through a test, so a deep analysis would always exhaust its budget.
     analysis = "mode=shallow,max-nodes=10000" if is_test(files[0]) else "mode=deep,max-nodes=50000"
     language = "c++-header" if files[0].suffix in HEADER_SUFFIXES else "c++"
-    result = execute(debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
-                     files[0], "--", "-x", language, "-w", *flags,
-                     "-Xclang", "-analyzer-config", "-Xclang", analysis)
-    return filtered_findings(result, DIAGNOSTIC, keep)
+    command = [debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
+               str(files[0]), "--", "-x", language, "-w", *flags,
+               "-Xclang", "-analyzer-config", "-Xclang", analysis]
+    # Skipping unused templates in the libraries saves time, and hides nothing if these files define none.
+    # The option is not standard C++, so a compiler error must be confirmed without it.
+    if not any(TEMPLATE.search(path.read_text(errors="replace")) for path in files):
+        result = execute(*command, "-fdelayed-template-parsing")
+        if result.returncode in (0, 1) and "clang-diagnostic-error" not in result.stdout:
+            return filtered_findings(result, DIAGNOSTIC, keep)
+    return filtered_findings(execute(*command), DIAGNOSTIC, keep)
 
 
 def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
