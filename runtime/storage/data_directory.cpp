@@ -80,7 +80,8 @@ bool is_plain(const std::string& name) {
 
 }  // namespace
 
-data_directory::opened data_directory::open_any(const fs::path& path, system_calls& calls) {
+data_directory::opened data_directory::open_any(const fs::path& path, system_calls& calls,
+                                                std::uint32_t oldest_format) {
   durable_files files{calls};
   auto text = files.read_whole(path / identity_file, identity_bytes_max);
   if (auto* failed = std::get_if<failure>(&text))
@@ -88,15 +89,16 @@ data_directory::opened data_directory::open_any(const fs::path& path, system_cal
   const auto& found = std::get<std::optional<std::string>>(text);
   if (!found)
     return failure{errc::bad_config, path.string() + " is not a data directory: it has no identity file"};
-  auto parsed = parse(*found, (path / identity_file).string());
+  auto parsed = parse(*found, (path / identity_file).string(), oldest_format);
   if (auto* failed = std::get_if<failure>(&parsed))
     return std::move(*failed);
   const auto& whose = std::get<identity>(parsed);
-  return open(path, whose.cluster, whose.node, calls);
+  return open(path, whose.cluster, whose.node, calls, oldest_format);
 }
 
 data_directory::opened data_directory::open(const fs::path& path, const std::string& cluster,
-                                            const std::string& node, system_calls& calls) {
+                                            const std::string& node, system_calls& calls,
+                                            std::uint32_t oldest_format) {
   if (!is_plain(cluster) || !is_plain(node))
     return failure{errc::bad_config,
                    "cluster and node names must not be empty or contain control characters"};
@@ -111,7 +113,11 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   const auto& found = std::get<std::set<std::string>>(names);
   if (auto failed = refuse_without_identity(path, found))
     return std::move(*failed);
+  if (auto failed = result->load(cluster, node, oldest_format))
+    return std::move(*failed);
   auto strange = found;
+  if (result->stored_format() == 1)
+    strange.erase("lock");
   for (const auto* own : {identity_file, "journal", "state"})
     strange.erase(own);
   // States that were set aside, for people to look at, and what was written down for them.
@@ -120,8 +126,6 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   });
   if (auto note = durable_files::note_of_strange(path, strange))
     result->notes_.push_back(std::move(*note));
-  if (auto failed = result->load(cluster, node))
-    return std::move(*failed);
   if (found.contains("journal"))
     if (auto failed = result->lock("the journal's directory", result->journal_path()))
       return std::move(*failed);
@@ -166,7 +170,8 @@ status data_directory::begin() {
   return std::nullopt;
 }
 
-status data_directory::load(const std::string& cluster, const std::string& node) {
+status data_directory::load(const std::string& cluster, const std::string& node,
+                            std::uint32_t oldest_format) {
   const auto file = path_ / identity_file;
   auto text = files_.read_whole(file, identity_bytes_max);
   if (auto* failed = std::get_if<failure>(&text))
@@ -182,7 +187,7 @@ status data_directory::load(const std::string& cluster, const std::string& node)
     }
     return std::nullopt;
   }
-  auto parsed = parse(*found, file.string());
+  auto parsed = parse(*found, file.string(), oldest_format);
   if (auto* failed = std::get_if<failure>(&parsed))
     return std::move(*failed);
   identity_ = std::get<identity>(std::move(parsed));
@@ -194,13 +199,14 @@ status data_directory::load(const std::string& cluster, const std::string& node)
 }
 
 std::string data_directory::print(const identity& id) {
-  auto text = std::string{title} + "\nformat " + std::to_string(format) + "\ncluster " + id.cluster +
-              "\nnode " + id.node + "\ndisk " + hex(id.disk.value) + "\nboot " +
+  auto text = std::string{title} + "\nformat " + std::to_string(id.stored_format) + "\ncluster " +
+              id.cluster + "\nnode " + id.node + "\ndisk " + hex(id.disk.value) + "\nboot " +
               std::to_string(id.boot.value) + "\nsettled " + (id.initialized ? "1" : "0") + "\n";
   return text + "checksum " + hex(crc32c(text)) + "\n";
 }
 
-data_directory::loaded data_directory::parse(const std::string& text, const std::string& file) {
+data_directory::loaded data_directory::parse(const std::string& text, const std::string& file,
+                                             std::uint32_t oldest_format) {
   const failure damaged{errc::corrupt, file + " is damaged"};
   const auto check_at = text.rfind("checksum ");
   if (check_at == std::string::npos ||
@@ -213,12 +219,14 @@ data_directory::loaded data_directory::parse(const std::string& text, const std:
   std::uint32_t version = 0;
   if (!read_number(field(rest, "format").value_or(""), 10, version))
     return damaged;
-  if (version != format)
+  if (version < oldest_format || version > format)
     return failure{errc::bad_config, file + " has format " + std::to_string(version) + ", written by " +
                                          (version < format ? "an older" : "a newer") +
                                          " version; this version supports format " + std::to_string(format) +
-                                         " only: use another data directory"};
+                                         (version < format ? ": start the node to migrate the directory"
+                                                           : " at most: upgrade this program")};
   identity id;
+  id.stored_format = version;
   id.cluster = field(rest, "cluster").value_or("");
   id.node = field(rest, "node").value_or("");
   const auto numbers = read_number(field(rest, "disk").value_or(""), 16, id.disk.value) &&
@@ -233,6 +241,11 @@ data_directory::loaded data_directory::parse(const std::string& text, const std:
 
 status data_directory::save() const {
   return files_.replace(path_ / identity_file, print(identity_));
+}
+
+status data_directory::commit_format() {
+  identity_.stored_format = format;
+  return save();
 }
 
 status data_directory::mark_initialized() {

@@ -30,17 +30,25 @@ public:
   /// Opens the directory of node `node` in cluster `cluster`, or makes it where it is missing or empty.
   /// Errors: in_use (another process has it), bad_config (another node's or cluster's, another format, or
   /// something that is no data directory), corrupt (an identity that was damaged or is missing), io_failed.
+  /// Formats from `oldest_format` on are accepted; migrate an older directory before `begin`.
   [[nodiscard]] static opened open(const std::filesystem::path& path, const std::string& cluster,
-                                   const std::string& node, system_calls& calls = system_calls::real());
+                                   const std::string& node, system_calls& calls = system_calls::real(),
+                                   std::uint32_t oldest_format = format);
   /// Opens one that is there, whosesoever it is. Errors: as above, and bad_config where there is none.
   [[nodiscard]] static opened open_any(const std::filesystem::path& path,
-                                       system_calls& calls = system_calls::real());
+                                       system_calls& calls = system_calls::real(),
+                                       std::uint32_t oldest_format = format);
   data_directory(const data_directory&) = delete;
   data_directory& operator=(const data_directory&) = delete;
 
   /// Begins the boot that `boot` tells: saves it, and makes the databases' directories where they are
   /// missing. Call it once, when everything else that the node needs is there. Errors: in_use, io_failed.
   [[nodiscard]] status begin();
+
+  /// The format that the identity file names.
+  [[nodiscard]] std::uint32_t stored_format() const { return identity_.stored_format; }
+  /// Durably records that the directory has the current format. Errors: io_failed.
+  [[nodiscard]] status commit_format();
 
   [[nodiscard]] const std::string& cluster() const { return identity_.cluster; }
   [[nodiscard]] const std::string& node() const { return identity_.node; }
@@ -67,14 +75,16 @@ private:
     disk_id disk;
     boot_id boot;
     bool initialized = false;
+    std::uint32_t stored_format = format;
   };
   using loaded = std::variant<identity, failure>;
 
   data_directory(std::filesystem::path path, system_calls& calls) : path_(std::move(path)), files_(calls) {}
-  [[nodiscard]] static loaded parse(const std::string& text, const std::string& file);
+  [[nodiscard]] static loaded parse(const std::string& text, const std::string& file,
+                                    std::uint32_t oldest_format);
   [[nodiscard]] static std::string print(const identity& id);
   [[nodiscard]] status lock(const std::string& what, const std::filesystem::path& path);
-  [[nodiscard]] status load(const std::string& cluster, const std::string& node);
+  [[nodiscard]] status load(const std::string& cluster, const std::string& node, std::uint32_t oldest_format);
   [[nodiscard]] status save() const;
 
   std::filesystem::path path_;

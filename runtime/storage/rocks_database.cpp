@@ -39,14 +39,17 @@ rocks_database::opened rocks_database::open(const std::string& what, const std::
   const auto name = what + " in " + directory.string();
   std::error_code error;
   // CURRENT names the newest manifest: without it RocksDB would take whatever is there for nothing.
-  if (presence == database::must_exist && !std::filesystem::exists(directory / "CURRENT", error))
+  if (presence != database::may_be_new && !std::filesystem::exists(directory / "CURRENT", error))
     return failure{errc::corrupt, name + " is missing: this node's durable data is lost"};
   options.create_if_missing = presence == database::may_be_new;
   options.create_missing_column_families = true;
   rocksdb::DB* db = nullptr;
   std::shared_ptr<rocks_database> result{new rocks_database};
   result->what_ = name;
-  const auto s = rocksdb::DB::Open(options, directory.string(), families, &result->families_, &db);
+  const auto s =
+      presence == database::read_only
+          ? rocksdb::DB::OpenForReadOnly(options, directory.string(), families, &result->families_, &db)
+          : rocksdb::DB::Open(options, directory.string(), families, &result->families_, &db);
   result->db_.reset(db);
   if (!s.ok())
     return describe(name, s);

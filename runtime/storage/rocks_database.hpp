@@ -15,7 +15,8 @@
 namespace quorate {
 
 /// May a database be made where there is none? One that has gone missing must not come back empty.
-enum class database : std::uint8_t { may_be_new, must_exist };
+/// `read_only`: it must exist, no file is created or changed, and every write fails.
+enum class database : std::uint8_t { may_be_new, must_exist, read_only };
 
 /// An open database with its column families; closed with its last owner.
 class rocks_database {

@@ -104,9 +104,15 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   result->writer_ = std::make_unique<generation_writer>(*result->database_);
   result->pacer_->watch(&result->database_->db());
   result->directory_ = directory;
+  if (auto failed = result->load())
+    return std::move(*failed);
+  if (presence == database::read_only) {
+    result->failed_ = failure{errc::io_failed, directory.string() + " is open read-only"};
+    return result;
+  }
   std::error_code ignored;
   std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died
-  if (auto failed = result->load())
+  if (auto failed = result->drop_other_generation())
     return std::move(*failed);
   return result;
 }
@@ -135,7 +141,7 @@ status rocks_store::load() {
     newest_ = log_index{index};
     ledger_->start_at(newest_);
   }
-  return drop_other_generation();
+  return std::nullopt;
 }
 
 std::optional<std::string> rocks_store::get(std::string_view key) const {
@@ -284,6 +290,12 @@ status rocks_store::flush(bool wait) {
   if (wait)
     ledger_->flushed(upto);
   return std::nullopt;
+}
+
+status rocks_store::flush_and_wait() {
+  if (auto failed = release_for_write())
+    return failed;
+  return flush(true);
 }
 
 void rocks_store::start_flush() {

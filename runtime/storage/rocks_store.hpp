@@ -57,6 +57,8 @@ public:
   /// For figures: never waits for the writer, and may lack its last few writes instead. From any thread.
   [[nodiscard]] std::shared_ptr<const store_view> recent_view() const;
   void start_flush() override;
+  /// Makes all writes so far durable before it returns. Errors: io_failed.
+  [[nodiscard]] status flush_and_wait();
   /// From any thread.
   [[nodiscard]] std::optional<log_index> flushed() const override { return ledger_->durable(); }
   [[nodiscard]] begun begin_other() override;

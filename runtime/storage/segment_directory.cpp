@@ -58,7 +58,7 @@ status segment_directory::read(database presence) {
   if (auto failed = read_names(segments))
     return failed;
   for (const auto& [name, path] : segments) {
-    auto one = segment_file::open(disk_, path);
+    auto one = segment_file::open(disk_, path, presence == database::read_only);
     if (auto* failed = std::get_if<failure>(&one)) {
       if (failed->code != errc::corrupt)
         return std::move(*failed);
@@ -127,7 +127,7 @@ status segment_directory::read_newest(database presence) {
     return std::move(*failed);
   const auto& found = std::get<std::optional<std::string>>(bytes);
   const auto highest = files_.empty() ? 0 : files_.rbegin()->first;
-  if (!found && presence == database::must_exist)
+  if (!found && presence != database::may_be_new)
     return damaged_journal(path.string() + " is missing");
   // The very first start ended before it was written.
   if (!found && highest <= 1)

@@ -127,8 +127,9 @@ segment_file::opened segment_file::prepare(const durable_files& files, const std
   return made;
 }
 
-segment_file::opened segment_file::open(const durable_files& files, const std::filesystem::path& path) {
-  auto descriptor = files.open(path, O_RDWR);
+segment_file::opened segment_file::open(const durable_files& files, const std::filesystem::path& path,
+                                        bool read_only) {
+  auto descriptor = files.open(path, read_only ? O_RDONLY : O_RDWR);
   struct ::stat facts {};
   if (!descriptor.is_open() || ::fstat(descriptor.get(), &facts) != 0)
     return durable_files::cannot(path, "opened");

@@ -37,7 +37,8 @@ public:
                                       std::size_t bytes, const std::function<void(double)>& between = {});
   /// Opens one that is there. Errors: corrupt (its header is neither one nor empty), bad_config (of another
   /// format), io_failed.
-  [[nodiscard]] static opened open(const durable_files& files, const std::filesystem::path& path);
+  [[nodiscard]] static opened open(const durable_files& files, const std::filesystem::path& path,
+                                   bool read_only = false);
 
   [[nodiscard]] const std::filesystem::path& path() const { return path_; }
   [[nodiscard]] std::size_t size() const { return size_; }

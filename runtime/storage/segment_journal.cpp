@@ -94,6 +94,12 @@ status segment_journal::load(database presence) {
     row.home->live_bytes += row_bytes(key, row.value);
   for (const auto& [id, b] : batches_)
     b.home->live_bytes += b.size;
+  if (presence == database::read_only) {
+    head_ = directory_.newest();
+    failed_ = failure{errc::io_failed, directory_.path().string() + " is open read-only"};
+    count();
+    return std::nullopt;
+  }
   // All has been read and is right: from here on, it is written.
   if (auto failed = files.empty() ? next_segment(0) : go_on_behind(last))
     return failed;
