@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of all messages, actors/docs/messages.md: made from what roles say that they send and take, and from what they
+// The table of all messages, docs/messages.md: made from what roles say that they send and take, and from what they
 // are seen to do. QUORATE_WRITE_TABLE=1 writes it anew.
 #include "balancers/balancer.hpp"
 #include "protocols/mencius/acceptor.hpp"
@@ -8,6 +8,7 @@
 #include "protocols/paxos/acceptor.hpp"
 #include "protocols/paxos/learner.hpp"
 #include "protocols/paxos/proposer.hpp"
+#include "protocols/raft/server.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/members/founding.hpp"
@@ -46,11 +47,16 @@ struct described_role {
   role_kind kind;
   std::span<const message_type* const> sends;
   std::span<const message_type* const> takes;
+  std::set<role_kind> serves;  ///< `kind`, and the kinds in the class's `also`
 };
 
 template <class R>
 described_role describe(std::string protocol = {}) {
-  return {std::move(protocol), R::kind, types_of(typename R::out::sends{}), types_of(typename R::handles{})};
+  std::set<role_kind> serves{R::kind};
+  if constexpr (requires { R::also; })
+    serves.insert(R::also.begin(), R::also.end());
+  return {std::move(protocol), R::kind, types_of(typename R::out::sends{}), types_of(typename R::handles{}),
+          std::move(serves)};
 }
 
 std::vector<described_role> all_roles() {
@@ -68,7 +74,8 @@ std::vector<described_role> all_roles() {
           describe<mencius::learner>("mencius"),
           describe<paxos::proposer>("paxos"),
           describe<paxos::acceptor>("paxos"),
-          describe<paxos::learner>("paxos")};
+          describe<paxos::learner>("paxos"),
+          describe<raft::server>("raft")};
 }
 
 /// Ways in which a message was seen to leave: after what its role had saved, or at once.
@@ -134,6 +141,7 @@ std::map<std::pair<std::string, std::string>, row> rows(const seen_ways& seen) {
   std::map<std::pair<std::string, std::string>, row> out;
   for (const auto& role : all_roles()) {
     const auto name = sender_of(role.protocol, role.kind);
+    const auto label = role.serves.size() > 1 ? std::string{"server"} : std::string{to_string(role.kind)};
     // The same message of two protocols is two messages.
     const auto at = [&](const message_type* type) -> row& {
       const auto own = std::ranges::any_of(all_protocols(), [&](const protocol& p) {
@@ -145,7 +153,7 @@ std::map<std::pair<std::string, std::string>, row> rows(const seen_ways& seen) {
     };
     for (const auto* type : role.sends) {
       auto& r = at(type);
-      r.from.insert(std::string{to_string(role.kind)});
+      r.from.insert(label);
       if (const auto found = seen.find({name, type}); found != seen.end()) {
         r.seen.gated = r.seen.gated || found->second.gated;
         r.seen.at_once = r.seen.at_once || found->second.at_once;
@@ -159,20 +167,22 @@ std::map<std::pair<std::string, std::string>, row> rows(const seen_ways& seen) {
 
 std::string table() {
   std::ostringstream out;
-  out << "# All messages\n\n"
-         "Made by `tests/simulation/message_table_test.cpp` from what the role classes say that they send "
-         "(`out`) and take\n"
-         "(`handles`), and from "
+  out << "# Messages\n\n"
+         "Every message that a [role](architecture.md#roles-and-effects) sends or handles.\n"
+         "`tests/simulation/message_table_test.cpp` generates this page from the roles' `out` and\n"
+         "`handles` lists and from "
       << seeds
-      << " simulated runs of each protocol; `QUORATE_WRITE_TABLE=1` writes it anew. Do not edit.\n\n"
-         "*Saved before*: whether what the role had saved is durable before the message leaves. \"mostly\": "
-         "there are cases "
-         "in\nwhich it reveals nothing that is not durable, and leaves at once; each of them says why, in "
-         "the code. Empty: "
-         "not sent\nin these runs. `–`: sent by the node itself, its client edges or whoever drives it.\n\n"
-         "| message | protocol | from | to | saved before |\n|---|---|---|---|---|\n";
+      << " simulated runs of each protocol. Do not edit it;\n"
+         "[regenerate it](testing.md#generated-pages).\n\n"
+         "- **From**: `–` is the node itself, a client edge or the embedding program.\n"
+         "  `server` is Raft's single role, which acts as proposer, acceptor and learner.\n"
+         "- **Waits for disk**: whether the message is held until the sender's earlier saves are durable.\n"
+         "  \"mostly\" means that it leaves at once in cases where it reveals only durable state.\n"
+         "  An empty cell means that no role sent the message in these runs.\n\n"
+         "| message | protocol | from | to | waits for disk |\n"
+         "|---|---|---|---|---|\n";
   for (const auto& [key, r] : rows(watch()))
-    out << "| `" << key.first << "` | " << (key.second.empty() ? "every" : key.second) << " | "
+    out << "| `" << key.first << "` | " << (key.second.empty() ? "all" : key.second) << " | "
         << joined(r.from) << " | " << joined(r.to) << " | " << saved_before(r.seen) << " |\n";
   return out.str();
 }
@@ -180,7 +190,7 @@ std::string table() {
 }  // namespace
 
 TEST_CASE("the table of messages is what the roles say and do") {
-  const auto path = quorate::testing::source_dir() + "/actors/docs/messages.md";
+  const auto path = quorate::testing::source_dir() + "/docs/messages.md";
   const auto wanted = table();
   if (std::getenv("QUORATE_WRITE_TABLE") != nullptr)
     std::ofstream{path} << wanted;
@@ -194,9 +204,18 @@ TEST_CASE("the table of messages is what the roles say and do") {
   while (std::getline(b, right)) {
     left.clear();
     std::getline(a, left);
-    REQUIRE_MESSAGE(left == right, "actors/docs/messages.md is old: QUORATE_WRITE_TABLE=1 makes it anew");
+    REQUIRE_MESSAGE(left == right, "docs/messages.md is out of date; rerun with QUORATE_WRITE_TABLE=1");
   }
   CHECK_FALSE(std::getline(a, left));
+}
+
+TEST_CASE("the table of messages covers every registered protocol") {
+  const auto listed = rows({});
+  for (const auto& p : all_protocols())
+    for (const auto* type : p.wire_messages) {
+      const std::pair<std::string, std::string> key{type->name, p.name};
+      CHECK_MESSAGE(listed.contains(key), key.second << " " << key.first);
+    }
 }
 
 TEST_CASE("every message that a role sends is taken by the role that it is for, and every one that is taken "
@@ -208,7 +227,7 @@ TEST_CASE("every message that a role sends is taken by the role that it is for, 
   for (const auto& role : all_roles()) {
     sent.insert(role.sends.begin(), role.sends.end());
     for (const auto* type : role.takes) {
-      CHECK_MESSAGE(type->to == role.kind, type->name);
+      CHECK_MESSAGE(role.serves.contains(type->to), type->name);
       taken.insert(type);
     }
   }

@@ -24,9 +24,8 @@ namespace fs = std::filesystem;
 
 using namespace quorate::tidy;
 
-constexpr std::size_t readme_lines_max = 200;
+constexpr std::size_t readme_lines_max = 100;
 constexpr std::size_t folder_readme_lines_max = 150;
-constexpr std::string_view index_page = "runtime/docs/README.md";
 constexpr std::string_view license = "SPDX-License-Identifier: BSD-3-Clause";
 /// What a stranger looks into first has a page of its own.
 constexpr std::array<std::string_view, 9> described_folders{
@@ -65,7 +64,7 @@ tree tree_of(const fs::path& root) {
     if (entry.is_regular_file())
       read_file(root, entry.path(), out);
   for (const auto* folder :
-       {"actors", "protocols", "balancers", "sync", "runtime", "samples", "tests", "cmake", ".ci"})
+       {"actors", "protocols", "balancers", "sync", "runtime", "samples", "tests", "cmake", "docs", ".ci"})
     if (fs::is_directory(root / folder))
       for (const auto& entry : fs::recursive_directory_iterator(root / folder))
         // Editors leave hidden files behind.
@@ -176,7 +175,7 @@ std::string fault_of_link(const tree& files, const std::string& from, const std:
 /// "protocols/lag.*".
 strings missing_files_of(const tree& files, const std::string& page) {
   static const std::regex pattern{
-      R"re(`((?:actors|protocols|balancers|sync|runtime|samples|tests|cmake)/[A-Za-z0-9_./-]*(?:\.\*)?)`)re"};
+      R"re(`((?:actors|protocols|balancers|sync|runtime|samples|tests|cmake|docs)/[A-Za-z0-9_./-]*(?:\.\*)?)`)re"};
   strings out;
   for (const auto& line : prose_of(page, true))
     for (auto it = std::sregex_iterator(line.begin(), line.end(), pattern); it != std::sregex_iterator();
@@ -198,7 +197,7 @@ strings missing_files_of(const tree& files, const std::string& page) {
   return out;
 }
 
-/// What a source of the product cites and no page says: `protocols/README.md, "The contract"` is a heading of
+/// What a source of the product cites and no page says: `docs/protocols.md, "The contract"` is a heading of
 /// that page.
 strings dead_citations_of(const tree& files, const std::string& path) {
   static const std::regex comment_break{R"re(\n\s*//+)re"};
@@ -207,7 +206,9 @@ strings dead_citations_of(const tree& files, const std::string& path) {
   const auto text = std::regex_replace(files.at(path), comment_break, "");
   for (auto it = std::sregex_iterator(text.begin(), text.end(), pattern); it != std::sregex_iterator();
        ++it) {
-    const auto page = files.find((*it)[1].str());
+    // A Markdown link in a source file is part of a generated page, so it is relative to docs/.
+    const auto is_link = it->prefix().str().ends_with("](");
+    const auto page = files.find(is_link ? resolved("docs/", (*it)[1].str()) : (*it)[1].str());
     if (page == files.end() ||
         ((*it)[2].matched && !anchors_of(page->second).contains(anchor_of((*it)[2].str()))))
       out.push_back((*it)[0].str());
@@ -215,28 +216,10 @@ strings dead_citations_of(const tree& files, const std::string& path) {
   return out;
 }
 
-/// Pages that tell of one change, "docs/2026-11-24-mencius.md".
+/// Whether the file name contains a date. The manual describes the present; history belongs in commits.
 bool is_dated(const std::string& path) {
-  static const std::regex pattern{R"re((?:.*/)?docs/\d{4}-\d{2}-\d{2}-[^/]+\.md)re"};
-  return std::regex_match(path, pattern);
-}
-
-/// Whether the line under the title says if the page still holds: "Status: in force…", or "Status: superseded
-/// by [page](…)…".
-bool has_status(const std::string& page) {
-  static const std::regex pattern{R"re(Status: (?:in force\b.*|superseded by \[.+\]\(.+\).*))re"};
-  const auto lines = lines_of(page);
-  return lines.size() > 2 && lines[0].starts_with("# ") && lines[1].empty() &&
-         std::regex_match(lines[2], pattern);
-}
-
-bool index_names(const tree& files, const std::string& page) {
-  const auto index = files.find(std::string{index_page});
-  if (index == files.end())
-    return false;
-  const auto links = links_of(index->second);
-  return std::any_of(links.begin(), links.end(),
-                     [&](const link& l) { return resolved(index->first, l.target) == page; });
+  static const std::regex pattern{R"re(\d{4}-\d{2}-\d{2})re"};
+  return std::regex_search(fs::path{path}.filename().string(), pattern);
 }
 
 /// One line per fault, "path: what".
@@ -248,21 +231,14 @@ strings faults_of_pages(const tree& files) {
     for (const auto& l : links_of(text))
       if (const auto fault = fault_of_link(files, path, l.target); !fault.empty())
         out.push_back(path + ":" + std::to_string(l.line) + ": " + fault);
-    // What has changed was called otherwise before.
-    if (path != "CHANGELOG.md")
-      for (const auto& name : missing_files_of(files, text))
-        out.push_back(path + ": there is no file " + name);
+    for (const auto& name : missing_files_of(files, text))
+      out.push_back(path + ": there is no file " + name);
     const auto most = path == "README.md" ? readme_lines_max : folder_readme_lines_max;
     if (const auto count = lines_of(text).size(); fs::path{path}.filename() == "README.md" && count > most)
       out.push_back(path + ": has " + std::to_string(count) + " lines; " + std::to_string(most) +
                     " are allowed");
-    if (!is_dated(path))
-      continue;
-    if (!has_status(text))
-      out.push_back(path +
-                    ": no line \"Status: in force\" or \"Status: superseded by [page](…)\" under its title");
-    if (!index_names(files, path))
-      out.push_back(path + ": is missing in " + std::string{index_page});
+    if (is_dated(path))
+      out.push_back(path + ": dated pages are not allowed; update the topic's page in docs/");
   }
   return out;
 }
@@ -315,7 +291,7 @@ TEST_CASE("every page leads where it says, and has the form that readers rely on
   const auto files = tree_of(quorate::testing::source_dir());
   // An empty tree would pass whatever is written.
   REQUIRE(files.contains("README.md"));
-  REQUIRE(files.contains("protocols/docs/2026-11-24-mencius.md"));
+  REQUIRE(files.contains("docs/architecture.md"));
   for (const auto& fault : faults_of_pages(files))
     FAIL_CHECK(fault);
   for (const auto& fault : faults_of_citations(files))
@@ -372,10 +348,8 @@ TEST_CASE("a page that names a file which is not there is found") {
       {"sync/README.md", "`sync/pull.hpp`, `sync/pull.*`, `sync/pull`, `sync/`, `sync/<name>`, `other/x`\n"},
       {"sync/pull.hpp", ""}};
   CHECK(faults_of_pages(files).empty());
-  files["CHANGELOG.md"] = "`sync/old.hpp` is gone\n";
-  CHECK(faults_of_pages(files).empty());
-  files["sync/docs/x.md"] = "`sync/old.hpp` `sync/pul` `sync/old.*` `sync/old/`\n";
-  CHECK(faults_of_pages(files).size() == 4);
+  files["sync/docs/x.md"] = "`sync/old.hpp` `sync/pul` `sync/old.*` `sync/old/` `docs/old.md`\n";
+  CHECK(faults_of_pages(files).size() == 5);
 }
 
 TEST_CASE("a source that cites what no page says is found") {
@@ -388,37 +362,27 @@ TEST_CASE("a source that cites what no page says is found") {
             .empty());
   CHECK(faults("// see DESIGN.md section 5\n") ==
         strings{"sync/pull.hpp: cites DESIGN.md section, which is not there"});
+  CHECK(faults("[sync](../sync/README.md)").empty());
+  CHECK(faults("[sync](sync/README.md)").size() == 1);
   CHECK(faults("// sync/docs/2026-11-30-chunks.md\n").size() == 1);
   CHECK(faults("// sync/README.md, \"Who\n// knows\"\n").size() == 1);
 }
 
 TEST_CASE("a README that is too long is found") {
-  CHECK(faults_of_pages({{"README.md", long_page(200)}, {"sync/README.md", long_page(150)}}).empty());
-  CHECK(faults_of_pages({{"README.md", long_page(201)}}) ==
-        strings{"README.md: has 201 lines; 200 are allowed"});
+  CHECK(faults_of_pages({{"README.md", long_page(100)}, {"sync/README.md", long_page(150)}}).empty());
+  CHECK(faults_of_pages({{"README.md", long_page(101)}}) ==
+        strings{"README.md: has 101 lines; 100 are allowed"});
   CHECK(faults_of_pages({{"sync/README.md", long_page(151)}}) ==
         strings{"sync/README.md: has 151 lines; 150 are allowed"});
-  CHECK(faults_of_pages({{"runtime/docs/http.md", long_page(500)}}).empty());
+  CHECK(faults_of_pages({{"docs/http.md", long_page(500)}}).empty());
 }
 
-TEST_CASE("a dated page without a status, or missing in the index, is found") {
-  const std::string page = "sync/docs/2026-11-30-chunks.md";
-  const std::string index{index_page};
-  const auto faults = [&](const std::string& text, const std::string& listed) {
-    return faults_of_pages({{page, text}, {index, listed}, {"sync/README.md", ""}});
-  };
-  const std::string listed = "[chunks](../../sync/docs/2026-11-30-chunks.md)\n";
-  CHECK(faults("# Chunks\n\nStatus: in force\n\nText\n", listed).empty());
-  CHECK(faults("# Chunks\n\nStatus: in force, extended by [x](../README.md)\n", listed).empty());
-  CHECK(faults("# Chunks\n\nStatus: superseded by [x](../README.md)\n", listed).empty());
-  for (const auto* text :
-       {"# Chunks\n\nText\n", "# Chunks\n", "", "# Chunks\n\nStatus: fine\n", "Status: in force\n",
-        "# Chunks\n\nText\n\nStatus: in force\n", "# Chunks\n\nStatus: superseded by another page\n"})
-    CHECK_MESSAGE(faults(text, listed).size() == 1, text);
-  CHECK(faults("# Chunks\n\nStatus: in force\n", "no link: 2026-11-30-chunks.md\n") ==
-        strings{page + ": is missing in " + index});
-  CHECK(faults_of_pages({{page, "# Chunks\n\nStatus: in force\n"}}).size() == 1);
-  CHECK(faults_of_pages({{"sync/docs/chunks.md", "# Chunks\n"}}).empty());
+TEST_CASE("a dated page is rejected in any folder") {
+  for (const std::string page :
+       {"docs/2026-11-30-chunks.md", "sync/docs/chunks-2026-11-30.md", "2026-11-30.md"})
+    CHECK(faults_of_pages({{page, "# Chunks\n"}}) ==
+          strings{page + ": dated pages are not allowed; update the topic's page in docs/"});
+  CHECK(faults_of_pages({{"docs/chunks.md", "# Chunks\n"}}).empty());
 }
 
 TEST_CASE("a folder that nobody describes is found") {
