@@ -3,6 +3,8 @@ cmake_minimum_required(VERSION 3.25)
 project(quorate VERSION 0.1.0 LANGUAGES CXX)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})
+option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
+option(QUORATE_WERROR "Treat compiler warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 
 option(QUORATE_FUZZ "Build nothing but the targets for libFuzzer; needs clang: see tests/fuzz/run.sh" OFF)
 
@@ -22,11 +24,9 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
 endif()
 
-# CAF's version file accepts equality only. CMAKE_PREFIX_PATH says where it is: see cmake/setup.sh.
-find_package(CAF 0.18.7 EXACT QUIET COMPONENTS core io openssl)
-if(NOT CAF_FOUND)
-  message(FATAL_ERROR "CAF 0.18.7 is not on CMAKE_PREFIX_PATH. `. ${CMAKE_CURRENT_SOURCE_DIR}/cmake/setup.sh` builds it, once "
-    "for this machine, and sets that.")
+if(NOT PROJECT_IS_TOP_LEVEL)
+  # The enclosing project sees CAF::core, protobuf::protoc and the others, as it would after find_package(quorate).
+  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 endif()
 find_package(Protobuf REQUIRED)
 find_package(spdlog REQUIRED)
@@ -35,6 +35,7 @@ find_package(nlohmann_json REQUIRED)
 find_package(Boost 1.74 REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Threads REQUIRED)
+include(cmake/caf.cmake)
 
 # No folder of the machine that builds gets into what is installed, neither as __FILE__ nor with debug information. The
 # last one that fits counts.
@@ -44,7 +45,10 @@ add_compile_options("-ffile-prefix-map=${PROJECT_SOURCE_DIR}=." "-ffile-prefix-m
   "-ffile-prefix-map=${caf_prefix}=caf")
 
 # Other people's headers come from imported targets, which CMake treats as SYSTEM.
-add_compile_options(-Wall -Wextra -Wconversion -Werror)
+add_compile_options(-Wall -Wextra -Wconversion)
+if(QUORATE_WERROR)
+  add_compile_options(-Werror)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # GCC 12 sees overlapping copies in plain std::string concatenation (GCC bug 105651).
   add_compile_options(-Wno-restrict)
@@ -57,16 +61,26 @@ set(CMAKE_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 include(cmake/build_speed.cmake)
 include(cmake/proto.cmake)
 # What a project's own .proto files find their imports below, as the installed package says it.
-set(quorate_PROTO_DIR "${PROJECT_SOURCE_DIR}")
+set(quorate_PROTO_DIR "${PROJECT_SOURCE_DIR}" CACHE INTERNAL "The import path of Quorate's .proto files")
 
 if(QUORATE_FUZZ)
   add_subdirectory(tests/fuzz)
   return()
 endif()
 
+include(cmake/compat.cmake)
 include(cmake/rooms.cmake)
 include(cmake/allocator.cmake)
-add_subdirectory(runtime)
+if(QUORATE_INSTALL)
+  add_subdirectory(runtime)
+else()
+  # CMake ignores the install rules of an excluded directory. Its programs are still built.
+  add_subdirectory(runtime EXCLUDE_FROM_ALL)
+  get_directory_property(quorate_excluded EXCLUDE_FROM_ALL)
+  if(NOT quorate_excluded)
+    set_target_properties(node_runtime quorate_command PROPERTIES EXCLUDE_FROM_ALL OFF)
+  endif()
+endif()
 if(QUORATE_TESTS)
   enable_testing()
 endif()
@@ -74,9 +88,12 @@ endif()
 add_subdirectory(tests)
 if(QUORATE_TESTS)
   add_subdirectory(samples)
+  add_subdirectory(tests/package)
 endif()
 
-include(cmake/install.cmake)
-if(PROJECT_IS_TOP_LEVEL)
+if(QUORATE_INSTALL)
+  include(cmake/install.cmake)
+endif()
+if(QUORATE_INSTALL AND PROJECT_IS_TOP_LEVEL)
   include(cmake/deb.cmake)
 endif()

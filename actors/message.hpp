@@ -36,6 +36,8 @@ enum class role_kind : std::uint8_t {
   balancer,        ///< picks the node that is to take a command
   feed,            ///< serves event streams
   timekeeper,      ///< tells the state machine that time has passed
+
+  desk = client_service,  ///< the former name
 };
 
 [[nodiscard]] std::string_view to_string(role_kind p);

@@ -18,6 +18,19 @@ namespace quorate {
 
 class role_spawner;
 
+namespace detail {
+
+/// `R::kind`, or `R::place` for a role that uses the former name.
+template <class R>
+[[nodiscard]] constexpr auto own_kind_of() {
+  if constexpr (requires { R::kind == role_kind::node; })
+    return role_kind{R::kind};
+  else if constexpr (requires { R::place == role_kind::node; })
+    return role_kind{R::place};
+}
+
+}  // namespace detail
+
 /// A role is a plain class: no clock, thread, file or randomness of its own (actors/README.md).
 ///   using out = outbox<messages it sends...>;
 ///   using handles = messages<messages it takes...>;
@@ -34,7 +47,7 @@ template <class R>
 concept role_class = requires {
   typename R::out;
   typename R::handles;
-  { R::kind } -> std::convertible_to<role_kind>;
+  { detail::own_kind_of<R>() } -> std::convertible_to<role_kind>;
 };
 
 /// All kinds that an R serves, its own first. A protocol whose natural shape is one role per member serves proposer,
@@ -42,11 +55,11 @@ concept role_class = requires {
 template <role_class R>
 [[nodiscard]] constexpr auto kinds_of() {
   if constexpr (requires { R::also.size(); }) {
-    std::array<role_kind, R::also.size() + 1> all{R::kind};
+    std::array<role_kind, R::also.size() + 1> all{detail::own_kind_of<R>()};
     std::copy(R::also.begin(), R::also.end(), all.begin() + 1);
     return all;
   } else {
-    return std::array<role_kind, 1>{R::kind};
+    return std::array<role_kind, 1>{detail::own_kind_of<R>()};
   }
 }
 
@@ -70,6 +83,8 @@ public:
   /// The kinds that it serves, its own first: the one whose key space in the journal it has.
   [[nodiscard]] virtual std::span<const role_kind> kinds() const = 0;
   [[nodiscard]] role_kind kind() const { return kinds().front(); }
+  /// The former name of `kind`.
+  [[nodiscard]] role_kind place() const { return kind(); }
   virtual void recover(const journal_view& saved) = 0;
   virtual void start() = 0;
   /// See `role_runner::adopt`.

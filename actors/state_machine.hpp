@@ -20,11 +20,17 @@ public:
   virtual void put(std::string key, std::string value) = 0;
   virtual void erase(std::string key) = 0;
   /// Erases every key in [from, to), however many there are, at the price of one; an empty `to` means to the end.
-  virtual void erase_range(std::string from, std::string to) = 0;
+  virtual void erase_range(std::string from, std::string to);
   /// These keys will be read in this call: they are fetched in one go. Nothing else changes.
-  virtual void prefetch(std::vector<std::string> keys) = 0;
+  virtual void prefetch(std::vector<std::string> keys);
   /// The cluster's: what a later one has brought must be refused, since members may run programs that do not know it.
-  [[nodiscard]] virtual std::uint32_t level() const = 0;
+  [[nodiscard]] virtual std::uint32_t level() const { return UINT32_MAX; }
+
+  /// A test double may implement only `get`, `put` and `erase`. Range operations on it then fail an ENSURE.
+  void scan(std::string_view from, std::string_view to,
+            const std::function<bool(std::string_view, std::string_view)>& pair) const override;
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view from,
+                                                                        std::string_view upto) const override;
 };
 
 /// The answer to one command.

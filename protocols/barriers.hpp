@@ -39,6 +39,10 @@ public:
   }
   /// Our own question, at the start. \returns its number
   std::uint64_t open_own(time_point now) { return add(std::nullopt, now); }
+  /// `open` if there is a token, otherwise `open_own`.
+  std::optional<std::uint64_t> open(std::optional<token> asked, time_point now) {
+    return asked ? open(*asked, now) : open_own(now);
+  }
   /// \returns up to where all must be delivered, where this answer makes the majority
   std::optional<std::uint64_t> answered(std::uint64_t number, node_id from, std::uint64_t high) {
     const auto found = list_.find(number);

@@ -31,6 +31,18 @@ public:
     bytes_ += one.what.size();
     list_.push_back(std::move(one));
   }
+  void push(const queued& one) { push(queued{one}); }
+  /// Removes every command for which `matches` returns true.
+  template <class Predicate>
+  void erase_if(Predicate matches) {
+    std::erase_if(list_, [&](const queued& q) {
+      if (!matches(q))
+        return false;
+      bytes_ -= q.what.size();
+      return true;
+    });
+  }
+  [[nodiscard]] const std::deque<queued>& list() const { return list_; }
   /// Those that were on their way go first again.
   void put_back(std::vector<queued>&& commands, bool in_doubt) {
     for (auto it = commands.rbegin(); it != commands.rend(); ++it) {

@@ -63,11 +63,11 @@ struct protocol {
   /// Fresh role objects, which serve proposer, acceptor and learner, each of these once; one object may serve several
   /// (`also` in actors/role.hpp). The caller recovers and starts them.
   std::vector<std::unique_ptr<any_role>> (*make_roles)(const protocol_context& context);
-  /// Makes CAF know its wire messages; before the actor system starts.
-  void (*register_messages)();
+  /// Makes CAF know its wire messages; before the actor system starts. Null: the program does that itself.
+  void (*register_messages)() = nullptr;
   /// What its roles send to those of other members: whoever goes over all messages (registration, fuzzing, the table of
   /// messages) goes over these.
-  std::span<const message_type* const> wire_messages;
+  std::span<const message_type* const> wire_messages = {};
 };
 
 }  // namespace quorate

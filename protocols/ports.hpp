@@ -2,49 +2,14 @@
 // A protocol's messages, each under the role that takes it.
 #pragma once
 
-#include "actors/message.hpp"
+#include "protocols/message_ports.hpp"
 
-#include <concepts>
+// In the first release `port` meant role_kind (compat/role_names.hpp), so headers of that release must not include this one.
+#define QUORATE_PORT_IS_TEMPLATE
 
 namespace quorate {
 
-/// The messages that one role takes from those of other members, and of its own node.
 template <role_kind Role, class... Ms>
-struct port {
-  static constexpr role_kind role = Role;
-  using taken = messages<Ms...>;
-  template <class M>
-  static constexpr bool takes = (std::same_as<M, Ms> || ...);
-};
-
-namespace detail {
-
-template <class List, class... More>
-struct joined {
-  using type = List;
-};
-template <class... As, class... Bs, class... More>
-struct joined<messages<As...>, messages<Bs...>, More...> : joined<messages<As..., Bs...>, More...> {};
-
-}  // namespace detail
-
-/// All of a protocol's messages. Said once, in the messages' own namespace, it tells for whom each of them is:
-///
-///     using ports = message_ports<port<role_kind::acceptor, Prepare>, port<role_kind::proposer, Promise>>;
-///     template <class M>
-///     ports ports_of(messages<M>);  // `destination_of` finds it by the message's namespace
-template <class... Ports>
-struct message_ports {
-  using all = typename detail::joined<typename Ports::taken...>::type;
-
-  template <class M>
-  static consteval role_kind taker() {
-    static_assert((Ports::template takes<M> || ...),
-                  "the message type M, named below, is in no port of its protocol");
-    auto role = role_kind::node;
-    ((role = Ports::template takes<M> ? Ports::role : role), ...);
-    return role;
-  }
-};
+using port = role_port<Role, Ms...>;
 
 }  // namespace quorate

@@ -50,7 +50,7 @@ void register_protocol_messages() {
 
 void register_messages_of(const protocol& p) {
   static std::set<void (*)()> known;
-  if (known.insert(p.register_messages).second)
+  if (p.register_messages != nullptr && known.insert(p.register_messages).second)
     p.register_messages();
 }
 

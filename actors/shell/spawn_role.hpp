@@ -2,51 +2,9 @@
 // Makes CAF actors of one class of roles. Expensive to compile: include it in one file per role class, and only there.
 #pragma once
 
-#include "actors/role_host.hpp"
-#include "actors/shell/io_bound.hpp"
-#include "actors/shell/role_spawner.hpp"
-#include "actors/shell/shell.hpp"
-
-#include <caf/actor_system.hpp>
-#include <caf/detail/meta_object.hpp>
-
-#include <utility>
+#include "actors/shell/typed_spawner.hpp"
 
 namespace quorate {
-
-template <role_class R>
-class typed_spawner final : public role_spawner {
-public:
-  [[nodiscard]] caf::strong_actor_ptr spawn(std::unique_ptr<any_role> role, caf::actor_system& system,
-                                            std::shared_ptr<shell_environment> environment,
-                                            const role_identity& identity) const override {
-    using actor = typename actor_of<R>::template stateful_impl<shell<R, role_host<R>>>;
-    ensure_registered(static_cast<typename R::handles*>(nullptr));
-    if (environment->detached.contains(R::kind))
-      return caf::actor_cast<caf::strong_actor_ptr>(
-          system.spawn<actor, caf::detached>(std::move(role), std::move(environment), identity));
-    if (auto* loop = environment->loop)
-      return caf::actor_cast<caf::strong_actor_ptr>(
-          system.spawn<io_bound<actor>>(loop, std::move(role), std::move(environment), identity));
-    return caf::actor_cast<caf::strong_actor_ptr>(
-        system.spawn<actor>(std::move(role), std::move(environment), identity));
-  }
-
-private:
-  /// CAF would end with signal 11 at the first message.
-  template <class... Ms>
-  static void ensure_registered(messages<Ms...>*) {
-    (ensure_registered_one<Ms>(), ...);
-  }
-  template <class M>
-  static void ensure_registered_one() {
-    ENSURE(caf::detail::global_meta_object(caf::type_id_v<M>) != nullptr,
-           "CAF does not know " + name_of<typename head_of<M>::type>() +
-               ": call caf::init_global_meta_objects for the block of its number before the actor system is "
-               "made (a "
-               "protocol's `register_messages` does)");
-  }
-};
 
 template <role_class R>
 const role_spawner& spawner_of() {

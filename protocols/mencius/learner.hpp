@@ -54,6 +54,7 @@ public:
   using handles = messages<Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>, Forgotten,
                            BarrierReply, Began, Tell, Refused, Settled, Reads, fast_forward, barrier>;
   static constexpr role_kind kind = role_kind::learner;
+  static constexpr role_kind place = kind;  ///< the former name
 
   /// \pre the context's options are valid. Only tests pass a quorum or other blocks.
   explicit learner(const protocol_context& context);

@@ -4,19 +4,19 @@
 
 #include "actors/command.hpp"
 #include "protocols/mencius/mencius.pb.h"
-#include "protocols/ports.hpp"
+#include "protocols/message_ports.hpp"
 #include "protocols/wire.hpp"
 
 namespace quorate::mencius {
 
 /// What its members send to one another, and its roles within a node.
-using ports =
-    message_ports<port<role_kind::acceptor, with_payload<Suggest>, Prepare, AcceptNoops, with_payload<Accept>,
-                       Recall, BarrierQuery, Saved, OwnClaim, Moved>,
-                  port<role_kind::proposer, Promise, with_payload<Found>, Nack, Slow, with_payload<HandOff>,
-                       HandedOver, Reserved, InUse, Promised, Decided, Voided, Advanced, Revoke>,
-                  port<role_kind::learner, Votes, with_payload<Body>, Position, Ask, Facts,
-                       with_payload<Chosen>, Forgotten, BarrierReply, Began, Tell, Refused, Settled, Reads>>;
+using ports = message_ports<
+    role_port<role_kind::acceptor, with_payload<Suggest>, Prepare, AcceptNoops, with_payload<Accept>, Recall,
+              BarrierQuery, Saved, OwnClaim, Moved>,
+    role_port<role_kind::proposer, Promise, with_payload<Found>, Nack, Slow, with_payload<HandOff>,
+              HandedOver, Reserved, InUse, Promised, Decided, Voided, Advanced, Revoke>,
+    role_port<role_kind::learner, Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>,
+              Forgotten, BarrierReply, Began, Tell, Refused, Settled, Reads>>;
 template <class M>
 ports ports_of(messages<M>);
 using wire_messages = ports::all;

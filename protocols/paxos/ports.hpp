@@ -3,17 +3,17 @@
 #pragma once
 
 #include "actors/command.hpp"
+#include "protocols/message_ports.hpp"
 #include "protocols/paxos/paxos.pb.h"
-#include "protocols/ports.hpp"
 #include "protocols/wire.hpp"
 
 namespace quorate::paxos {
 
 /// What its members send to one another, and its roles within a node.
-using ports =
-    message_ports<port<role_kind::acceptor, Prepare, with_payload<Accept>, Ask, BarrierQuery>,
-                  port<role_kind::proposer, with_payload<Promise>, Nack, Decided, Advanced, Takeover, InUse>,
-                  port<role_kind::learner, with_payload<Accepted>, Forgotten, BarrierReply, Position>>;
+using ports = message_ports<
+    role_port<role_kind::acceptor, Prepare, with_payload<Accept>, Ask, BarrierQuery>,
+    role_port<role_kind::proposer, with_payload<Promise>, Nack, Decided, Advanced, Takeover, InUse>,
+    role_port<role_kind::learner, with_payload<Accepted>, Forgotten, BarrierReply, Position>>;
 template <class M>
 ports ports_of(messages<M>);
 using wire_messages = ports::all;

@@ -61,6 +61,10 @@ public:
   void add(const log_entry& entry);
   [[nodiscard]] std::uint32_t entries() const { return entries_; }
   [[nodiscard]] std::string finish(std::uint64_t first, std::uint64_t next, std::uint64_t end) &&;
+  /// For a log that was never trimmed.
+  [[nodiscard]] std::string finish(std::uint64_t next, std::uint64_t end) && {
+    return std::move(*this).finish(0, next, end);
+  }
 
 private:
   std::string bytes_;

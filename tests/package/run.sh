@@ -1,18 +1,28 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs the build in $1 (build type $2) into a folder of its own and builds, against that, the project in
-# outside/ and the sample of a test suite, which know nothing of this tree. Then runs their tests.
+# Usage: run.sh BUILD TYPE [--build]
+# Tests the installed package with projects that know nothing of this tree. --build only builds them (see build.sh).
+# QUORATE_FULL=1 adds the samples of earlier releases and a FetchContent project.
 set -euo pipefail
-build=$1
-type=$2
+if (($# < 2 || $# > 3)) || [[ ${3:---build} != --build ]]; then
+  echo "usage: $0 BUILD TYPE [--build]" >&2
+  exit 2
+fi
+build=$(realpath "$1")
 here=$(cd "$(dirname "$0")" && pwd)
-place=$(mktemp -d)
-trap 'rm -rf "$place"' EXIT
+work=$build/package
+"$here/build.sh" "$build" "$2"
+[[ ${3:-} != --build ]] || exit 0
 
-cmake --install "$build" --prefix "$place/prefix" >"$place/install.log"
-# What was installed is for other people, who may have moved it: a program that starts without the builder's home.
+place=$(mktemp -d)
+nodes=()
+trap 'kill "${nodes[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
+trap 'echo "$0:$LINENO: failed: $BASH_COMMAND"' ERR
+
+# Another user can start a moved copy of the installed program, without the builder's home.
 chmod 755 "$place"
-mv "$place/prefix" "$place/moved"
+mkdir -m 755 "$place/moved"
+tar -c -C "$work/moved" --exclude='*.a' --exclude=include . | tar -xp -C "$place/moved"
 program=$place/moved/bin/node_runtime
 as_another=()
 if ((EUID == 0)); then as_another=(setpriv --reuid=nobody --regid=nogroup --clear-groups); fi
@@ -25,28 +35,16 @@ home=${HOME:-$(getent passwd "$EUID" | cut -d: -f6)}
 found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath "$build")" | head -3) || true
 [[ -z $found ]] || { echo "the installed program names folders of the machine that built it:"; echo "$found"; exit 1; }
 
-caf=$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")
-flags=$(sed -n 's/^CMAKE_CXX_FLAGS:[A-Z]*=//p' "$build/CMakeCache.txt")
+"$work/first_release/parts"
+"$work/first_release/cluster"
+"$work/outside/outside_test"
+"$work/testing_kit/testing_kit"
+"$work/afternoon/afternoon_test"
+"$work/map_reduce/map_reduce" --help
 
-# project FOLDER PROGRAM ARGUMENT...: builds a copy of it, so that nothing of the tree is found by accident, and runs it.
-project() {
-  local name
-  name=$(basename "$1")
-  cp -r "$1" "$place/project-$name"
-  cmake -S "$place/project-$name" -B "$place/build-$name" -G Ninja -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_FLAGS="$flags" \
-    -DCMAKE_PREFIX_PATH="$place/moved;$caf" >"$place/configure.log" || { cat "$place/configure.log"; exit 1; }
-  cmake --build "$place/build-$name"
-  "$place/build-$name/$2" "${@:3}"
-}
-
-project "$here/outside" outside_test
-project "$here/../../samples/testing_kit" testing_kit
-project "$here/../../samples/afternoon" afternoon_test
-project "$here/../../samples/map_reduce" map_reduce --help
-
-# The tutorial: its blocks of code are files, on ports that are free.
-"$here/blocks.py" "$here/../../samples/tutorial.md" "$place/tutorial"
-project "$place/tutorial" hall_test
+# The tutorial, on free ports.
+"$work/tutorial/hall_test"
+cp "$work/sources/tutorial/hall.conf" "$place/"
 ports=($(python3 - <<'END'
 import socket
 open_ones = [socket.socket() for _ in range(6)]
@@ -56,14 +54,10 @@ print(*(s.getsockname()[1] for s in open_ones))
 END
 ))
 for i in 0 1 2; do
-  sed -i "s/730$((i + 1))/${ports[2 * i]}/; s/830$((i + 1))/${ports[2 * i + 1]}/" "$place/tutorial/hall.conf" "$place/tutorial/client.cpp"
+  sed -i "s/730$((i + 1))/${ports[2 * i]}/; s/830$((i + 1))/${ports[2 * i + 1]}/" "$place/hall.conf"
 done
-cp "$place/tutorial/client.cpp" "$place/project-tutorial/"
-cmake --build "$place/build-tutorial" --target hall_client >/dev/null
-nodes=()
-trap 'kill "${nodes[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 for n in n1 n2 n3; do
-  "$place/build-tutorial/hall_node" --config-file="$place/tutorial/hall.conf" --node=$n --data-dir="$place/data-$n" \
+  "$work/tutorial/hall_node" --config-file="$place/hall.conf" --node=$n --data-dir="$place/data-$n" \
     2>"$place/$n.log" &
   nodes+=($!)
 done
@@ -73,7 +67,7 @@ for i in 1 3 5; do
     sleep 0.1
   done
 done
-"$place/build-tutorial/hall_client" | tee "$place/sold"
+PORT1=${ports[0]} PORT2=${ports[2]} PORT3=${ports[4]} "$work/tutorial/hall_client" | tee "$place/sold"
 grep -qx "seat 7 belongs to bob" "$place/sold"
 
 # What is missing of a message type is one sentence, which names the type.
@@ -88,27 +82,52 @@ struct Vote {
 $1
 quorate::box box = quorate::box::of(mine::Vote{});
 END
-  ! "${CXX:-c++}" -std=c++20 -fsyntax-only -I"$place/moved/include/quorate" "$place/nameless.cpp" 2>"$place/said" &&
+  ! "${CXX:-c++}" -std=c++20 -fsyntax-only -I"$work/moved/include/quorate" "$place/nameless.cpp" 2>"$place/said" &&
     grep -qF "M = mine::Vote" "$place/said" && grep -qF "$2" "$place/said" ||
     { echo "not said: $2"; cat "$place/said"; exit 1; }
 }
 nameless "" "is for no role: say"
 nameless "QUORATE_MESSAGE_FOR(mine::Vote, learner)" "has no std::string text(const M&)"
 
-# As a folder of somebody else's project, as far as CMake's own work goes: the targets are those of the package.
-mkdir "$place/above"
-cat >"$place/above/CMakeLists.txt" <<END
-cmake_minimum_required(VERSION 3.25)
-project(above CXX)
-add_subdirectory("$here/../.." quorate)
-foreach(target runtime testing runtime_client)
-  if(NOT TARGET quorate::\${target})
-    message(FATAL_ERROR "there is no quorate::\${target}")
-  endif()
-endforeach()
-END
-cmake -S "$place/above" -B "$place/build-above" -G Ninja -DCMAKE_PREFIX_PATH="$caf" >"$place/configure.log" 2>&1 ||
-  { cat "$place/configure.log"; exit 1; }
-# Without CAF the message names the script that gets it.
-if env -u CMAKE_PREFIX_PATH cmake -S "$place/above" -B "$place/build-without" -G Ninja >"$place/configure.log" 2>&1; then exit 1; fi
+# As part of another project, Quorate adds neither -Werror nor install rules.
+if grep -q -e -Werror "$work/subproject/compile_commands.json"; then
+  echo "add_subdirectory compiles with -Werror"
+  exit 1
+fi
+cmake --install "$work/subproject" --prefix "$place/subproject"
+[[ ! -e $place/subproject ]]
+# If CAF is missing and may not be fetched, the message names the script that gets it.
+if env -u CMAKE_PREFIX_PATH cmake -S "$here/subproject" -B "$work/without-caf" -G Ninja -DQUORATE_FETCH_CAF=OFF \
+  >"$place/configure.log" 2>&1; then
+  echo "the project was configured without CAF"
+  exit 1
+fi
 grep -q "cmake/setup.sh" "$place/configure.log" || { cat "$place/configure.log"; exit 1; }
+
+[[ ${QUORATE_FULL:-} == 1 ]] || exit 0
+
+# require FOLDER WHAT: build.sh leaves out the projects that need missing git history.
+require() {
+  if [[ ! -d $work/$1 ]]; then
+    echo "SKIPPED: $2: the git history is missing or shallow"
+    exit 77
+  fi
+}
+
+require fetched "FetchContent and the samples of earlier releases"
+"$work/fetched/compose" | grep "n1 is back and counts 31"
+"$work/fetched/cluster"
+
+for release in 4716c50 22c6551; do
+  require "$release" "the samples of release $release"
+  "$work/$release/samples/compose" | grep "n1 is back and counts 31"
+  "$work/$release/samples/balancing"
+  "$work/$release/samples/testing_kit/testing_kit"
+  "$work/$release/outside/outside_test"
+done
+"$work/22c6551/own_protocol"
+"$work/4716c50/samples/afternoon/afternoon_test"
+for sample in afternoon/afternoon_node own_node/own_node blobs/blob_node blobs/blob map_reduce/map_reduce stream/stream \
+  scheduler/scheduler; do
+  "$work/4716c50/samples/$sample" --help >/dev/null
+done

@@ -30,6 +30,8 @@ struct mutations {
   std::function<std::unique_ptr<state_machine>(std::unique_ptr<state_machine>, node_id)> replace_machine;
   /// Every role that starts is what this makes of it.
   std::function<std::unique_ptr<any_role>(std::unique_ptr<any_role>, const role_identity&)> replace_role;
+  /// The former name of `replace_role`. If both are set, this one is applied first.
+  decltype(replace_role) bend_role = {};
 };
 
 /// How often things happened.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/bench/parts/plain_map.hpp"
+#include "runtime/machines/plain_map.hpp"
 
 #include "actors/bytes.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The least that a key-value store can do: what the real one is measured against.
+// A minimal key-value machine: the first release's "key_value", and the baseline in benchmarks of the current one.
 #pragma once
 
 #include "actors/state_machine.hpp"

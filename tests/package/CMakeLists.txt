@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# run.sh builds the projects in this folder. These targets only give clang-tidy and editors the files' compiler flags.
+add_library(first_release_sources OBJECT EXCLUDE_FROM_ALL
+  first_release/cluster.cpp first_release/parts.cpp outside/port_template.cpp released/own_protocol.cpp)
+set_target_properties(first_release_sources PROPERTIES QUORATE_NO_COMPAT OFF)
+target_link_libraries(first_release_sources PRIVATE quorate::testing)
+
+file(GLOB headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/compat/*.hpp")
+set_source_files_properties(${headers} PROPERTIES LANGUAGE CXX)
+add_library(compat_sources OBJECT EXCLUDE_FROM_ALL ${headers})
+target_link_libraries(compat_sources PRIVATE quorate::testing)

@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Usage: build.sh BUILD TYPE
+# Installs BUILD into BUILD/package and builds the projects that run.sh runs. Incremental.
+set -euo pipefail
+build=$(realpath "$1")
+type=$2
+here=$(cd "$(dirname "$0")" && pwd)
+root=$(realpath "$here/../..")
+work=$build/package
+mkdir -p "$work/sources"
+
+cached() { sed -n "s/^$1:[A-Z]*=//p" "$build/CMakeCache.txt"; }
+
+quietly() {
+  if ! "$@" >"$work/last.log" 2>&1; then
+    cat "$work/last.log"
+    exit 1
+  fi
+}
+
+options=(-G Ninja -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_COMPILER="$(cached CMAKE_CXX_COMPILER)"
+  -DCMAKE_CXX_FLAGS="$(cached CMAKE_CXX_FLAGS)" "-DCMAKE_CXX_FLAGS_${type^^}=-O0 -DNDEBUG" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+if command -v ccache >/dev/null; then
+  options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
+fi
+export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
+
+# configure NAME SOURCE [OPTION...]: does nothing if the last call had the same arguments.
+configure() {
+  local command=(cmake -B "$work/$1" -S "$2" "${options[@]}" "${@:3}")
+  local stamp=$work/$1/configured
+  if [[ ! -f $stamp || $(<"$stamp") != "${command[*]}" ]]; then
+    quietly "${command[@]}"
+    echo "${command[*]}" >"$stamp"
+  fi
+}
+
+# project NAME SOURCE [OPTION...]: builds a copy of SOURCE, so that it cannot reach our tree by a relative path.
+project() {
+  local copy=$work/sources/$1
+  if ! diff -r "$2" "$copy" >/dev/null 2>&1; then
+    rm -rf "$copy"
+    cp -r "$2" "$copy"
+  fi
+  configure "$1" "$copy" -DCMAKE_PREFIX_PATH="$work/moved;$(cached CAF_DIR)" "${@:3}"
+  quietly cmake --build "$work/$1"
+}
+
+# The installation is used under another path than it was installed to. Files from earlier runs must not hide a missing one.
+install_and_move() {
+  if [[ -d $work/moved ]]; then
+    mv -T "$work/moved" "$work/prefix"
+  fi
+  quietly cmake --install "$build" --prefix "$work/prefix"
+  comm -23 <(find "$work/prefix" -type f | sort) \
+    <(sed -nE 's#/+#/#g; s/^-- (Installing|Up-to-date): //p' "$work/last.log" | sort) | xargs -r -d '\n' rm --
+  mv -T "$work/prefix" "$work/moved"
+}
+
+# The tutorial's code blocks are files. Its client gets free ports from the environment instead of the fixed ones.
+build_tutorial() {
+  local blocks=$work/blocks
+  rm -rf "$blocks"
+  "$here/blocks.py" "$root/docs/tutorial.md" "$blocks"
+  sed -i -E -e '1i #include <cstdlib>' \
+    -e 's/730([123])/static_cast<unsigned short>(std::atoi(std::getenv("PORT\1")))/g' "$blocks/client.cpp"
+  project tutorial "$blocks"
+}
+
+build_release() {
+  local tree=$work/sources/tree-$1
+  mkdir -p "$tree"
+  git -C "$root" archive "$1" | tar -x -C "$tree"
+  project "$1" "$here/released" -DRELEASE="$tree"
+}
+
+# Uses the last commit, not the working tree. CAF is hidden, so the project has to get it.
+build_fetched() {
+  CMAKE_PREFIX_PATH='' configure fetched "$here/fetched" -DURL="file://$root" -DCOMMIT="$(git -C "$root" rev-parse HEAD)"
+  quietly cmake --build "$work/fetched" --target compose cluster
+}
+
+install_and_move
+project first_release "$here/first_release"
+project outside "$here/outside"
+for sample in testing_kit afternoon map_reduce; do
+  project "$sample" "$root/samples/$sample"
+done
+build_tutorial
+configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
+quietly cmake --build "$work/subproject" --target build.ninja
+
+if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
+  for release in 22c6551 4716c50; do
+    if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
+      build_release "$release"
+    fi
+  done
+  build_fetched
+fi
