@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The plug-in contract of a protocol; protocols/README.md has it in prose.
+// The plug-in contract of a protocol; docs/protocols.md has it in prose.
 #pragma once
 
 #include "actors/link_account.hpp"

@@ -14,7 +14,7 @@ namespace quorate {
 
 namespace {
 
-// Received bytes are acknowledged at least this often; see actors/README.md, "The shell".
+// Received bytes are acknowledged at least this often; see docs/transport.md.
 constexpr std::size_t acknowledge_after_bytes = 256 * 1024;
 // What is lazy waits for the role's next sync, but not for ever: each hand-over wakes the journal's thread.
 constexpr std::size_t lazy_ops_max = 64;

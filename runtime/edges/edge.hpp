@@ -26,7 +26,7 @@ namespace quorate {
 /// never will be. unknown_outcome: may or may not have been, and may still be. Only what no other node was
 /// ever handed, and this node's replica at most once, is ever taken back, or sent again under another id: of
 /// everything else a copy may lie anywhere.
-/// Source: runtime/README.md, "Edge"; balancers/docs/2026-11-24-where-a-command-goes.md.
+/// Source: docs/architecture.md; docs/balancing.md.
 class edge {
 public:
   using out = outbox<submission, withdraw, queries, drop_queries, client_replies, route, feedback>;

@@ -87,7 +87,7 @@ public:
   /// Starts a crashed node again on its disk.
   void restart(node_id node);
   /// A new node of this name, on an empty disk: it follows the log, and is a member as soon as it has caught up. `done` of this and
-  /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see runtime/docs/epochs.md.
+  /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/membership.md.
   void add(const std::string& name, answer done);
   /// The member of this name has lost its disk and gets an empty one.
   void replace(const std::string& name, answer done);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Commands of external clients: see runtime/docs/2026-11-24-clients.md.
+// Commands of external clients: see docs/client.md.
 #pragma once
 
 #include "actors/traffic.hpp"

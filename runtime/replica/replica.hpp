@@ -71,7 +71,7 @@ struct replica_setup {
 /// has taken its place. No role of an epoch runs here before all that lies below the epoch is durable here.
 /// Durability: batches and the applied point are lazy: a majority has voted for them durably before they come
 /// here, so what a crash takes can be learned again. What is told to others as durable is durable.
-/// Source: runtime/README.md, "Sessions, log, state".
+/// Source: docs/architecture.md.
 class replica {
 public:
   using out = outbox<propose, withdraw_proposal, step_aside, fast_forward, forget, barrier, outcomes,

@@ -17,7 +17,7 @@ namespace quorate {
 /// does not, another one follows.
 /// Invariants: between two places of the log a clock moves by no more than the time between them, whoever is frozen, restarted or
 /// cut off, since each move names the place that it begins at; where nobody waits for the time, nothing is ordered.
-/// Source: runtime/machines/kv/README.md, "Time".
+/// Source: docs/storage.md.
 class timekeeper {
 public:
   using out = outbox<watch_clock, node_command>;

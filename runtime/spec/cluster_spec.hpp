@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a cluster is: one description, the same on every machine (runtime/docs/spec.md).
+// What a cluster is: one description, the same on every machine (docs/configuration.md).
 #pragma once
 
 #include "actors/errors.hpp"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# A protocol of your own: protocols/docs/a-protocol-in-an-afternoon.md goes through it. Builds inside this tree, and alone
+# A protocol of your own: docs/writing-a-protocol.md goes through it. Builds inside this tree, and alone
 # against an installed quorate.
 cmake_minimum_required(VERSION 3.25)
 project(afternoon CXX)

@@ -180,7 +180,7 @@ try {
   await page.goto(`${home}/console/`);
   await check("a wrong password is answered with a sentence", async () => {
     await logIn("not the password");
-    await untilSeen(15, ".login [role=alert]", "do not belong together");
+    await untilSeen(15, ".login [role=alert]", "Invalid user name or password");
   });
   const inside = await check("the right one shows three members that are up", async () => {
     await logIn(password);

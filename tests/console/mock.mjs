@@ -84,7 +84,7 @@ export class MockCluster {
     const tell = (s, what, node, text, n = 1) =>
       [n1, n3].forEach(one => this.keep(one, "events", {t: ago(s), what, node, n, text}));
     tell(seconds * 0.9, "yield", "n3", "n3 was idle and gave up 1,024 slots", 4);
-    tell(from, "lost", "n2", "n2 is silent");
+    tell(from, "lost", "n2", "n2 is unreachable");
     tell(from - 0.1, "revocation", "n2", "n3 decided n2's slots up to 2105275 (23 ms)", 3);
     tell(to + 1, "restart", "n2", "n2 has started, boot 7");
     tell(to, "back", "n2", "n2 is reachable");
@@ -93,7 +93,7 @@ export class MockCluster {
     const say = (s, level, text) => this.keep(n1, "log", {t: ago(s), level, text});
     say(seconds * 0.9, "info", "node quorate 0.1.0 serves demo as n1, boot 7");
     say(from, "warn", "transport lost the connection to n2");
-    say(from, "info", "membership n2 is silent");
+    say(from, "info", "membership n2 is unreachable");
     say(to, "info", "membership n2 is reachable");
     say(to - 7, "info", "sync n2 caught up: 41 MiB in 7.1 s");
     say(seconds * 0.2, "info", "node user/alice changes the balancer: adaptive");
@@ -164,7 +164,7 @@ export class MockCluster {
         d => !d.up && d.diedAt && t - d.diedAt > suspectAfter && (d.told ??= new Map()).get(n.name) !== d.diedAt,
       )) {
         dead.told.set(n.name, dead.diedAt);
-        this.keep(n, "events", {t, what: "lost", node: dead.name, n: 1, text: `${dead.name} is silent`});
+        this.keep(n, "events", {t, what: "lost", node: dead.name, n: 1, text: `${dead.name} is unreachable`});
         this.keep(n, "events", {
           t,
           what: "revocation",
@@ -296,7 +296,7 @@ export class MockCluster {
     const user = token && this.users.get(token.user);
     if (user && !user.disabled) return {name: token.user, roles: user.roles, token: token.number};
     if (!this.judged) return {name: "anybody", roles: []};
-    throw new Refusal(401, "unauthenticated", "Nobody has said who asks.");
+    throw new Refusal(401, "unauthenticated", "Authentication required.");
   }
 
   makeToken(fields) {
@@ -325,7 +325,7 @@ export class MockCluster {
     if (asked === "POST /access/login") {
       const {user, password} = read();
       if (!password || this.users.get(user)?.password !== password || this.users.get(user).disabled)
-        throw new Refusal(401, "wrong_credentials", "User and password do not belong together.");
+        throw new Refusal(401, "wrong_credentials", "Invalid user name or password.");
       return this.makeToken({user, login: true});
     }
     const who = this.who(request);
@@ -353,7 +353,7 @@ export class MockCluster {
     if (first === "kv" && request.method === "PUT")
       return (this.keys.set(second, body), {revision: ++this.revision, version: 1});
     if (first === "kv") {
-      if (!this.keys.has(second)) throw new Refusal(404, "no_such_key", "There is no such key.");
+      if (!this.keys.has(second)) throw new Refusal(404, "no_such_key", "Key not found.");
       return {
         raw: this.keys.get(second),
         headers: {"Content-Type": "application/octet-stream", ETag: '"2"', "X-Quorate-Version": "1"},

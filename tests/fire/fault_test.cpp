@@ -42,9 +42,9 @@ TEST_CASE("a node that is cut off and the others miss each other until the links
     network.cut(n, 3);
     network.cut(3, n);
   }
-  CHECK(cluster.wait_log(3, "n1 is silent"));
-  CHECK(cluster.wait_log(1, "n3 is silent"));
-  CHECK(cluster.wait_log(2, "n3 is silent"));
+  CHECK(cluster.wait_log(3, "n1 is unreachable"));
+  CHECK(cluster.wait_log(1, "n3 is unreachable"));
+  CHECK(cluster.wait_log(2, "n3 is unreachable"));
   CHECK(append(cluster, 1, "meanwhile"));
   // Clients still reach it, and it has no majority.
   CHECK(local_end(*std::make_unique<http_client>(cluster.client(3))) == 1);

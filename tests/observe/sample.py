@@ -12,7 +12,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SAMPLE = ROOT / "samples/observe"
-TABLE = ROOT / "runtime/docs/metrics.md"
+TABLE = ROOT / "docs/metrics.md"
 RUNBOOK = "docs/monitoring.md"
 # What Prometheus adds by itself, or by samples/observe/prometheus.yml.
 SCRAPED = {"job", "cluster", "instance"}

@@ -147,8 +147,8 @@ bool power_rig::boot(std::size_t number) {
         continue;
       // Nobody is founded without all members: it waits for the one that has ended.
       if (cluster_->running(n) && !cluster_->running(unlucky + 1) &&
-          cluster_->log_lines(n, "is founded").empty() &&
-          !cluster_->log_lines(n, "waits for all members").empty()) {
+          cluster_->log_lines(n, "is bootstrapped").empty() &&
+          !cluster_->log_lines(n, "waiting for all configured members").empty()) {
         serves = false;
         continue;
       }

@@ -227,7 +227,7 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
     }
     CHECK(std::chrono::steady_clock::now() - began < 15s);
   }
-  CHECK(cluster.log_lines(1, "refuses a client of cluster \"other\"").size() == 1);
+  CHECK(cluster.log_lines(1, "rejected a client of cluster \"other\"").size() == 1);
 }
 
 TEST_CASE("without a majority a client says what it does not know, by the deadline") {
@@ -246,7 +246,7 @@ TEST_CASE("without a majority a client says what it does not know, by the deadli
   REQUIRE(seen.wait(2));
   CHECK(seen.codes[errc::unknown_outcome] == 1);
   // Once the last node knows that nobody else is there, it takes nothing that it would have to be unsure of.
-  REQUIRE(wait_until([&] { return !cluster.log_lines(1, "no majority is in sight").empty(); }));
+  REQUIRE(wait_until([&] { return !cluster.log_lines(1, "no majority is reachable").empty(); }));
   c.submit("k", payload{"\"x\""}, seen.callback());
   REQUIRE(seen.wait(3));
   CHECK(seen.codes[errc::no_quorum] == 1);

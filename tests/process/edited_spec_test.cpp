@@ -168,11 +168,11 @@ TEST_CASE("a node that was added to the spec later says that the cluster was fou
   cluster.launch(2);
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(2));
-  REQUIRE(cluster.wait_log(1, "the cluster was founded without n1 (its members: n2, n3, n4)"));
+  REQUIRE(cluster.wait_log(1, "the cluster was bootstrapped without n1 (its members: n2, n3, n4)"));
   const auto health = cluster.client(1).get("/healthz");
   REQUIRE(health);
   CHECK(health->status == 503);
-  CHECK(health->body.find("founded without n1") != std::string::npos);
+  CHECK(health->body.find("bootstrapped without n1") != std::string::npos);
   append(cluster, 2, "a");
 }
 

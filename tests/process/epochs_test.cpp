@@ -87,7 +87,7 @@ TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it s
     CHECK(refused->body.find("127.0.0.1:" + std::to_string(cluster.http_port(1))) != std::string::npos);
     const auto health = cluster.client(n).get("/healthz");
     REQUIRE(health);
-    CHECK_MESSAGE(health->body.find("no member any more") != std::string::npos, health->body);
+    CHECK_MESSAGE(health->body.find("no longer a member") != std::string::npos, health->body);
     REQUIRE(cluster.stop(n));
   }
   auto seen = clients.stop();
@@ -127,7 +127,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   cluster.kill9(3);
   cluster.wipe(3);
   cluster.launch(3);
-  REQUIRE(cluster.wait_log(3, "no vote until it is replaced"));
+  REQUIRE(cluster.wait_log(3, "cannot vote until it is replaced"));
   REQUIRE(change(cluster, 1, "POST", "/cluster/nodes/n3/replace") == "");
   REQUIRE(cluster.wait_healthy(3));
   // Now it has to count: two of three are a majority.
@@ -178,20 +178,21 @@ TEST_CASE("refusals of a change say what is wrong, and change nothing") {
     unsigned status;
     const char* part;
   } const refused[] = {
-      {"POST", "/cluster/nodes", R"({"name":"n9"})", 409, "n9 has not asked to join: start it with --join"},
-      {"DELETE", "/cluster/nodes/n9", "", 404, "there is no node n9; members are n1"},
-      {"POST", "/cluster/nodes/n2/replace", "", 409, "n2 has not come with another disk"},
-      {"PUT", "/cluster/members", R"({"members":[]})", 400, "no members"},
-      {"PUT", "/cluster/members", R"({"members":["n1","n2","n2"]})", 400, "n2 twice"},
+      {"POST", "/cluster/nodes", R"({"name":"n9"})", 409,
+       "n9 has not requested to join: start it with --join"},
+      {"DELETE", "/cluster/nodes/n9", "", 404, "unknown node n9; members are n1"},
+      {"POST", "/cluster/nodes/n2/replace", "", 409, "n2 has not connected with a new disk"},
+      {"PUT", "/cluster/members", R"({"members":[]})", 400, "the member list must not be empty"},
+      {"PUT", "/cluster/members", R"({"members":["n1","n2","n2"]})", 400, "n2 is listed more than once"},
       {"PUT", "/cluster/members", R"({"members":["n1"],"expect":6})", 409,
-       "the cluster is in epoch 0, and this change was made for epoch 6"},
+       "the cluster is in epoch 0, but this change expects epoch 6"},
       {"PUT", "/cluster/protocol", R"({"name":"x"})", 400, "; known: "},
       {"PUT", "/cluster/protocol", R"({"name":"paxos","options":{"nonsense":"1"}})", 400,
        "does not take these options of paxos"},
       {"PUT", "/cluster/protocol?force=true", R"({"name":"paxos","options":{"window":"0"}})", 400,
        "does not take these options of paxos"},
       {"POST", "/cluster/nodes", R"({"name":"a\nb"})", 400, "must be a name"},
-      {"PUT", "/cluster/level", R"({"level":99})", 400, "speaks level 3 at the most: update it first"},
+      {"PUT", "/cluster/level", R"({"level":99})", 400, "supports only feature level 3: upgrade it first"},
       {"POST", "/cluster/nodes", "{", 400, "must be JSON"},
   };
   for (const auto& one : refused) {
@@ -298,7 +299,7 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   CHECK(settled_logs(cluster, {1}).at(1).size() == logs.at(1).size());
   // Who was given up is told, and comes again with an empty disk.
   cluster.launch(3);
-  REQUIRE(cluster.wait_log(3, "the cluster went on without this node, by force, at index"));
+  REQUIRE(cluster.wait_log(3, "the cluster was forcibly reconfigured without this node at index"));
   cluster.kill9(3);
   cluster.wipe(3);
   cluster.join(3, 1);

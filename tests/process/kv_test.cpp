@@ -196,7 +196,7 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
   };
   says("put a/b hello", "2");
   says("get a/b", "hello");
-  says("get none", "quorate: There is no such key.\n", 3);
+  says("get none", "quorate: Key not found.\n", 3);
   says("incr n 5", "5");
   says("incr n -- -7", "-2");
   // None of them may become another number, or nothing.
@@ -221,14 +221,14 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
   const auto lease = quorate("lease grant 5000", at);
   says("put held x --lease=" + lease.out, "6");
   says("lease revoke " + lease.out, "1");
-  says("get held", "quorate: There is no such key.\n", 3);
+  says("get held", "quorate: Key not found.\n", 3);
   for (int i = 0; i < 5; ++i)
     REQUIRE(cluster.client(1).request("PUT", "/kv/many%2F%ff" + std::to_string(i), "x")->status == 200);
   says("del --prefix many/", "5");
   says("del --prefix many/", "0", 3);
   says("scan --keys-only", "n\n");
   CHECK(quorate("history --revisions=3", at).out.find("revisions_max\t3\n") != std::string::npos);
-  CHECK(quorate("get n --revision=2", at).out.find("is forgotten") != std::string::npos);
+  CHECK(quorate("get n --revision=2", at).out.find("is compacted") != std::string::npos);
   says("lock job -- sh -c 'exit 7'", "", 7);
   // Whoever ends the lease lets the next one in: so the program ends.
   const auto ended =
@@ -237,11 +237,12 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
                   " --json lease list | grep -o '\"id\":[0-9]*' | cut -d: -f2); wait $!; echo $?",
               at);
   CHECK_MESSAGE(ended.out.ends_with("1\n"), ended.out);
-  CHECK(quorate("bench put --clients=4 --seconds=1", at).out.find("a second") != std::string::npos);
-  CHECK(quorate("boil", at).out == "quorate: there is no verb \"boil\" (see --help)\n");
+  CHECK(quorate("bench put --clients=4 --seconds=1", at).out.find("requests/s") != std::string::npos);
+  CHECK(quorate("boil", at).out == "quorate: unknown subcommand \"boil\" (see --help)\n");
   CHECK(quorate("", at).code == 2);
   CHECK(quorate("--timeout=300 get a", "127.0.0.1:1").code == 1);
-  CHECK(quorate("get a", "nowhere").out == "quorate: \"nowhere\" is no endpoint: it must be host:port\n");
+  CHECK(quorate("get a", "nowhere").out ==
+        "quorate: \"nowhere\" is not a valid endpoint: it must be host:port\n");
   CHECK(quorate("get a >&-", at).code != 0);
   CHECK(cluster.trouble() == "");
 }

@@ -72,10 +72,10 @@ TEST_CASE("a node whose state differs from a majority's serves nobody until it h
     REQUIRE(cluster.wait_log(1, "serves clients"));
     cluster.thaw(3);
     // At rest, within a second or two.
-    REQUIRE(cluster.wait_log(1, "this node's state differs from that of a majority"));
-    REQUIRE(cluster.wait_log(1, "has a sound state again"));
+    REQUIRE(cluster.wait_log(1, "this node's state diverged from the majority"));
+    REQUIRE(cluster.wait_log(1, "state repaired at index"));
     REQUIRE(cluster.wait_healthy(1));
-    CHECK(cluster.log_lines(1, "the state that differs is kept as diverged-").size() == 1);
+    CHECK(cluster.log_lines(1, "the diverged state was saved as diverged-").size() == 1);
     std::size_t kept = 0;
     for (const auto& entry : std::filesystem::directory_iterator{cluster.data(1)})
       kept += entry.path().filename().string().starts_with("diverged-") ? 1 : 0;
@@ -88,7 +88,7 @@ TEST_CASE("a node whose state differs from a majority's serves nobody until it h
     REQUIRE(cluster.stop(1));
     cluster.launch(1);
     REQUIRE(cluster.wait_healthy(1));
-    CHECK(cluster.log_lines(1, "differs from that of a majority").empty());
+    CHECK(cluster.log_lines(1, "diverged from the majority").empty());
     CHECK(cluster.trouble() == "");
   }
 }

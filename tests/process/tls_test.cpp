@@ -98,7 +98,7 @@ TEST_CASE("a cluster over TLS serves clients with a certificate while a node is 
   without.limits.deadline = 500ms;
   quorate::client stranger{without};
   CHECK(quorate::kv{stranger}.put("k", "x").code == quorate::errc::no_quorum);
-  CHECK(!cluster.log_lines(1, "refused a connection from 127.0.0.1: it does not speak TLS").empty());
+  CHECK(!cluster.log_lines(1, "refused a connection from 127.0.0.1: the peer does not speak TLS").empty());
   CHECK(cluster.trouble() == "");
 }
 
@@ -120,23 +120,23 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
   REQUIRE(all.change({"revoke", "mallory"}));
   for (std::size_t n = 1; n <= 3; ++n)
     cluster.signal(n, SIGHUP);
-  REQUIRE(cluster.wait_log(1, "uses new certificates"));
+  REQUIRE(cluster.wait_log(1, "certificates reloaded"));
   using std::chrono::hours;
   using words = std::vector<std::string>;
   const std::vector<std::pair<words, std::string>> strangers{
-      {make("nobody", {"", {"host"}}), "its certificate names no spiffe:// identity"},
+      {make("nobody", {"", {"host"}}), "its certificate has no spiffe:// identity"},
       {make("two", {"spiffe://processes/node/n2,URI:spiffe://processes/node/n3", {}}),
        "more than one identity"},
       {make("prod", {"spiffe://prod/node/n2", {}}),
-       "is for spiffe://prod/node/n2, and this cluster is spiffe://processes"},
+       "is for spiffe://prod/node/n2, but this cluster is spiffe://processes"},
       {make("old", {"spiffe://processes/node/n2", {}, hours{1}, hours{-48}}), "certificate has expired"},
       {make("early", {"spiffe://processes/node/n2", {}, hours{48}, hours{24}}),
        "certificate is not yet valid"},
       {{"--cert", others.file("n2.pem"), "--key", others.file("n2.key")}, "its certificate is not accepted"},
       {{"--cert", all.file("mallory.pem"), "--key", all.file("mallory.key")}, "certificate revoked"},
-      {{}, "it has shown no certificate"},
+      {{}, "the peer presented no certificate"},
       {{"--cert", all.file("admin.pem"), "--key", all.file("admin.key"), "--tls-max", "1.2"},
-       "it does not speak TLS 1.3"},
+       "the peer does not speak TLS 1.3"},
   };
   const auto ask = [&](std::uint16_t port, const words& more) {
     words all_words{"/usr/bin/curl", "-sS", "-m", "3", "--cacert", all.file("ca.pem")};
@@ -181,7 +181,7 @@ TEST_CASE("new certificates, another authority and a revocation count under load
   wait_for_more(running);
   // Counted before anything changes: the nodes look by themselves, too.
   const auto renew = [&](const std::vector<std::string>& change) {
-    const std::string line = "uses new certificates";
+    const std::string line = "certificates reloaded";
     std::vector<std::size_t> before;
     for (std::size_t n = 1; n <= 3; ++n)
       before.push_back(cluster.log_lines(n, line).size());
@@ -201,7 +201,7 @@ TEST_CASE("new certificates, another authority and a revocation count under load
   const auto good = file_text(all.file("n1.pem"));
   std::ofstream{all.file("n1.pem")} << "nonsense";
   cluster.signal(1, SIGHUP);
-  CHECK(cluster.wait_log(1, "goes on with its old certificates"));
+  CHECK(cluster.wait_log(1, "keeping the old certificates"));
   wait_for_more(running);
   std::ofstream{all.file("n1.pem")} << good;
 

@@ -38,9 +38,9 @@ TEST_CASE("a wiped disk says so in one line and does not vote") {
 
   std::this_thread::sleep_for(2s);
   CHECK(cluster.log_lines(3, "wiped").size() == 1);
-  CHECK(cluster.log_lines(3, "no vote until it is replaced").size() == 1);
-  CHECK(cluster.log_lines(1, "n3 has come with a disk that is not a member's").size() == 1);
-  CHECK(cluster.log_lines(2, "n3 has come with a disk that is not a member's").size() == 1);
+  CHECK(cluster.log_lines(3, "cannot vote until it is replaced").size() == 1);
+  CHECK(cluster.log_lines(1, "n3 connected with an unknown disk ID").size() == 1);
+  CHECK(cluster.log_lines(2, "n3 connected with an unknown disk ID").size() == 1);
   auto n3 = cluster.client(3);
   const auto health = n3.get("/healthz");
   REQUIRE(health);

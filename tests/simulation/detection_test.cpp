@@ -50,9 +50,9 @@ public:
       ++since_[from.node];
   }
   void noted(const role_start& by, severity, const std::string& line) override {
-    if (line.find("the way") != std::string::npos)
+    if (line.find("one-way partition") != std::string::npos)
       ++out_.one_way_seen;
-    if (line.find(" is silent") == std::string::npos)
+    if (line.find(" is unreachable") == std::string::npos)
       return;
     if (gone_ && line.starts_with(text(victim)))
       out_.noticed.push_back(since_[by.node]);
