@@ -5,10 +5,12 @@
 
 namespace quorate {
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): overrides take ownership
 void machine_state::erase_range(std::string /*from*/, std::string /*to*/) {
   ENSURE(false, "this machine_state cannot erase ranges: override erase_range, or use batch_state");
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): overrides take ownership
 void machine_state::prefetch(std::vector<std::string> /*keys*/) {}
 
 void machine_state::scan(std::string_view /*from*/, std::string_view /*to*/,

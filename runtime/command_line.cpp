@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/sockets/ip_address.hpp"
+#include "runtime/version_report.hpp"
 
 #include <map>
 #include <optional>
@@ -146,7 +147,7 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     if (argument == "--help")
       return help_text{std::string{help}};
     if (argument == "--version")
-      return help_text{"node_runtime " + std::string{version} + "\n"};
+      return help_text{version_report()};
   }
   auto parsed = values_of(arguments);
   if (auto* problem = std::get_if<failure>(&parsed))
@@ -201,18 +202,16 @@ namespace {
 
 /// Whoever reaches a port must not be able to do everything by accident.
 status check_encryption(const cluster_spec& spec, const node_spec& node) {
-  const auto open = [](const std::string& host) { return !is_loopback(host); };
-  const auto peers = open(node.listen_host) && spec.tls.ca.empty();
-  const auto clients = open(node.http_host) && (spec.tls.ca.empty() || !spec.tls.clients);
-  if (spec.users && (spec.tls.ca.empty() || !spec.tls.clients) && clients && !spec.insecure)
+  if (spec.insecure)
+    return {};
+  const auto plain_http = !is_loopback(node.http_host) && (spec.tls.ca.empty() || !spec.tls.clients);
+  if (spec.users && (plain_http || is_restricted(spec, node)))
     return failure{errc::bad_config,
                    R"(cluster.access: "users" needs cluster.tls, or passwords would travel in the clear)"};
-  if ((peers || clients) && !spec.insecure)
-    return failure{errc::bad_config, "cluster.insecure: " + node.name + " listens on " +
-                                         (peers ? node.listen_host : node.http_host) +
-                                         " without cluster.tls" +
-                                         (spec.tls.ca.empty() ? "" : " for clients") +
-                                         "; configure TLS (quorate cert init) or set insecure = true"};
+  if (plain_http && !is_restricted(spec, node))
+    return failure{errc::bad_config,
+                   "cluster.insecure: " + node.name + " listens on " + node.http_host +
+                       " without cluster.tls for clients; set tls.clients = true or insecure = true"};
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "actors/errors.hpp"
 #include "runtime/log/logging.hpp"
 #include "runtime/spec/cluster_spec.hpp"
+#include "runtime/version/version.hpp"
 
 #include <span>
 #include <string>
@@ -12,9 +13,6 @@
 #include <variant>
 
 namespace quorate {
-
-/// Equal to the version in CMakeLists.txt.
-inline constexpr std::string_view version = "0.1.0";
 
 /// Exit codes of node_runtime.
 enum class exit_code : int {

@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 
 #include <algorithm>
@@ -98,6 +99,8 @@ status check_known(const wire::Founding& list, const known_names& known) {
         failure{errc::bad_config, "the cluster was bootstrapped with cluster." + what + " = " + quoted(name) +
                                       ", which this program does not support; supported: " + listed(names)}};
   };
+  if (founding_level(list) > level_newest)
+    return failure{errc::bad_config, level_unsupported(founding_level(list), level_newest)};
   if (auto problem = check("protocol", list.protocol(), known.protocols))
     return problem;
   if (auto problem = check("machine", list.machine(), known.machines))

@@ -102,6 +102,11 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     log(severity::warning, "node",
         "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach these ports "
         "can read and write all data");
+  else if (is_restricted(spec, self))
+    log(severity::warning, "node",
+        "UNENCRYPTED AND UNAUTHENTICATED: this node listens beyond loopback without TLS. Any host that "
+        "reaches it can read and append to the log, or impersonate a peer. Remote clients get 403 for all "
+        "other features until you configure cluster.tls or set cluster.insecure = true");
   else if (spec.tls.ca.empty())
     log(severity::info, "node",
         "listening on loopback only, without encryption (quorate cert init creates certificates)");
@@ -116,8 +121,10 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
           endpoint(self.listen_host, self.listen_port));
   tell_supervisor("READY=1");
   const auto signal = await_stop(r);
-  tell_supervisor("STOPPING=1");
   const auto again = signal == SIGUSR2;
+  // systemd kills a service that keeps running after STOPPING=1.
+  if (!again)
+    tell_supervisor("STOPPING=1");
   r.stopping = true;
   // Whoever sends clients here has to notice first.
   if (const auto delay = spec.observe.shutdown_delay; !again && delay > duration{0}) {
@@ -147,6 +154,8 @@ int run(const options& opts, const cluster_spec& spec) {
   if (const auto failed = start_logging(spec.find(opts.node)->name, opts.level, opts.log))
     return fail(*failed);
   capture_library_output();
+  for (const auto& warning : spec.warnings)
+    log(severity::warning, "node", warning);
   auto now = opts;
   for (;;) {
     if (const auto code = run_once(now, spec))

@@ -6,6 +6,7 @@
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/joining.hpp"
+#include "runtime/log/last_line.hpp"
 #include "runtime/log/logging.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/members/epoch_record.hpp"
@@ -205,6 +206,9 @@ std::function<bool(std::string&)> running_node::snapshot() const {
 }
 
 void running_node::know(const wire::Epoch& record) {
+  // The level can be raised past an observer or a joiner, which would then execute the log differently.
+  if (record.level() > level_newest)
+    end_process(level_unsupported(record.level(), level_newest));
   auto all = members_of(record);
   for (const auto& o : observers_of(record))
     all.push_back(o);

@@ -254,6 +254,7 @@ status running_node::start() {
 
   http_options options;
   options.node = self.name;
+  options.restricted = is_restricted(spec, self);
   options.connections_max = files.connections;
   options.turned_away_max = files.turned_away;
   options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
@@ -289,6 +290,7 @@ status running_node::start() {
   h.loop = transport::loop(*system);
   h.alarms = transport::alarms(*system);
   h.links = links;
+  h.restricted = options.restricted;
   h.target = journal;
   h.kept = {journal, state};
   h.seed = disk->disk().value;

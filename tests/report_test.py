@@ -28,7 +28,8 @@ class SummaryTest(unittest.TestCase):
         self.assertEqual(code, 1)
 
     def test_every_form_of_skip_is_listed_and_fails_only_in_ci(self):
-        for script in ("echo SKIPPED: no root", "echo SKIPPED: no root && exit 77", "echo no root && exit 77"):
+        report = "echo SKIPPED: no root"
+        for script in (report, f"{report} && exit 77", "echo no root && exit 77"):
             for in_ci in (False, True):
                 lines, code = summarize(junit_of(script), [], in_ci)
                 self.assertIn("Skipped: suite: no root", lines)

@@ -5,6 +5,7 @@
 #include "runtime/cli/certified.hpp"
 #include "runtime/cli/keys.hpp"
 #include "runtime/cli/locks.hpp"
+#include "runtime/version/version.hpp"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -20,6 +21,10 @@
 namespace quorate::cli {
 
 namespace {
+
+std::string version_text() {
+  return "quorate " + std::string{version} + "\ncommit: " + std::string{build_commit()};
+}
 
 using nlohmann::json;
 using std::chrono::milliseconds;
@@ -490,7 +495,8 @@ int run(int argc, char** argv) {
   verb("completion", "Print a bash completion script: source <(quorate completion)")->callback([&] {
     print_completion(app);
   });
-  verb("version", "Print the version")->callback([] { print("quorate 0.1.0\n"); });
+  app.set_version_flag("--version", version_text(), "Print the version and commit");
+  verb("version", "Print the version")->callback([] { print(version_text() + "\n"); });
 
   check_numbers(app);
   try {

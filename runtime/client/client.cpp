@@ -220,8 +220,11 @@ struct answerer {
           }
           why_[msg.attempt % nodes_max] = {};  // it speaks: what it says next counts
           attempts_[msg.attempt % nodes_max] = msg.attempt;
-          enqueue(msg.handshake, client_hello{client_wire_version, shared_.options.cluster, shared_.number,
-                                              msg.attempt, caf::actor_cast<caf::strong_actor_ptr>(self_)});
+          enqueue(msg.handshake, client_hello{.cluster = shared_.options.cluster,
+                                              .client = shared_.number,
+                                              .attempt = msg.attempt,
+                                              .answerer = caf::actor_cast<caf::strong_actor_ptr>(self_),
+                                              .version_max = client_versions.newest});
         },
         [this](const client_wake&) { take_fresh(); },
         [this](const client_members& msg) { follow(msg); },

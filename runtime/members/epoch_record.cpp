@@ -208,7 +208,7 @@ wire::Epoch founding_epoch(const std::vector<member>& members, const std::string
     option->set_value(value);
   }
   record.set_next_node(last + 1);
-  record.set_level(level_newest);
+  record.set_level(level_implied);
   record.set_lag_max(lag_max);
   return record;
 }

@@ -5,6 +5,7 @@
 #include "actors/errors.hpp"
 #include "actors/messages.pb.h"
 #include "actors/origin.hpp"
+#include "runtime/members/feature_level.hpp"
 
 #include <map>
 #include <optional>
@@ -21,7 +22,7 @@ namespace quorate {
 ///  3  owners of `mencius` tell the others what is settled
 inline constexpr std::uint32_t level_newest = 3;
 
-/// The record of the epoch with which a group begins.
+/// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
 [[nodiscard]] wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,
                                          const std::map<std::string, std::string>& options,
                                          std::uint64_t lag_max = 20'000);

@@ -210,7 +210,17 @@ void founding::adopt(const epoch_view& newest, out&) {
   newest_ = newest;
 }
 
+bool founding::supports(const wire::Founding& list, out& o) {
+  const auto supported = founding_level(setup_.spec);
+  if (founding_level(list) <= supported)
+    return true;
+  tell_why(setup_.self, level_unsupported(founding_level(list), supported), severity::error, o);
+  return false;
+}
+
 void founding::join(const wire::Hello& msg, out& o) {
+  if (!supports(msg.founding(), o))
+    return;
   if (msg.founding().machine() != setup_.spec.machine()) {
     tell_why(setup_.self,
              "this node runs the state machine " + quoted(setup_.spec.machine()) + ", but the cluster runs " +
@@ -315,8 +325,8 @@ void founding::hear_of_founded(const std::string& who, const wire::Founding& lis
                  " (was this one wiped?): this node cannot vote until it is replaced",
              severity::warning, o);
   } else if (const auto difference = founding_difference(setup_.spec, list); !difference.empty()) {
-    tell_why(*number_of(who), who + " has a different spec: " + difference, severity::error, o);
-  } else {
+    tell_why(*number_of(who), who + " has a different config file: " + difference, severity::error, o);
+  } else if (supports(list, o)) {
     found(list, o);
   }
 }
@@ -339,10 +349,13 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
   if (find_id(setup_.spec, *from) == nullptr)
     return;
   if (const auto difference = founding_difference(setup_.spec, msg.founding()); !difference.empty()) {
-    tell_why(*from, msg.name() + " has a different spec: " + difference, severity::error, o);
+    tell_why(*from, msg.name() + " has a different config file: " + difference, severity::error, o);
     return;
   }
+  if (msg.phase() == wire::Hello::CONFIRMED && !supports(msg.founding(), o))
+    return;
   disks_[*from] = disk_id{msg.disk()};
+  levels_[*from] = founding_level(msg.founding());
   if (msg.phase() == wire::Hello::CONFIRMED)
     confirmed_[*from] = bytes_of(msg.founding());
   confirm_when_complete(o);
@@ -355,6 +368,8 @@ void founding::confirm_when_complete(out& o) {
       disks_.size() < static_cast<std::size_t>(setup_.spec.members_size()))
     return;
   auto list = setup_.spec;
+  for (const auto& [node, level] : levels_)
+    set_founding_level(list, std::min(founding_level(list), level));
   for (auto& m : *list.mutable_members())
     m.set_disk(disks_.at(node_id{m.id()}).value);
   for (const auto& [node, theirs] : confirmed_)
@@ -421,6 +436,7 @@ void founding::announce(out& o) {
   for (const auto& option : list_.options())
     msg.options[option.name()] = option.value();
   msg.machine = list_.machine();
+  msg.level = founding_level(list_);
   msg.self = admitted_ != 0 ? node_id{admitted_} : setup_.self;
   msg.known = members_of(joined_);
   o.send(setup_.self, std::move(msg));

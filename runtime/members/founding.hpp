@@ -77,6 +77,8 @@ private:
   friend struct testing::spoil<founding>;
 
   void join(const wire::Hello& msg, out& o);
+  /// Whether this program supports the feature level of `list`. Reports an error if not.
+  [[nodiscard]] bool supports(const wire::Founding& list, out& o);
 
   void say_hello(std::span<const node_id> to, out& o);
   void confirm_when_complete(out& o);
@@ -102,6 +104,7 @@ private:
   epoch_view newest_;
   std::map<std::string, std::string> addresses_;  ///< of the last start
   std::map<node_id, disk_id> disks_;
+  std::map<node_id, std::uint32_t> levels_;   ///< the feature level in each member's latest hello
   std::map<node_id, std::string> confirmed_;  ///< the lists that others stand by, serialized
   std::map<node_id, disk_id> strangers_;      ///< disks that are no member's and have been warned of
   std::map<node_id, std::string> told_;       ///< why there is no cluster yet, by who gave the reason

@@ -99,6 +99,7 @@ struct founded {
   std::string protocol;
   std::map<std::string, std::string> options;
   std::string machine;
+  std::uint32_t level = 3;  ///< the feature level of the first epoch
 };
 QUORATE_LOCAL_MESSAGE(founded, node)
 

@@ -40,11 +40,12 @@ void group::start(node_identity& who) {
     const auto own = node_.addresses.find(node_.name);
     r.seat = {node_.self, node_.name, node_.disk, own == node_.addresses.end() ? "" : own->second,
               node_.http};
-    r.seat.level = level_newest;
+    r.seat.level = node_.level;
     r.seat.protocols = node_.protocols;
   }
   r.protocol = node_.ordering->name;
   r.options = setup_.options;
+  r.level = setup_.level;
   r.known = setup_.known;
   r.cannot_run = [find =
                       node_.find_protocol](const std::string& name,

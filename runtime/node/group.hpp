@@ -42,6 +42,7 @@ struct group_setup {
   std::vector<member> members;                 ///< in the epoch's order
   std::map<std::string, std::string> options;  ///< of the protocol, as they were founded
   std::vector<member> known = {};              ///< whom to ask for the log, beside the members
+  std::uint32_t level = level_implied;         ///< the feature level of the first epoch
 };
 
 /// The roles of a group on this node: replica, reader and sync, which outlive epochs, and those of each epoch's protocol,

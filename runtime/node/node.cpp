@@ -39,6 +39,7 @@ void node::start() {
   }
   f.spec.set_machine(setup_.machine);
   f.spec.set_users(setup_.users);
+  set_founding_level(f.spec, setup_.level);
   f.unfounded = setup_.unfounded;
   f.addresses = setup_.addresses;
   f.self = setup_.self;
@@ -66,9 +67,10 @@ void node::on(const founded& message) {
              ", and this node runs " + setup_.ordering->name + " and " + setup_.machine);
   identity_.members = message.members;
   identity_.cluster = message.cluster;
-  group_.emplace(setup_,
-                 group_setup{group_id{0}, epoch_id{0}, message.members, message.options, message.known},
-                 runner_);
+  group_.emplace(
+      setup_,
+      group_setup{group_id{0}, epoch_id{0}, message.members, message.options, message.known, message.level},
+      runner_);
 
   // The edge has been there before; from now on other members' replicas answer it.
   runner_.adopt(identity_.of(lasting_role(role_kind::edge)));

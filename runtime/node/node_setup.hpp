@@ -8,6 +8,7 @@
 #include "protocols/contract.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/edges/edge_limits.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/sessions.hpp"
@@ -58,6 +59,8 @@ struct node_setup {
   quorate::store* state = nullptr;         ///< outlives the node's roles
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
   const quorate::journal* saved = nullptr;  ///< what was saved before this start; outlives the node
+  std::uint32_t level =
+      level_newest;  ///< the newest feature level of this program; tests simulate other releases
 };
 
 }  // namespace quorate

@@ -274,6 +274,10 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
     return p;
   case cluster_wish::kind::level:
     take_all_but({});
+    // Members that have not reported their level yet do not block the change, so check at least this program's.
+    if (seat_.level != 0 && what.level > seat_.level)
+      return failure{errc::not_spoken, seat_.name + " supports feature levels up to " +
+                                           std::to_string(seat_.level) + "; upgrade it first"};
     p.level = what.level;
     return p;
   case cluster_wish::kind::relieve:

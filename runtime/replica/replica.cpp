@@ -33,6 +33,7 @@ wire::Epoch founding_of(const replica_setup& setup) {
                                setup.memory.of("replica.lag_max", 20'000));
   record.set_number(setup.epoch.value);
   record.set_users(setup.users);
+  record.set_level(setup.level);
   return record;
 }
 
@@ -144,9 +145,9 @@ void replica::tell_rules() {
 
 std::optional<outcome> replica::refuse(const command& c) const {
   if (executor_.record().level() < 2 && (!c.idempotency.empty() || c.kind == command_kind::access))
-    return outcome{c.id, errc::not_spoken,
-                   payload{"this command requires feature level 2: upgrade all members, then raise the "
-                           "cluster's level to 2"}};
+    return outcome{
+        c.id, errc::not_spoken,
+        payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
   const auto counts = c.kind == command_kind::machine || c.kind == command_kind::access;
   // What became of somebody else's command is not for everybody who can count.
   if (counts && executor_.access()->judged() && executor_.open_sessions().is_others(c.id.session, c.who))

@@ -12,6 +12,7 @@
 #include "balancers/messages.hpp"
 #include "protocols/messages.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/feature_level.hpp"
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/clock_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
@@ -62,6 +63,7 @@ struct replica_setup {
   /// Called with the rules of who may do what, whenever they are others. May be null.
   std::function<void(shared_rules)> rules_changed = {};
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
+  std::uint32_t level = level_implied;  ///< the feature level of the first epoch
 };
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and

@@ -87,6 +87,7 @@ void replica::recover_epochs(const journal_view& saved) {
       quorate::is_member(first, setup_.self)) {
     auto& own = own_epochs_[setup_.epoch];
     own.record = first;
+    own.record.set_level(setup_.level);
     own.record.set_number(setup_.epoch.value);
   }
   for (auto& [number, own] : own_epochs_)

@@ -109,6 +109,11 @@ std::string client_address_of(const node_spec& node) {
   return endpoint(is_wildcard(node.http_host) ? node.host : node.http_host, node.http_port);
 }
 
+bool is_restricted(const cluster_spec& spec, const node_spec& node) {
+  return spec.tls.ca.empty() && !spec.insecure &&
+         !(is_loopback(node.listen_host) && is_loopback(node.http_host));
+}
+
 void number_by_name(std::vector<node_spec>& nodes) {
   for (auto& node : nodes) {
     const auto before = std::count_if(nodes.begin(), nodes.end(), [&](const auto& n) {

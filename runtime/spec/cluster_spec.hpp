@@ -112,10 +112,14 @@ struct cluster_spec {
   bool insecure = false;  ///< it may listen beyond loopback without tls
   spec_audit audit;
   spec_observe observe;
+  std::vector<std::string> warnings = {};  ///< about values that were adjusted when the file was read
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;
 };
+
+/// Whether `node` listens beyond loopback with neither `tls` nor `insecure` (runtime/access/restricted_mode.hpp).
+[[nodiscard]] bool is_restricted(const cluster_spec& spec, const node_spec& node);
 
 /// Gives the nodes the numbers that all specs with these names agree on, whatever order they list them in: the voting ones 1,
 /// 2, …, as they are founded; the others numbers that no member ever gets.

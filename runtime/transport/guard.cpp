@@ -2,6 +2,7 @@
 #include "runtime/transport/guard.hpp"
 
 #include "actors/access.hpp"
+#include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/scribe.hpp"
 
 #include <caf/actor_system.hpp>
@@ -120,6 +121,13 @@ std::optional<std::string> transport_guard::principal_of(const caf::node_id& nod
   return proven_ ? std::nullopt : std::optional{std::string{}};
 }
 
+bool transport_guard::is_local(const caf::node_id& node) {
+  const std::lock_guard lock{mutex_};
+  const auto found = speakers_.find(wire_text(node));
+  const auto connection = found == speakers_.end() ? nullptr : found->second.lock();
+  return connection && connection->local;
+}
+
 void transport_guard::sweep() {
   if (silent_count_ == 0)
     return;
@@ -154,6 +162,7 @@ transport_guard::speaks(guarded_scribe& scribe, const std::string& node, std::st
   auto made = std::make_shared<speaker>();
   made->principal = principal;
   made->scribe = &scribe;
+  made->local = is_loopback(scribe.address());
   caf::binary_deserializer source{nullptr, node.data(), node.size()};
   static_cast<void>(source.apply(made->node));
   const std::lock_guard lock{mutex_};

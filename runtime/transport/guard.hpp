@@ -69,6 +69,9 @@ public:
   /// Who has proven to speak for this node: "node/n2"; empty where nobody is asked to; nothing where his connection has ended.
   [[nodiscard]] std::optional<std::string> principal_of(const caf::node_id& node);
 
+  /// Whether this process is connected from a loopback address. From any thread.
+  [[nodiscard]] bool is_local(const caf::node_id& node);
+
   /// Ends connections that have said nothing for too long. From any thread, now and then.
   void sweep();
 
@@ -90,6 +93,7 @@ private:
   /// Whoever speaks on a connection. Told to by any thread.
   struct speaker {
     caf::node_id node;
+    bool local = false;
     std::string principal;             ///< see byte_stream
     guarded_scribe* scribe = nullptr;  ///< of which this is a part; for CAF's network thread
     std::atomic<peer_standing> standing{peer_standing::unidentified};

@@ -10,19 +10,22 @@
 
 namespace quorate {
 
-/// Of the messages between nodes; nodes of different versions refuse each other.
+/// The newest version of the messages between nodes.
 inline constexpr std::uint32_t wire_version = 4;
+/// Release 4716c50 accepts only a range that starts at 4.
+inline constexpr version_range peer_versions{4, wire_version};
 
 /// Who connects. Both sides say it; the one that dialled first. The name is what identifies a node:
 /// until the cluster is founded, two specs may give it different numbers.
 struct peer_hello {
-  std::uint32_t version = wire_version;
+  std::uint32_t version = peer_versions.oldest;
   std::string cluster;
   std::string name;
   disk_id disk;
   boot_id boot;
   caf::strong_actor_ptr handshake;
-  bool answer = false;  ///< this answers a hello
+  bool answer = false;            ///< this answers a hello
+  std::uint32_t version_max = 0;  ///< the sender supports `version` up to this; 0: only `version`
 };
 
 /// The actors of the sender's roles: all of them after the hello, later ones as they start.
@@ -70,9 +73,10 @@ bool inspect(Inspector& f, role_address& x) {
 }
 template <class Inspector>
 bool inspect(Inspector& f, peer_hello& x) {
-  return f.object(x).fields(f.field("version", x.version), f.field("cluster", x.cluster),
-                            f.field("name", x.name), f.field("disk", x.disk), f.field("boot", x.boot),
-                            f.field("peer_handshake", x.handshake), f.field("answer", x.answer));
+  return inspect_extended(f, x, f.field("version_max", x.version_max), f.field("version", x.version),
+                          f.field("cluster", x.cluster), f.field("name", x.name), f.field("disk", x.disk),
+                          f.field("boot", x.boot), f.field("peer_handshake", x.handshake),
+                          f.field("answer", x.answer));
 }
 template <class Inspector>
 bool inspect(Inspector& f, peer_roles& x) {

@@ -42,6 +42,7 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
       },
       [this](const client_hello& msg) {
         auto hello = msg;
+        hello.remote = !msg.answerer || !shared_->guard->is_local(msg.answerer->node());
         if (msg.answerer)
           hello.principal = shared_->guard->principal_of(msg.answerer->node()).value_or("");
         if (msg.answerer && msg.cluster == shared_->setup.cluster)
@@ -81,8 +82,8 @@ std::vector<node_id> peer_handshake::connected_as(std::string_view name, boot_id
 void peer_handshake::send_hello(const caf::strong_actor_ptr& handshake, bool answer) {
   const auto& s = shared_->setup;
   enqueue(self_, handshake,
-          peer_hello{wire_version, s.cluster, s.self.name, s.disk, s.boot,
-                     caf::actor_cast<caf::strong_actor_ptr>(self_), answer});
+          peer_hello{s.versions.oldest, s.cluster, s.self.name, s.disk, s.boot,
+                     caf::actor_cast<caf::strong_actor_ptr>(self_), answer, s.versions.newest});
 }
 
 void peer_handshake::send_roles(const caf::strong_actor_ptr& handshake,
@@ -101,9 +102,10 @@ void peer_handshake::on(const peer_hello& msg) {
   const auto expected = shared_->number_of(msg.name, msg.disk);
   if (!msg.handshake)
     return;
-  if (msg.version != wire_version)
-    return refuse(msg, "it uses wire version " + std::to_string(msg.version) +
-                           ", but this node uses version " + std::to_string(wire_version));
+  const auto version = s.versions.negotiate(version_range::of(msg));
+  if (!version)
+    return refuse(msg, "it supports peer protocol " + version_range::of(msg).text() + " and this node " +
+                           s.versions.text() + "; upgrade the older node");
   const auto principal = shared_->guard->principal_of(msg.handshake->node());
   // Whoever has gone can prove nothing any more, and his last words must not stand in another's way.
   if (!principal)
@@ -138,8 +140,9 @@ void peer_handshake::on(const peer_hello& msg) {
     s.links->know(node).reset();
     peers_[node] = {msg.name, msg.handshake, msg.disk, msg.boot};
     self_->monitor(caf::actor_cast<caf::actor>(msg.handshake));
-    shared_->setup.log(severity::info,
-                       "connected to " + msg.name + " (boot " + std::to_string(msg.boot.value) + ")");
+    shared_->setup.log(severity::info, "connected to " + msg.name + " (boot " +
+                                           std::to_string(msg.boot.value) + "), peer protocol " +
+                                           std::to_string(*version));
   }
   if (!msg.answer)
     send_hello(msg.handshake, true);

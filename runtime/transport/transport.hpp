@@ -9,6 +9,7 @@
 #include "runtime/sockets/byte_stream.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/accounts.hpp"
+#include "runtime/transport/messages.hpp"
 
 #include <caf/fwd.hpp>
 
@@ -46,6 +47,7 @@ struct transport_setup {
   /// A part of the transport has ended: no other node can be reached any more.
   std::function<void(const std::string& message)> fatal;
   stream_factory streams = plain_streams;  ///< over the connections to other nodes
+  version_range versions = peer_versions;  ///< tests simulate other releases
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.

@@ -115,7 +115,11 @@ TEST_CASE("help and version go before every mistake") {
   }
   const auto result = parse({"--version"});
   REQUIRE(std::holds_alternative<help_text>(result));
-  CHECK(std::get<help_text>(result).text == "node_runtime " + std::string{version} + "\n");
+  const auto& report = std::get<help_text>(result).text;
+  CHECK(report.starts_with("node_runtime " + std::string{version} +
+                           "\ncommit: " + std::string{build_commit()} + "\n"));
+  CHECK(report.find("\nfeature levels: 1 to 3\n") != std::string::npos);
+  CHECK(report.find("\ndata directory formats: 1 to 2\n") != std::string::npos);
 }
 
 TEST_CASE("the version is the project's") {
@@ -124,7 +128,7 @@ TEST_CASE("the version is the project's") {
   CHECK(text.find("project(quorate VERSION " + std::string{version} + " ") != std::string::npos);
 }
 
-TEST_CASE("a node that would speak to others in the clear does not start, unless the spec wants it") {
+TEST_CASE("an unencrypted node beyond loopback is restricted or refused, unless the config allows it") {
   cluster_spec spec;
   auto& n1 = spec.nodes.emplace_back();
   n1.name = "n1";
@@ -134,11 +138,11 @@ TEST_CASE("a node that would speak to others in the clear does not start, unless
     const auto failed = check_node(spec, "n1");
     return failed ? failed->message : std::string{};
   };
-  const std::string insecure = "cluster.insecure: n1 listens on 10.0.0.5 without cluster.tls; configure TLS "
-                               "(quorate cert init) or set insecure = true";
-  CHECK(message() == insecure);
+  CHECK(message().empty());
+  CHECK(is_restricted(spec, n1));
   spec.insecure = true;
   CHECK(message().empty());
+  CHECK(!is_restricted(spec, n1));
   spec.insecure = false;
   spec.tls = {"ca", "cert", "key"};
   CHECK(message().empty());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Of the event loop behind an HTTP gateway: who asks, and whether he may.
+#include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/http/http_loop.hpp"
+#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -111,6 +113,8 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
   auto must_be_sure = false;
   const auto guard = [&](const http_page& page) -> std::optional<http_answer> {
     parsed_page_ = &page;
+    if (options_.restricted && !is_loopback(from->address()) && !restricted_mode::allows_route(page.path))
+      return error_answer(http_error::forbidden, restricted_mode::rejection);
     if (page.path == options_.open_page)
       return std::nullopt;
     // A browser shows its user's certificate to whatever page makes it ask.

@@ -49,6 +49,7 @@ struct http_options {
   std::chrono::milliseconds unread_timeout{1'000};
   std::chrono::milliseconds linger_timeout{1'000};  ///< after the last answer, for the client to close
   std::chrono::milliseconds drain_timeout{3'000};   ///< on stop, for requests in flight
+  bool restricted = false;                          ///< see restricted_mode.hpp
 };
 
 }  // namespace quorate

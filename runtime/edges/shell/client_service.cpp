@@ -4,6 +4,7 @@
 #include "actors/limits.hpp"
 #include "actors/shell/io_bound.hpp"
 #include "actors/wording.hpp"
+#include "runtime/access/restricted_mode.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/stored_texts.hpp"
 
@@ -34,6 +35,10 @@ template <class... Content>
 void enqueue(client_service_actor::pointer self, const caf::strong_actor_ptr& to, Content&&... content) {
   to->enqueue(self->ctrl(), caf::make_message_id(), caf::make_message(std::forward<Content>(content)...),
               self->context());
+}
+
+payload restricted_rejection() {
+  return payload{std::string{restricted_mode::rejection}};
 }
 
 /// Why a command cannot be one of a client's; ok where it can.
@@ -105,8 +110,10 @@ void client_service::on(client_hello& msg) {
     asks.principal.resize(mark);
   }
   std::string why;
-  if (msg.version != client_wire_version)
-    why = "this node requires version " + std::to_string(client_wire_version) + " of the client protocol";
+  const auto version = client_versions.negotiate(version_range::of(msg));
+  if (!version)
+    why = "this node supports client protocol " + client_versions.text() + " and the client " +
+          version_range::of(msg).text() + "; upgrade the older one";
   else if (msg.cluster != setup_.cluster)
     why = "this node belongs to cluster \"" + setup_.cluster + "\"";
   else if (known == clients_.end() && clients_.size() >= limits::clients_max)
@@ -130,11 +137,12 @@ void client_service::on(client_hello& msg) {
     setup_.log(severity::info, "accepted an external client");
   }
   c.unfetched = msg.unfetched;
+  c.restricted = setup_.restricted && msg.remote;
   c.principal = std::move(asks.principal);
   c.shown_token = asks.shown_token;
   enqueue(self_, msg.answerer,
           client_welcome{msg.attempt, setup_.own.node, setup_.own.boot,
-                         caf::actor_cast<caf::strong_actor_ptr>(self_)});
+                         caf::actor_cast<caf::strong_actor_ptr>(self_), *version});
   if (!members_.addresses.empty())
     enqueue(self_, msg.answerer, client_members{members_});
 }
@@ -159,6 +167,11 @@ void client_service::on(client_commands& msg) {
   std::vector<outcome> bad;
   const auto who = who_is(c);
   for (auto& one : msg.list) {
+    if (c.restricted && one.kind == command_kind::machine &&
+        !restricted_mode::allows_command(setup_.machine, one.body.view())) {
+      bad.push_back({one.id, errc::forbidden, restricted_rejection()});
+      continue;
+    }
     // Everybody has idempotency keys of his own, as over HTTP.
     if (who && !one.idempotency.empty())
       one.idempotency.insert(0, who->name + (one.idempotency.starts_with('\n') ? "" : "\n"));
@@ -237,6 +250,10 @@ void client_service::on(client_queries& msg) {
   client_answers refused;
   const auto who = who_is(known->second);
   for (auto& q : msg.list) {
+    if (known->second.restricted) {
+      refused.list.push_back({q.id, errc::forbidden, restricted_rejection()});
+      continue;
+    }
     const auto code = !who                                                 ? errc::forbidden
                       : !edge                                              ? errc::not_founded
                       : has_much_to_take || queries_.size() >= queries_max ? errc::overloaded
@@ -334,6 +351,11 @@ void client_service::on(client_follow& msg) {
       streams_.erase(open->second);
       c.streams.erase(open);
     }
+    return;
+  }
+  if (c.restricted) {
+    // Clients retry a `forbidden` stream without end, in case this node's access rules are stale.
+    enqueue(self_, c.answerer, client_rows{{{msg.id, {}, errc::invalid_command, restricted_rejection()}}});
     return;
   }
   const auto who = who_is(c);

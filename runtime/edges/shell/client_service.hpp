@@ -25,6 +25,8 @@ struct client_service_setup {
   std::function<shared_rules()> rules =
       {};  ///< who may do what; may be null, and give null: nobody is judged
   std::shared_ptr<outcome_counts> counts = std::make_shared<outcome_counts>();
+  bool restricted = false;   ///< see restricted_mode.hpp
+  std::string machine = {};  ///< the name of the state machine
 };
 
 /// Passes commands of clients on to the replica, and outcomes back to the client whose session they belong
@@ -48,6 +50,7 @@ private:
     std::map<token, token> streams = {};  ///< by its own ids
     std::string principal = {};           ///< as byte_stream says it, without the token's number
     std::uint64_t shown_token = 0;        ///< see principal::token
+    bool restricted = false;
   };
 
   void on(client_hello& msg);

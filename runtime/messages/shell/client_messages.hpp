@@ -7,6 +7,7 @@
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/shell/command_lists.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
+#include "runtime/messages/shell/version_range.hpp"
 
 #include <caf/typed_actor.hpp>
 
@@ -16,17 +17,21 @@ namespace quorate {
 
 /// Of the messages between clients and nodes.
 inline constexpr std::uint32_t client_wire_version = 4;
+/// Release 4716c50 accepts only a range that starts at 4.
+inline constexpr version_range client_versions{4, client_wire_version};
 
 /// client -> peer handshake actor, which passes it on to the client service.
 struct client_hello {
-  std::uint32_t version = client_wire_version;
+  std::uint32_t version = client_versions.oldest;
   std::string cluster;
   std::uint64_t client = 0;        ///< random, the same for every node that the client talks to
   std::uint64_t attempt = 0;       ///< comes back with the answer
   caf::strong_actor_ptr answerer;  ///< the client's actor
   std::function<std::uint64_t()> unfetched =
-      {};                      ///< within a node: bytes of long messages that it has not taken yet
-  std::string principal = {};  ///< within a node: whom its certificate is for; empty: it has shown none
+      {};                         ///< within a node: bytes of long messages that it has not taken yet
+  std::string principal = {};     ///< within a node: whom its certificate is for; empty: it has shown none
+  std::uint32_t version_max = 0;  ///< the client supports `version` up to this; 0: only `version`
+  bool remote = false;            ///< within a node: the connection does not come from loopback
 };
 
 /// client_service -> client.
@@ -34,7 +39,8 @@ struct client_welcome {
   std::uint64_t attempt = 0;
   node_id node;
   boot_id boot;
-  caf::strong_actor_ptr service;  ///< takes client_commands
+  caf::strong_actor_ptr service;                   ///< takes client_commands
+  std::uint32_t version = client_versions.oldest;  ///< the negotiated version
 };
 
 /// client_service -> client: why not, in one sentence.
@@ -121,14 +127,15 @@ struct client_wake {};
 
 template <class Inspector>
 bool inspect(Inspector& f, client_hello& x) {
-  return f.object(x).fields(f.field("version", x.version), f.field("cluster", x.cluster),
-                            f.field("client", x.client), f.field("attempt", x.attempt),
-                            f.field("answerer", x.answerer));
+  return inspect_extended(f, x, f.field("version_max", x.version_max), f.field("version", x.version),
+                          f.field("cluster", x.cluster), f.field("client", x.client),
+                          f.field("attempt", x.attempt), f.field("answerer", x.answerer));
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_welcome& x) {
-  return f.object(x).fields(f.field("attempt", x.attempt), f.field("node", x.node), f.field("boot", x.boot),
-                            f.field("client_service", x.service));
+  return inspect_extended(f, x, f.field("version", x.version), f.field("attempt", x.attempt),
+                          f.field("node", x.node), f.field("boot", x.boot),
+                          f.field("client_service", x.service));
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_refusal& x) {

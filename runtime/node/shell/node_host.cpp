@@ -304,7 +304,9 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                  log(level, "client_service", line);
                                },
                                setup.rules,
-                               setup.client_commands};
+                               setup.client_commands,
+                               setup.restricted,
+                               setup.node.machine};
   const auto clients =
       caf::actor_cast<caf::strong_actor_ptr>(spawn_client_service(system, setup.loop, std::move(service)));
   const auto aside = std::make_shared<std::promise<void>>();

@@ -51,6 +51,7 @@ struct node_host_setup {
   std::function<shared_rules()> rules = {};
   /// Parts of event streams. Called from the gateway's actor. Null: nobody subscribes.
   std::function<void(std::vector<feed_part>)> feeds = {};
+  bool restricted = false;  ///< see restricted_mode.hpp
 };
 
 /// A node's actors: node, gateway, journal and all roles. Destroying it ends them; where one of them ends

@@ -106,6 +106,36 @@ TEST_CASE("blank, confirmed, founded: each step is saved before anybody hears of
   CHECK(d.tick() == "");
 }
 
+TEST_CASE("a newer program bootstraps with an older one at the older feature level, and stores it") {
+  auto newer = spec_of(2);
+  newer.set_level(7);
+  memory_journal journal;
+  fixture d{journal, newer};
+  d.start();
+  d.on(n2, blank(n2, 12, spec_of(2)));
+  d.on(n2, hello(n2, 12, wire::Hello::CONFIRMED, list_of({11, 12})));
+  CHECK(d.sent<founded>().at(0).level == 3);
+  fixture restarted{journal, newer};
+  restarted.start();
+  CHECK(restarted.sent<founded>().at(0).level == 3);
+}
+
+TEST_CASE("an older program does not take part in a cluster bootstrapped at a higher feature level") {
+  auto list = list_of({11, 12, 13});
+  list.set_level(7);
+  auto welcome = hello(n2, 12, wire::Hello::FOUNDED, list);
+  welcome.set_admitted(4);
+  welcome.set_admitted_disk(11);
+  for (const auto& msg :
+       {hello(n2, 12, wire::Hello::CONFIRMED, list), hello(n2, 12, wire::Hello::FOUNDED, list), welcome}) {
+    memory_journal journal;
+    fixture d{journal};
+    d.start();
+    CHECK(!has(d.on(n2, msg), "save"));
+    CHECK(has(d.notes(), "feature level 7, but this program supports at most 3"));
+  }
+}
+
 TEST_CASE("a node alone founds at once") {
   memory_journal journal;
   fixture d{journal, spec_of(1)};
@@ -207,10 +237,10 @@ TEST_CASE("specs that differ refuse each other and name the key, once per node")
     fixture d{journal};
     d.start();
     d.on(n2, blank(n2, 12, r.other));
-    CHECK(d.notes() == "n2 has a different spec: " + std::string{r.key});
+    CHECK(d.notes() == "n2 has a different config file: " + std::string{r.key});
     CHECK(d.on(n2, blank(n2, 12, r.other)) == "");
     d.on(n3, blank(n3, 13, r.other));
-    CHECK(d.notes() == "n3 has a different spec: " + std::string{r.key});
+    CHECK(d.notes() == "n3 has a different config file: " + std::string{r.key});
     // Neither counts as heard, and they do not make one another news again.
     CHECK(d.on(n2, blank(n2, 12, r.other)) == "");
     d.tick();

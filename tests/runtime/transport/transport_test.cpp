@@ -264,6 +264,51 @@ void replace(party& host, party& old, party& next, bool busy) {
   next.introduce_to(host);
 }
 
+/// A node's transport that supports the given versions of the peer protocol.
+struct versioned_node : system_of_its_own {
+  versioned_node(const transport_peer& self, const transport_peer& other, version_range versions) {
+    transport_setup setup;
+    setup.cluster = "c";
+    setup.self = self;
+    setup.disk = disk_id{self.id.value};
+    setup.others = {other};
+    setup.links = std::make_shared<links>(self.id, std::vector{self.id, other.id}, 1 << 20);
+    setup.log = [to = log](severity, const std::string& line) {
+      to->change([&](ear& e) { e.heard.push_back(line); });
+    };
+    setup.fatal = [](const std::string& message) { FAIL_CHECK(message); };
+    setup.versions = versions;
+    network = std::make_unique<transport>(*system, std::move(setup));
+    REQUIRE(!network->listen());
+    REQUIRE(!network->start());
+  }
+  [[nodiscard]] bool logs(std::string_view part) const {
+    return log->wait([&](const ear& e) {
+      return std::ranges::any_of(e.heard, [&](const auto& line) { return line.find(part) != line.npos; });
+    });
+  }
+
+  std::shared_ptr<ear> log = std::make_shared<ear>();
+  std::unique_ptr<transport> network;
+};
+
+TEST_CASE("peers connect if their version ranges overlap") {
+  const auto ports = quorate::testing::free_ports(2);
+  const transport_peer n1{node_id{1}, "n1", "127.0.0.1", ports.at(0)};
+  const transport_peer n2{node_id{2}, "n2", "127.0.0.1", ports.at(1)};
+  const versioned_node listener{n2, n1, {5, 7}};
+  SUBCASE("overlapping") {
+    const versioned_node dialler{n1, n2, {4, 6}};
+    CHECK(listener.logs("peer protocol 6"));
+    CHECK(dialler.logs("peer protocol 6"));
+  }
+  SUBCASE("disjoint") {
+    const versioned_node dialler{n1, n2, {3, 4}};
+    CHECK(listener.logs("it supports peer protocol 3 to 4 and this node 5 to 7"));
+    CHECK(listener.network->connected().empty());
+  }
+}
+
 TEST_CASE("what is meant for a node that has gone reaches no other") {
   party host;
   host.publish();
