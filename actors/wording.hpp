@@ -22,6 +22,16 @@ inline constexpr std::size_t quoted_bytes_max = 64;
 
 /// `text` in quotes, shortened.
 [[nodiscard]] std::string quoted(std::string_view text);
+// Argument-dependent lookup also finds std::quoted, which wins unless one of ours matches exactly.
+[[nodiscard]] inline std::string quoted(const std::string& text) {
+  return quoted(std::string_view{text});
+}
+[[nodiscard]] inline std::string quoted(std::string& text) {
+  return quoted(std::string_view{text});
+}
+[[nodiscard]] inline std::string quoted(const char* text) {
+  return quoted(std::string_view{text});
+}
 
 /// "a, b, c", or "none".
 [[nodiscard]] std::string listed(std::span<const std::string> words);
