@@ -22,14 +22,13 @@ inline constexpr std::size_t quoted_bytes_max = 64;
 
 /// `text` in quotes, shortened.
 [[nodiscard]] std::string quoted(std::string_view text);
-// Argument-dependent lookup also finds std::quoted, which wins unless one of ours matches exactly.
-[[nodiscard]] inline std::string quoted(const std::string& text) {
+// Argument-dependent lookup also finds std::quoted, which wins for strings unless one of ours is more specialized.
+template <class Allocator>
+[[nodiscard]] std::string quoted(const std::basic_string<char, std::char_traits<char>, Allocator>& text) {
   return quoted(std::string_view{text});
 }
-[[nodiscard]] inline std::string quoted(std::string& text) {
-  return quoted(std::string_view{text});
-}
-[[nodiscard]] inline std::string quoted(const char* text) {
+template <class Allocator>
+[[nodiscard]] std::string quoted(std::basic_string<char, std::char_traits<char>, Allocator>& text) {
   return quoted(std::string_view{text});
 }
 
