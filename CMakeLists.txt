@@ -4,7 +4,12 @@ project(quorate VERSION 0.2.0 LANGUAGES CXX)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
-option(QUORATE_WERROR "Treat compiler warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+# Other compilers have other warnings, which must not stop a user's build.
+set(quorate_werror_default OFF)
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+  set(quorate_werror_default ${PROJECT_IS_TOP_LEVEL})
+endif()
+option(QUORATE_WERROR "Treat compiler warnings as errors" ${quorate_werror_default})
 
 option(QUORATE_FUZZ "Build nothing but the targets for libFuzzer; needs clang: see tests/fuzz/run.sh" OFF)
 

@@ -1,10 +1,19 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Run as a script: writes OUT, a C++ file that holds all files in FOLDER (runtime/console_files.hpp).
-file(GLOB files "${FOLDER}/*")
+# Run as a script: writes OUT, a C++ file that holds the console's files in FOLDER and its libraries in LIBRARIES
+# (runtime/console_files.hpp). Without the libraries it holds only a page that says so.
+if(EXISTS "${LIBRARIES}/preact-htm.js")
+  file(GLOB files "${FOLDER}/*" "${LIBRARIES}/*")
+  list(FILTER files EXCLUDE REGEX "/(missing\\.html|package(-lock)?\\.json|node_modules)$")
+else()
+  message(WARNING "Building without the web console: Preact, htm and uPlot are not in ${LIBRARIES}. "
+    "Run `cmake/setup.sh --console`, which needs npm, and build again.")
+  set(files "${FOLDER}/missing.html")
+endif()
 list(SORT files)
 set(rows "")
 foreach(file IN LISTS files)
   get_filename_component(name "${file}" NAME)
+  string(REPLACE "missing.html" "index.html" name "${name}")
   get_filename_component(extension "${file}" LAST_EXT)
   if(extension STREQUAL ".html")
     set(type "text/html; charset=utf-8")

@@ -113,12 +113,23 @@ endforeach()
 quorate_compile_quickly(quorate_runtime_cli quorate_runtime_spec quorate_runtime_setup)
 
 # The program has the console's files in it.
-file(GLOB console_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/console/*")
+set(QUORATE_CONSOLE_LIBRARIES "" CACHE PATH "The console's libraries; by default where cmake/setup.sh puts them")
+set(console_libraries "${QUORATE_CONSOLE_LIBRARIES}")
+if(NOT console_libraries)
+  execute_process(COMMAND bash "${PROJECT_SOURCE_DIR}/cmake/setup.sh" --console-dir
+    OUTPUT_VARIABLE console_libraries OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  # The directory is named after a hash of these files.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS runtime/console/package-lock.json cmake/fetch_console.sh)
+endif()
+file(GLOB console_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/console/*" "${console_libraries}/*")
+# Libraries copied from another machine may be older than the output, so a changed list also triggers the command.
+set(console_list "${PROJECT_BINARY_DIR}/console_files.txt")
+file(CONFIGURE OUTPUT "${console_list}" CONTENT "@console_files@" @ONLY)
 set(console_source "${PROJECT_BINARY_DIR}/generated/runtime/console_files.cpp")
 add_custom_command(OUTPUT "${console_source}"
   COMMAND "${CMAKE_COMMAND}" "-DFOLDER=${PROJECT_SOURCE_DIR}/runtime/console" "-DOUT=${console_source}"
-    -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
-  DEPENDS ${console_files} "${PROJECT_SOURCE_DIR}/cmake/embed.cmake")
+    "-DLIBRARIES=${console_libraries}" -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
+  DEPENDS ${console_files} "${console_list}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake")
 set_source_files_properties("${console_source}" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_sources(quorate_program PRIVATE "${console_source}")
 

@@ -1,14 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs what Quorate is built with: Debian 12 packages, and CAF 0.18.7 built from source.
+# Installs what Quorate is built with: Debian packages, CAF 0.18.7 built from source, and the web console's libraries.
 #
 #   run:      prefix=$(cmake/setup.sh)         prints CAF's prefix on stdout, all else on stderr
 #   sourced:  . cmake/setup.sh || exit 1       exports QUORATE_CAF_PREFIX and CMAKE_PREFIX_PATH
+#
+#   --requirements      list what to install on systems other than Debian 12 and 13
+#   --console           only fetch the console's libraries, and print their directory
+#   --console-dir       only print that directory
 #
 # CAF is built once per machine, compiler and architecture, outside the source tree.
 #
 #   QUORATE_CACHE=DIR   where it is kept (default: $XDG_CACHE_HOME/quorate or ~/.cache/quorate)
 #   CAF_TARBALL=FILE    use this copy of the source instead of downloading it (same checksum)
+#   CAF_URL=URL         download the source from here if the Debian mirror does not have it (same checksum)
+#   QUORATE_SKIP_PACKAGES=1  install no system packages
 #   CXX=COMPILER        the compiler (default: c++)
 #   QUORATE_CLANG=1     install clang too, for tests/fuzz/run.sh
 #   QUORATE_TEST_TOOLS=1  also install the tools that tests/run.sh needs
@@ -30,22 +36,33 @@ export LC_ALL=C DEBIAN_FRONTEND=noninteractive
 
 readonly caf_version=0.18.7
 readonly caf_source=actor-framework=0.18.7-1~exp1
+readonly caf_url=${CAF_URL:-https://github.com/actor-framework/actor-framework/archive/$caf_version.tar.gz}
+# Debian's source tarball is the upstream archive, byte for byte.
 readonly caf_sha256=d5c3abe8fd67a729aab1baeece10367637d903ba335f4c79378bcadfbcd34552
 
-# libboost1.74-dev, never libboost1.81-dev: the two evict each other.
+here=$(dirname "$0")
+
 # The compression libraries and gflags are what RocksDB's own CMake files ask for.
 packages=(
-  g++ cmake ninja-build make ccache curl procps ca-certificates xz-utils tar dpkg-dev iproute2 python3
+  g++ cmake ninja-build make ccache curl procps ca-certificates xz-utils tar dpkg-dev file iproute2 python3
   protobuf-compiler libprotobuf-dev libspdlog-dev libfmt-dev doctest-dev nlohmann-json3-dev
-  libboost1.74-dev libssl-dev libsodium-dev libbenchmark-dev libcli11-dev prometheus-cpp-dev
+  libssl-dev libsodium-dev libbenchmark-dev libcli11-dev prometheus-cpp-dev
   librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev libbz2-dev libgflags-dev
   libjemalloc-dev
 )
 
-# Only who runs the fuzz targets needs clang.
-[[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang-14 libclang-rt-14-dev)
+# Boost's versioned packages conflict with each other, so an installed version is kept.
+[[ -e /usr/include/boost/version.hpp ]] || packages+=(libboost-dev)
+
+# Clang is needed only for the fuzz targets.
+[[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
 if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
-  packages+=(git lld openssl jq clang-format-14 clang-tidy-14 flake8 mypy shellcheck)
+  packages+=(git lld openssl jq flake8 mypy shellcheck lintian)
+  command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
+  # The format and lint checks need version 14, which later releases do not have.
+  if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+    packages+=(clang-format-14 clang-tidy-14)
+  fi
   # These often come from other sources, whose packages conflict with Debian's.
   command -v npm >/dev/null || packages+=(nodejs npm)
   command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
@@ -64,13 +81,34 @@ trap 'exit 143' TERM HUP
 
 installed() { [[ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" == installed ]]; }
 
+requirements() {
+  cat <<'TEXT'
+Quorate needs Linux and the following, with development files. Versions are the oldest tested.
+  Tools:      GCC 12, CMake 3.25, Ninja, bash, curl, tar, gzip, flock
+  Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
+              Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
+              prometheus-cpp 1.0, doctest 2.4
+  Optional:   jemalloc (faster nodes), npm (web console), ccache
+  For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps
+cmake/setup.sh builds CAF 0.18.7. See docs/installing.md, "Other systems".
+TEXT
+}
+
 install_packages() {
-  command -v dpkg-query >/dev/null && command -v apt-get >/dev/null ||
-    die "This machine has no apt; Quorate is built on Debian 12."
+  [[ -z "${QUORATE_SKIP_PACKAGES:-}" ]] || return 0
+  if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
+    say "This system has no apt, so no packages are installed."
+    requirements >&2
+    return 0
+  fi
   local missing=() package
   for package in "${packages[@]}"; do
     installed "$package" || missing+=("$package")
   done
+  # Node.js is needed only to fetch the console's libraries, which alone is no reason to require sudo.
+  if ((${#missing[@]} || EUID == 0)) && [[ ! -d $console ]] && ! command -v node >/dev/null; then
+    missing+=(nodejs)
+  fi
   ((${#missing[@]})) || return 0
 
   local as_root=()
@@ -91,7 +129,10 @@ install_packages() {
   # A third-party source that fails must not stop us: only the install decides.
   "${apt[@]}" update </dev/null >"$log" 2>&1 || true
   if ! "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" </dev/null >>"$log" 2>&1; then
-    die "apt-get could not install the missing packages: $(grep -m1 '^E:' "$log" || echo 'no reason given')"
+    say "apt-get could not install the missing packages: $(grep -m1 '^E:' "$log" || echo 'no reason given')"
+    [[ ${missing[*]} != nodejs ]] || return 0
+    requirements >&2
+    die "Install these yourself, then run again with QUORATE_SKIP_PACKAGES=1."
   fi
 }
 
@@ -137,41 +178,58 @@ debian_mirror() {
     sort -s -n -k1,1 | awk 'NR == 1 { print $2 }'
 }
 
+# verify_caf FILE ORIGIN
+verify_caf() {
+  [[ $(sha256sum <"$1") != "$caf_sha256 "* ]] || return 0
+  say "$2 is not CAF $caf_version: its sha256 is not $caf_sha256."
+  return 1
+}
+
+fetch_caf_from_debian() {
+  local mirror
+  mirror=$(debian_mirror)
+  [[ -n "$mirror" ]] || return 1
+
+  # A private list and private folders: the machine's own apt settings stay as they are.
+  local apt_dir=$scratch/apt keyring=/usr/share/keyrings/debian-archive-keyring.gpg option=
+  mkdir -p "$apt_dir"/lists/partial "$apt_dir"/cache/archives/partial "$apt_dir"/source
+  [[ ! -r $keyring ]] || option="[signed-by=$keyring] "
+  echo "deb-src ${option}${mirror} experimental main" >"$apt_dir/sources.list"
+  local apt=(apt-get -q
+    -o Dir::Etc::sourcelist="$apt_dir/sources.list" -o Dir::Etc::sourceparts=/dev/null
+    -o Dir::State::Lists="$apt_dir/lists" -o Dir::Cache="$apt_dir/cache"
+    -o Acquire::Check-Valid-Until=false -o APT::Update::Error-Mode=any
+    -o Acquire::Retries=2 -o Acquire::http::Timeout=30
+    -o APT::Sandbox::User="$(id -un)")
+
+  say "Fetching the source of CAF $caf_version from this machine's Debian mirror."
+  if ! (
+    cd "$apt_dir/source" && "${apt[@]}" update && "${apt[@]}" source --download-only --tar-only "$caf_source"
+  ) </dev/null >"$apt_dir/log" 2>&1; then
+    say "The mirror did not provide it: $(grep -m1 '^E:' "$apt_dir/log" || echo 'no reason given')"
+    return 1
+  fi
+  tarball=$(find "$apt_dir/source" -name 'actor-framework_*.orig.tar.*' -type f | head -n 1)
+  [[ -n "$tarball" ]] && verify_caf "$tarball" "The mirror's file"
+}
+
+fetch_caf_from_upstream() {
+  say "Fetching the source of CAF $caf_version from $caf_url."
+  tarball=$scratch/caf.tar.gz
+  curl --fail --silent --show-error --location --retry 2 --connect-timeout 30 --speed-time 60 \
+    --output "$tarball" --url "$caf_url" && verify_caf "$tarball" "$caf_url"
+}
+
 # Leaves the tarball's path in $tarball.
 fetch_caf() {
   if [[ -n "${CAF_TARBALL:-}" ]]; then
-    [[ -r "$CAF_TARBALL" ]] || die "CAF_TARBALL names a file that cannot be read: $CAF_TARBALL."
+    [[ -f "$CAF_TARBALL" && -r "$CAF_TARBALL" ]] || die "CAF_TARBALL names a file that cannot be read: $CAF_TARBALL."
     tarball=$(realpath "$CAF_TARBALL")
+    verify_caf "$tarball" "$CAF_TARBALL" || exit 1
   else
-    local mirror
-    mirror=$(debian_mirror)
-    [[ -n "$mirror" ]] ||
-      die "apt knows no Debian mirror to fetch CAF $caf_version from; set CAF_TARBALL to a copy of its source."
-
-    # A private list and private folders: the machine's own apt settings stay as they are.
-    local apt_dir=$scratch/apt keyring=/usr/share/keyrings/debian-archive-keyring.gpg option=
-    mkdir -p "$apt_dir"/lists/partial "$apt_dir"/cache/archives/partial "$apt_dir"/source
-    [[ ! -r $keyring ]] || option="[signed-by=$keyring] "
-    echo "deb-src ${option}${mirror} experimental main" >"$apt_dir/sources.list"
-    local apt=(apt-get -q
-      -o Dir::Etc::sourcelist="$apt_dir/sources.list" -o Dir::Etc::sourceparts=/dev/null
-      -o Dir::State::Lists="$apt_dir/lists" -o Dir::Cache="$apt_dir/cache"
-      -o Acquire::Check-Valid-Until=false -o APT::Update::Error-Mode=any
-      -o Acquire::Retries=2 -o Acquire::http::Timeout=30
-      -o APT::Sandbox::User="$(id -un)")
-
-    say "Fetching the source of CAF $caf_version from this machine's Debian mirror."
-    (
-      cd "$apt_dir/source"
-      "${apt[@]}" update && "${apt[@]}" source --download-only --tar-only "$caf_source"
-    ) </dev/null >"$apt_dir/log" 2>&1 ||
-      die "CAF $caf_version could not be fetched ($(grep -m1 '^E:' "$apt_dir/log" || echo 'no reason given'));" \
-        "set CAF_TARBALL to a copy of its source."
-    tarball=$(find "$apt_dir/source" -name 'actor-framework_*.orig.tar.*' -type f | head -n 1)
-    [[ -n "$tarball" ]] || die "The Debian mirror gave no source of CAF $caf_version; set CAF_TARBALL to a copy."
+    fetch_caf_from_debian || fetch_caf_from_upstream ||
+      die "CAF $caf_version could not be fetched; set CAF_URL or CAF_TARBALL to a copy of its release archive."
   fi
-  echo "$caf_sha256  $tarball" | sha256sum --check --status ||
-    die "$(basename "$tarball") is not CAF $caf_version: its sha256 is not $caf_sha256."
 }
 
 # --- CAF's build ------------------------------------------------------------------------------------
@@ -197,6 +255,9 @@ build_caf() {
   # Many of its files in one compilation: a third of the time. These file-local names would collide.
   sed -i 's/\bmax_value\b/max_written_value/g' "$source/libcaf_core/src/binary_serializer.cpp"
   sed -i 's/\bport_of\b/local_port_of/g' "$source/libcaf_io/src/io/network/native_socket.cpp"
+  # These headers rely on an indirect include that GCC 13 dropped.
+  find "$source" \( -name network_order.hpp -o -name ripemd_160.hpp -o -name metric_type.hpp \) \
+    -exec sed -i '/^#pragma once/a #include <cstdint>' {} +
 
   say "Building CAF $caf_version with $compiler, once for this machine (some 2 minutes of one processor)."
   SECONDS=0
@@ -222,11 +283,28 @@ complete() { [[ "$(cat "$prefix/.complete" 2>/dev/null)" == "$caf_sha256" ]]; }
 
 # ----------------------------------------------------------------------------------------------------
 
+cache=$(cache_dir)
+console=$cache/console-$(cat "$here/../runtime/console/package-lock.json" "$here/fetch_console.sh" | sha256sum | cut -c1-16)
+
+fetch_console() { [[ -d $console ]] || bash "$here/fetch_console.sh" "$console" </dev/null >&2; }
+
+case "$*" in
+  "") ;;
+  --requirements) requirements ;;
+  --console)
+    fetch_console
+    echo "$console"
+    ;;
+  --console-dir) echo "$console" ;;
+  --help | -h) sed -n '3,/^$/s/^# \?//p' "$0" ;;
+  *) die "Unknown arguments: $* (see --help)." ;;
+esac
+[[ -z "$*" ]] || exit 0
+
 install_packages
 
 cxx=$(command -v "${CXX:-c++}") || die "There is no compiler called ${CXX:-c++}."
 compiler=$(compiler_name)
-cache=$(cache_dir)
 # Static: a program that is built with it runs for every user of the machine, from wherever it is copied to.
 prefix=$cache/caf-$caf_version-$compiler-$(uname -m)-static
 caf_flags=
@@ -238,6 +316,9 @@ if [[ -n "${QUORATE_TSAN:-}" ]]; then
 fi
 # See cmake/build_speed.cmake.
 [[ $compiler != gcc-* ]] || caf_flags+=' --param=ggc-min-heapsize=524288'
+
+# This mostly waits for the network, so it runs while CAF builds.
+(fetch_console || say "Nodes will be built without the web console. To retry, run cmake/setup.sh --console.") >&2 &
 
 if ! complete; then
   mkdir -p "$cache" 2>/dev/null && [[ -w "$cache" ]] ||
@@ -252,4 +333,5 @@ if ! complete; then
   exec 9>&-
 fi
 
+wait
 echo "$prefix"

@@ -75,6 +75,9 @@ endif()
 add_test(NAME package_test
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/run.sh" "${PROJECT_BINARY_DIR}" "${CMAKE_BUILD_TYPE}")
 
+# The downloads of cmake/setup.sh, against a local server.
+add_test(NAME setup_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/setup_test.py")
+
 # The Debian package: built, installed, started, upgraded, removed.
 add_test(NAME cloud_test COMMAND "${PROJECT_SOURCE_DIR}/samples/cloud/test.sh" "${PROJECT_BINARY_DIR}")
 
@@ -118,7 +121,7 @@ add_subdirectory(fuzz)
 add_subdirectory(bench EXCLUDE_FROM_ALL)
 
 # These check sources and packaging, which do not depend on a sanitizer.
-set_tests_properties(tidy_format tidy_clang lint_test report_test observe_test package_test cloud_test
+set_tests_properties(tidy_format tidy_clang lint_test report_test observe_test package_test cloud_test setup_test
   PROPERTIES LABELS tooling)
 
 # Suites start in the order of their times in tests/budget, the longest first.

@@ -5,12 +5,14 @@
 //
 // Then lines like "kill n2", "start n2", "stop n1" disturb them. MOCK_ACCESS=open: nobody has to log in.
 import {createServer} from "node:http";
+import {execFileSync} from "node:child_process";
 import {existsSync, readFileSync} from "node:fs";
 import {createInterface} from "node:readline";
 import {basename, dirname, extname, join} from "node:path";
 import {fileURLToPath} from "node:url";
 
 const pages = join(dirname(fileURLToPath(import.meta.url)), "../../runtime/console");
+const libraries = execFileSync(join(pages, "../../cmake/setup.sh"), ["--console"], {encoding: "utf8"}).trim();
 const policy =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 const types = {
@@ -425,14 +427,15 @@ export class MockCluster {
     const chunks = [];
     for await (const chunk of request) chunks.push(chunk);
     const file = url.pathname === "/console/" ? "index.html" : basename(url.pathname);
-    if (url.pathname === "/console/" + file.replace(/^index.html$/, "") && existsSync(join(pages, file))) {
+    const source = [join(pages, file), join(libraries, file)].find(existsSync);
+    if (url.pathname === "/console/" + file.replace(/^index.html$/, "") && source) {
       response.writeHead(200, {
         "Content-Type": types[extname(file)] ?? "text/plain",
         "Content-Security-Policy": policy,
         "X-Content-Type-Options": "nosniff",
         "Cache-Control": "no-cache",
       });
-      return response.end(readFileSync(join(pages, file)));
+      return response.end(readFileSync(source));
     }
     try {
       const answer = this.answer(node, request, url, Buffer.concat(chunks).toString());

@@ -16,6 +16,8 @@ QUORATE_CHROMIUM=${QUORATE_CHROMIUM:-$(command -v chromium chromium-browser goog
 [[ -n $QUORATE_CHROMIUM ]] || leave_out "there is no chromium"
 export QUORATE_CHROMIUM
 
+[[ -d $("$here/../../cmake/setup.sh" --console-dir) ]] || leave_out "its libraries are missing; run cmake/setup.sh --console"
+
 mkdir -p "$place"
 # npm ci writes beside the lock file, so that is copied; the last copy says what is installed.
 if ! cmp -s "$here/package-lock.json" "$place/installed"; then
