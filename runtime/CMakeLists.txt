@@ -8,7 +8,7 @@ add_executable(quorate_command cli/main.cpp)
 set_target_properties(quorate_command PROPERTIES OUTPUT_NAME quorate)
 target_link_libraries(quorate_command PRIVATE quorate::runtime_cli)
 install(TARGETS quorate_command RUNTIME DESTINATION bin COMPONENT node)
-install(FILES cli/quorate.1 DESTINATION share/man/man1 COMPONENT node)
+install(FILES cli/quorate.1 node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
 # A CAF of the builder's own may consist of shared libraries, in a place where nobody else can look: the installed
 # program brings these along, and finds them wherever both are moved to.
 foreach(part IN ITEMS CAF::core CAF::io CAF::openssl)

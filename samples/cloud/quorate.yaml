@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Three nodes in Kubernetes. First their certificates, and yours:
+# Three nodes in Kubernetes. Create the certificates first, with your namespace in place of "default":
 #
-#   quorate cert init demo quorate-{0,1,2}@quorate-clients,localhost
+#   quorate cert init demo quorate-{0,1,2}@quorate-clients,quorate-clients.default,quorate-clients.default.svc,quorate-clients.default.svc.cluster.local,localhost
 #   kubectl create secret generic quorate-certs $(printf -- '--from-file=%s ' certs/ca.pem certs/crl.pem certs/quorate-?.*)
 #   kubectl apply -f quorate.yaml
 apiVersion: v1
@@ -14,7 +14,7 @@ data:
     cluster {
       name = "demo"
       protocol = "mencius"
-      tls { ca = "/certs/ca.pem", certificate = "/certs/{node}.pem", key = "/certs/{node}.key", crl = "/certs/crl.pem" }
+      tls { ca = "/certs/ca.pem", certificate = "/identity/node.pem", key = "/identity/node.key", crl = "/certs/crl.pem" }
       nodes = [
         { name = "quorate-0", host = "quorate-0.quorate", port = 7101, http = "0.0.0.0:8101", listen = "0.0.0.0:7101" },
         { name = "quorate-1", host = "quorate-1.quorate", port = 7101, http = "0.0.0.0:8101", listen = "0.0.0.0:7101" },
@@ -72,7 +72,9 @@ spec:
     spec:
       # It has others take over when it is told to stop.
       terminationGracePeriodSeconds: 30
-      securityContext: { runAsNonRoot: true, runAsUser: 900, fsGroup: 900 }
+      automountServiceAccountToken: false
+      # The default policy would make the data group-accessible at every restart.
+      securityContext: { runAsNonRoot: true, runAsUser: 900, fsGroup: 900, fsGroupChangePolicy: OnRootMismatch }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -94,22 +96,35 @@ spec:
           ports:
             - { name: nodes, containerPort: 7101 }
             - { name: http, containerPort: 8101 }
+          # Allows an hour for recovery or migration before the liveness probe begins.
+          startupProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
+            periodSeconds: 2
+            failureThreshold: 1800
           readinessProbe:
-            httpGet: { path: /healthz, port: http, scheme: HTTPS }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 2
           livenessProbe:
-            tcpSocket: { port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
+            timeoutSeconds: 5
             periodSeconds: 10
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: conf, mountPath: /etc/quorate }
             - { name: certs, mountPath: /certs, readOnly: true }
+            # Only this node's key. Such mounts are not updated, so restart the pods after a renewal.
+            - { name: identities, mountPath: /identity/node.pem, subPathExpr: $(POD_NAME).pem, readOnly: true }
+            - { name: identities, mountPath: /identity/node.key, subPathExpr: $(POD_NAME).key, readOnly: true }
       volumes:
         - name: conf
           configMap: { name: quorate }
-        # Of root, and read by the pod's group.
         - name: certs
+          secret:
+            secretName: quorate-certs
+            items: [{ key: ca.pem, path: ca.pem }, { key: crl.pem, path: crl.pem }]
+        # Owned by root and readable by the pod's group.
+        - name: identities
           secret: { secretName: quorate-certs, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:

@@ -5,25 +5,39 @@
 set -euo pipefail
 build=$(realpath "$1")
 here=$(cd "$(dirname "$0")" && pwd)
-((EUID == 0)) || { echo "dpkg installs for root only"; exit 77; }
+((EUID == 0)) || { echo "SKIPPED: Debian package: dpkg needs root"; exit 77; }
+command -v systemd-sysusers >/dev/null || { echo "SKIPPED: Debian package: systemd-sysusers is not installed"; exit 77; }
 place=$(mktemp -d)
 pids=()
 trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 fail() { echo "test.sh: $1" >&2; tail -n 5 "$place"/*.log >&2 || true; exit 1; }
 
-for version in 0.1.0 0.1.1; do
+for version in 0.2.0 0.2.1; do
   (cd "$build" && cpack -B "$place/$version" -D CPACK_PACKAGE_VERSION=$version) >"$place/cpack.log" 2>&1 || { cat "$place/cpack.log"; exit 1; }
 done
 root=$place/root
 mkdir -p "$root"/var/lib/dpkg/{info,updates}
 touch "$root/var/lib/dpkg/status"
-install_version() { dpkg --root="$root" --force-depends --force-confold --install "$place/$1"/quorate_"$1"_*.deb >"$place/dpkg.log" 2>&1 || { cat "$place/dpkg.log"; exit 1; }; }
+# The maintainer scripts get the root in DPKG_ROOT, and change nothing outside it.
+dpkg_in_root() { dpkg --root="$root" --log=/dev/null --force-script-chrootless "$@"; }
+install_version() { dpkg_in_root --force-depends --force-confold --install "$place/$1"/quorate_"$1"_*.deb >"$place/dpkg.log" 2>&1 || { cat "$place/dpkg.log"; exit 1; }; }
 
-install_version 0.1.0
-for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/quorate.1* usr/lib/systemd/system/quorate@.service etc/quorate/cluster.conf; do
+install_version 0.2.0
+for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,node_runtime}.1.gz usr/share/doc/quorate/copyright \
+  usr/lib/systemd/system/quorate@.service etc/quorate/cluster.conf; do
   compgen -G "$root/$file" >/dev/null || fail "the package has no $file"
 done
 [[ ! -e $root/usr/include ]] || fail "the package has headers"
+user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/quorate@.service")
+grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the unit's user"
+for option in $("$root/usr/bin/node_runtime" --help | grep -oE '^  --[a-z-]+'); do
+  zgrep -qF -e "${option//-/\\-}" "$root/usr/share/man/man1/node_runtime.1.gz" || fail "the man page lacks $option"
+done
+if command -v lintian >/dev/null; then
+  lintian --allow-root --fail-on error "$place"/0.2.0/quorate_*.deb || fail "lintian reports an error"
+else
+  echo "SKIPPED: lintian: it is not installed"
+fi
 if command -v systemd-analyze >/dev/null; then
   mkdir -p "$place/unit"
   sed "s|/usr/bin/|$root/usr/bin/|" "$root/usr/lib/systemd/system/quorate@.service" >"$place/unit/quorate@.service"
@@ -44,7 +58,7 @@ for i in 0 1 2; do sed -i "s/710$((i + 1))/${ports[2 * i]}/; s/810$((i + 1))/${p
 # As systemd starts it: ready when it says so.
 start() {
   local line
-  line=$(sed -n 's/^ExecStart=//p' "$root/usr/lib/systemd/system/quorate@.service" | sed "s|%i|$1|g; s|/usr/|$root/usr/|; s|=/etc/|=$root/etc/|; s|=/var/|=$root/var/|")
+  line=$(sed -n 's/ $QUORATE_OPTIONS//; s/^ExecStart=//p' "$root/usr/lib/systemd/system/quorate@.service" | sed "s|%i|$1|g; s|/usr/|$root/usr/|; s|=/etc/|=$root/etc/|; s|=/var/|=$root/var/|")
   mkdir -p "$root/var/lib/quorate"
   python3 - "$place/$1.notify" <<'END' &
 import socket, sys
@@ -65,7 +79,7 @@ ask() { "$root/usr/bin/quorate" -K "$root/etc/quorate/certs/curl.conf" --timeout
 ask put greeting hello >/dev/null
 
 cp "$conf" "$place/before"
-install_version 0.1.1
+install_version 0.2.1
 cmp -s "$conf" "$place/before" || fail "the upgrade has changed the configuration"
 for n in 1 2 3; do
   kill "${pids[n]}"
@@ -76,10 +90,11 @@ done
 [[ $(ask incr upgrades) == 1 ]] || fail "it does not write"
 kill "${pids[@]}"
 wait
-dpkg --root="$root" --remove quorate >>"$place/dpkg.log" 2>&1
+dpkg_in_root --remove quorate >>"$place/dpkg.log" 2>&1
 [[ ! -e $root/usr/bin/node_runtime && -e $conf ]] || fail "removing it does not leave the configuration alone"
-dpkg --root="$root" --purge quorate >>"$place/dpkg.log" 2>&1
+dpkg_in_root --purge quorate >>"$place/dpkg.log" 2>&1
 [[ ! -e $conf ]] || fail "purging it leaves the configuration"
+[[ -d $root/var/lib/quorate/n1/state ]] || fail "purging it deletes the data"
 if command -v kubectl >/dev/null; then
   mkdir "$place/kubernetes" && cp "$here/quorate.yaml" "$place/kubernetes/"
   echo "resources: [quorate.yaml]" >"$place/kubernetes/kustomization.yaml"
