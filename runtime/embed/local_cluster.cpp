@@ -280,8 +280,9 @@ void local_cluster::crash(node_id node, std::size_t keep) {
     s.roles.clear();
     unanswered.swap(s.waiting);
   }
-  s."the node was stopped before it could respond"ered)
-    done({id, errc::unknown_outcome, payload{"the node was stopped before it could answer"}});
+  s.keep = keep;
+  for (auto& [id, done] : unanswered)
+    done({id, errc::unknown_outcome, payload{"the node was stopped before it could respond"}});
 }
 
 void local_cluster::restart(node_id node) {
@@ -356,12 +357,10 @@ void local_cluster::ask_for(cluster_wish wish, changed done) {
       done(std::move(reply), record);
     };
     lock.unlock();
-    host->change({
-      "no member of this cluster is running" r}
-  });
-  return;
-}
-done({token{}, errc::no_quorum, payload{"no member of this cluster runs"}}, {});
+    host->change({{id, std::move(wish), goes_on_for}});
+    return;
+  }
+  done({token{}, errc::no_quorum, payload{"no member of this cluster is running"}}, {});
 }
 
 std::optional<node_id> local_cluster::welcome(site& newcomer, const wire::Epoch& record) {
