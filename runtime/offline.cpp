@@ -7,8 +7,12 @@
 #include "runtime/machines/machines.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/migration/format1_journal.hpp"
+#include "runtime/migration/migrate.hpp"
+#include "runtime/overlay_store.hpp"
 #include "runtime/replica/forced_start.hpp"
 #include "runtime/storage/data_directory.hpp"
+#include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "runtime/storage/segment_journal.hpp"
 
@@ -21,32 +25,43 @@ namespace quorate {
 
 namespace {
 
-/// A node's disk, and its replica as it would begin.
+/// A node's disk, and its replica as it would begin. Nothing on the disk is changed.
 struct stopped_node {
   std::unique_ptr<data_directory> disk;
-  std::unique_ptr<rocks_store> state;
-  std::unique_ptr<segment_journal> journal;
+  std::unique_ptr<overlay_store> state;
+  std::unique_ptr<quorate::journal> journal;
   wire::Hello cluster;
   std::unique_ptr<replica> log;
 
   [[nodiscard]] status open(const std::string& path);
+
+  template <class Journal>
+  [[nodiscard]] status use_journal(std::variant<std::unique_ptr<Journal>, failure> opened) {
+    if (auto* failed = std::get_if<failure>(&opened))
+      return std::move(*failed);
+    journal = std::get<0>(std::move(opened));
+    return std::nullopt;
+  }
 };
 
 status stopped_node::open(const std::string& path) {
-  auto found = data_directory::open_any(path);
+  auto found = data_directory::open_any(path, system_calls::real(), migration::oldest_format);
   if (auto* failed = std::get_if<failure>(&found))
     return std::move(*failed);
   disk = std::move(std::get<std::unique_ptr<data_directory>>(found));
   if (disk->fresh())
     return failure{errc::bad_config, path + " contains no data yet"};
-  auto s = rocks_store::open(disk->state_path(), database::must_exist);
+  if (migration::is_interrupted(*disk))
+    return failure{errc::bad_config,
+                   "the migration of " + path + " was interrupted: start the node to complete it"};
+  auto s = rocks_store::open(disk->state_path(), database::read_only);
   if (auto* failed = std::get_if<failure>(&s))
     return std::move(*failed);
-  state = std::move(std::get<std::unique_ptr<rocks_store>>(s));
-  auto j = segment_journal::open(disk->journal_path(), database::must_exist);
-  if (auto* failed = std::get_if<failure>(&j))
-    return std::move(*failed);
-  journal = std::move(std::get<std::unique_ptr<segment_journal>>(j));
+  state = std::make_unique<overlay_store>(std::get<std::unique_ptr<rocks_store>>(s)->view());
+  if (auto failed = disk->stored_format() == 1
+                        ? use_journal(migration::format1_journal::open(disk->journal_path()))
+                        : use_journal(segment_journal::open(disk->journal_path(), database::read_only)))
+    return failed;
   const auto saved = founding::saved_in(*journal->view(lasting_role(founding::kind)));
   if (!saved)
     return failure{errc::corrupt, path + ": the bootstrap record cannot be read"};
@@ -65,6 +80,7 @@ status stopped_node::open(const std::string& path) {
   r.protocol = list.protocol();
   for (const auto& option : list.options())
     r.options[option.name()] = option.value();
+  r.level = founding_level(list);
   r.machine = machine->make();
   r.state = state.get();
   log = std::make_unique<replica>(std::move(r));
@@ -77,6 +93,9 @@ void print(const stopped_node& node) {
   std::printf("node %s of cluster %s, disk %016llx, %llu starts\n", disk.node().c_str(),
               disk.cluster().c_str(), static_cast<unsigned long long>(disk.disk().value),
               static_cast<unsigned long long>(disk.boot().value - 1));
+  if (disk.stored_format() < data_directory::format)
+    std::printf("directory format %u: the next start migrates it to format %u\n", disk.stored_format(),
+                data_directory::format);
   if (!node.log) {
     std::puts("this node does not belong to a cluster yet");
     return;
@@ -107,6 +126,8 @@ status show_data(const std::string& data_dir) {
 }
 
 status force_new_epoch(const std::string& data_dir) {
+  if (auto failed = create_files_as_owner_of(data_dir))
+    return failed;
   stopped_node node;
   if (auto failed = node.open(data_dir))
     return failed;
@@ -141,6 +162,13 @@ status force_new_epoch(const std::string& data_dir) {
   }
   std::random_device device;
   const auto lineage = (std::uint64_t{device()} << 32) | device();
+  node.log.reset();
+  node.state.reset();
+  node.journal.reset();
+  if (auto failed = migration::migrate(*node.disk, {}))
+    return failed;
+  if (auto failed = node.use_journal(segment_journal::open(node.disk->journal_path(), database::must_exist)))
+    return failed;
   if (auto failed = node.journal->commit(rows_by_force(next, node.cluster, lineage), true))
     return failed;
   std::printf(

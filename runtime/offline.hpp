@@ -9,6 +9,7 @@
 namespace quorate {
 
 /// Prints what the data directory holds: whose it is, the cluster's epoch, and up to where its log goes.
+/// Only reads, also where the directory has an older format.
 /// Errors: in_use (a node runs on it), bad_config (it is none), corrupt, io_failed.
 [[nodiscard]] status show_data(const std::string& data_dir);
 

@@ -10,6 +10,7 @@
 #include "runtime/log/library_output.hpp"
 #include "runtime/log/logging.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/machines/plain_map.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/offline.hpp"
 #include "runtime/running_node.hpp"
@@ -232,6 +233,10 @@ int run_command(int argc, const char* const* argv) {
 status add(program_parts&& own) {
   for (auto& m : own.machines)
     if (auto failed = add_machine(std::move(m)))
+      return failed;
+  if (find_machine("plain_map") == nullptr)
+    if (auto failed = add_machine({"plain_map", "the key-value machine of clusters migrated from format 1",
+                                   [] { return std::make_unique<plain_map>(); }}))
       return failed;
   for (auto& s : own.services)
     if (auto failed = add_service(std::move(s)))

@@ -14,6 +14,7 @@
 #include "runtime/machines/services.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/migration/migrate.hpp"
 #include "runtime/process.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
@@ -22,6 +23,7 @@
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/sockets/refusals.hpp"
+#include "runtime/storage/file_owner.hpp"
 #include "runtime/tls/tls_context.hpp"
 
 #include <caf/actor_system.hpp>
@@ -92,7 +94,10 @@ void running_node::watch_disks() {
 }
 
 status running_node::lock_disk(const std::string& path) {
-  auto opened = data_directory::open(path, spec.name, self.name);
+  // An unprivileged node may run on another user's data, for example through the group of a volume.
+  static_cast<void>(create_files_as_owner_of(path));
+  auto opened =
+      data_directory::open(path, spec.name, self.name, system_calls::real(), migration::oldest_format);
   if (auto* failed = std::get_if<failure>(&opened))
     return *failed;
   disk = std::move(std::get<std::unique_ptr<data_directory>>(opened));
@@ -102,6 +107,8 @@ status running_node::lock_disk(const std::string& path) {
 }
 
 status running_node::open_disk() {
+  if (auto failed = migration::migrate(*disk, journal_sizes(spec)))
+    return failed;
   if (auto failed = disk->begin())
     return failed;
   const auto presence = disk->fresh() ? database::may_be_new : database::must_exist;

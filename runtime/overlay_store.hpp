@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A store whose writes stay in memory, on top of one that is only read.
+#pragma once
+
+#include "runtime/replica/machine_view.hpp"
+
+namespace quorate {
+
+/// Lets offline commands replay the log without changing the state on disk. Memory grows with the writes that
+/// the node had not flushed.
+class overlay_store final : public store {
+public:
+  explicit overlay_store(std::shared_ptr<const store_view> base)
+      : top_(std::make_shared<layer>(std::move(base))) {}
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    return top_->rows.get(key);
+  }
+  void scan(std::string_view from, std::string_view to,
+            const std::function<bool(std::string_view, std::string_view)>& pair) const override {
+    top_->rows.scan(from, to, pair);
+  }
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>>
+  last(std::string_view from, std::string_view upto) const override {
+    return top_->rows.last(from, upto);
+  }
+  [[nodiscard]] std::shared_ptr<const store_view> view() const override { return {top_, &top_->rows}; }
+
+  [[nodiscard]] status write(const store_batch& changes, log_index /*index*/) override {
+    // A view freezes the layer that it refers to.
+    if (top_.use_count() > 1)
+      top_ = std::make_shared<layer>(view());
+    for (const auto& op : changes.ops()) {
+      if (op.what == store_batch::op::kind::put)
+        top_->rows.put(op.key, op.value);
+      else if (op.what == store_batch::op::kind::erase)
+        top_->rows.erase(op.key);
+      else if (op.key < op.value)
+        top_->rows.erase_range(op.key, op.value);
+    }
+    return std::nullopt;
+  }
+
+  void start_flush() override {}
+  [[nodiscard]] std::optional<log_index> flushed() const override { return std::nullopt; }
+  [[nodiscard]] begun begin_other() override { return read_only(); }
+  [[nodiscard]] status take_other(log_index /*index*/) override { return read_only(); }
+  [[nodiscard]] status keep_copy(const std::string& /*name*/) override { return read_only(); }
+
+private:
+  struct layer {
+    explicit layer(std::shared_ptr<const store_view> base) : below(std::move(base)), rows(below.get()) {}
+    std::shared_ptr<const store_view> below;
+    batch_state rows;
+  };
+
+  [[nodiscard]] static failure read_only() { return {errc::io_failed, "the state is open read-only"}; }
+
+  std::shared_ptr<layer> top_;
+};
+
+}  // namespace quorate
