@@ -26,21 +26,7 @@ public:
   }
   [[nodiscard]] std::shared_ptr<const store_view> view() const override { return {top_, &top_->rows}; }
 
-  [[nodiscard]] status write(const store_batch& changes, log_index /*index*/) override {
-    // A view freezes the layer that it refers to.
-    if (top_.use_count() > 1)
-      top_ = std::make_shared<layer>(view());
-    for (const auto& op : changes.ops()) {
-      if (op.what == store_batch::op::kind::put)
-        top_->rows.put(op.key, op.value);
-      else if (op.what == store_batch::op::kind::erase)
-        top_->rows.erase(op.key);
-      else if (op.key < op.value)
-        top_->rows.erase_range(op.key, op.value);
-    }
-    return std::nullopt;
-  }
-
+  [[nodiscard]] status write(const store_batch& changes, log_index index) override;
   void start_flush() override {}
   [[nodiscard]] std::optional<log_index> flushed() const override { return std::nullopt; }
   [[nodiscard]] begun begin_other() override { return read_only(); }
