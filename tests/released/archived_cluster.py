@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Unpacks an archived cluster and runs its nodes."""
+import http.client
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+PATIENCE_SECONDS = 90
+
+
+def archive_names() -> list[str]:
+    return sorted(str(path.relative_to(HERE)).removesuffix(".tar.xz") for path in HERE.glob("*/*.tar.xz"))
+
+
+class ArchivedCluster:
+    """A copy of an archive in a temporary directory, with free ports in place of the archive's."""
+
+    def __init__(self, build: Path, name: str) -> None:
+        self.program = build / "runtime/node_runtime"
+        self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
+        self.members: list[str] = self.expected["members"]
+        self.path = Path(tempfile.mkdtemp(prefix="quorate-released-")).resolve()
+        self.running: dict[str, subprocess.Popen[bytes]] = {}
+        self.reserved: dict[int, socket.socket] = {}
+        subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner"], cwd=self.path, check=True)
+        self.config = self.path / "cluster.conf"
+        text = self.config.read_text()
+        self.config.write_text(re.sub(r"\b22\d{3}\b", lambda old: str(self.port(int(old[0]))), text))
+
+    def __enter__(self) -> "ArchivedCluster":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+        for reservation in self.reserved.values():
+            reservation.close()
+        shutil.rmtree(self.path)
+
+    def port(self, archived: int) -> int:
+        """A bound socket that never listens reserves the port across restarts of its node."""
+        if archived not in self.reserved:
+            reservation = self.reserved[archived] = socket.socket()
+            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            reservation.bind(("127.0.0.1", 0))
+        return self.reserved[archived].getsockname()[1]
+
+    def http_address(self, node: str) -> str:
+        return f"127.0.0.1:{self.port(22100 + int(node[1:]))}"
+
+    def log(self, node: str) -> str:
+        return (self.path / f"{node}.log").read_text()
+
+    def launch(self, node: str, *options: str, **environment: str) -> subprocess.Popen[bytes]:
+        command = [self.program, "--config-file", self.config, "--node", node, "--data-dir", self.path / node]
+        with open(self.path / f"{node}.log", "w") as log:
+            self.running[node] = subprocess.Popen(
+                [*command, *options], cwd=self.path, stderr=log, env=os.environ | environment)
+        return self.running[node]
+
+    def start(self, *options: str) -> None:
+        for node in self.members:
+            self.launch(node, *options)
+        self.wait_until_healthy()
+
+    def join(self, node: str) -> None:
+        entry = (f'{{ name = "{node}", host = "127.0.0.1", port = {self.port(22000 + int(node[1:]))}, '
+                 f'http = "{self.http_address(node)}" }},')
+        self.config.write_text(self.config.read_text().replace("nodes = [", f"nodes = [ {entry}"))
+        self.launch(node, "--join", self.http_address(self.members[0]))
+        self.members.append(node)
+        self.wait_until_healthy()
+        self.wait_until("the join", lambda: self.request(node, "/cluster")[1]["member"])
+
+    def kill(self) -> None:
+        for process in self.running.values():
+            process.kill()
+        while self.running:
+            self.running.popitem()[1].wait()
+
+    def offline(self, node: str, command: str, answer: str = "") -> subprocess.CompletedProcess[str]:
+        return subprocess.run([self.program, command, "--data-dir", self.path / node],
+                              input=answer, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+
+    def request(self, node: str, path: str, method: str = "GET", body: str | None = None,
+                headers: dict[str, str] | None = None, **_: object) -> list[Any]:
+        """Returns the status and the body: parsed if it is JSON, otherwise as Latin-1 text."""
+        connection = http.client.HTTPConnection(self.http_address(node), timeout=PATIENCE_SECONDS)
+        try:
+            connection.request(method, path, body, headers or {})
+            response = connection.getresponse()
+            if "json" in response.getheader("Content-Type", ""):
+                return [response.status, json.load(response)]
+            return [response.status, response.read().decode("latin-1")]
+        finally:
+            connection.close()
+
+    def wait_until_healthy(self) -> None:
+        self.wait_until("health", lambda: all(self.request(n, "/healthz")[0] == 200 for n in self.members))
+
+    def wait_until(self, goal: str, reached: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            exited = any(process.poll() is not None for process in self.running.values())
+            try:
+                if reached():
+                    return
+            except ConnectionError:
+                pass
+            if exited or time.monotonic() > deadline:
+                raise AssertionError(f"gave up waiting for {goal}:\n" + "".join(map(self.log, self.running)))
+            time.sleep(0.02)

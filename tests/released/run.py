@@ -1,0 +1,235 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Checks that this build opens the data of all releases. Usage: run.py BUILD_DIR [unittest options]"""
+import fcntl
+import itertools
+import json
+import os
+import shutil
+import signal
+import sys
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+sys.dont_write_bytecode = True
+
+import disk_faults  # noqa: E402
+from archived_cluster import PATIENCE_SECONDS, ArchivedCluster, archive_names  # noqa: E402
+
+FULL = os.environ.get("QUORATE_FULL") == "1"
+SINGLE_NODE = "22c6551/mencius-single"
+BOTH_FORMATS = (SINGLE_NODE, "4716c50/raft-killed")
+OTHER_USER = 54321
+
+
+def file_states(directory: Path) -> dict[Path, tuple[int, int]]:
+    """Any write, rename or change of owner below the directory changes the result."""
+    paths = [directory, *directory.rglob("*")]
+    return {path: (path.stat().st_size, path.stat().st_ctime_ns) for path in paths}
+
+
+def rewrite_identity(directory: Path, old: bytes, new: bytes) -> None:
+    text = (directory / "identity").read_bytes().partition(b"checksum")[0].replace(old, new)
+    crc32c = 0xFFFFFFFF
+    for byte in text:
+        crc32c ^= byte
+        for _ in range(8):
+            crc32c = (crc32c >> 1) ^ (0x82F63B78 if crc32c & 1 else 0)
+    (directory / "identity").write_bytes(text + b"checksum %08x\n" % (crc32c ^ 0xFFFFFFFF))
+
+
+class ReleasedData(unittest.TestCase):
+    build: Path
+
+    def assert_includes(self, found: Any, expected: Any, where: str) -> None:
+        """A response may gain fields; everything else is equal."""
+        if isinstance(expected, dict) and isinstance(found, dict):
+            for key, value in expected.items():
+                self.assertIn(key, found, where)
+                self.assert_includes(found[key], value, f"{where}.{key}")
+        elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
+            for index, value in enumerate(expected):
+                self.assert_includes(found[index], value, f"{where}[{index}]")
+        else:
+            self.assertEqual(found, expected, where)
+
+    def assert_contents(self, cluster: ArchivedCluster) -> None:
+        for node, request in itertools.product(cluster.members, cluster.expected["requests"]):
+            expected = [request["status"], request["answer"]]
+            self.assert_includes(cluster.request(node, **request), expected, f"{node} {request['path']} ")
+
+    def assert_states_agree(self, cluster: ArchivedCluster) -> None:
+        logs = []
+
+        def at_same_index() -> bool:
+            logs[:] = [cluster.request(node, "/cluster")[1]["log"] for node in cluster.members]
+            return len({log["applied"] for log in logs}) == 1
+
+        cluster.wait_until("equal applied indices", at_same_index)
+        for node, log in zip(cluster.members, logs):
+            self.assert_includes(log, {"state_hash": logs[0]["state_hash"], "divergences": 0}, node)
+        self.assertEqual(list(cluster.path.glob("*/diverged-*")), [])
+
+    def assert_appends_survive_a_crash(self, cluster: ArchivedCluster) -> None:
+        entries = []
+        for node in cluster.members:
+            entry = {"key": "later", "value": node}
+            status, answer = cluster.request(node, "/append_log?timeout_ms=60000", "POST", json.dumps(entry))
+            self.assertEqual(status, 200, answer)
+            entries.append(entry | {"index": answer["index"]})
+        cluster.kill()
+        cluster.start()
+        for node in cluster.members:
+            found = cluster.request(node, f"/log?from={entries[0]['index']}&key=later&timeout_ms=60000")
+            self.assert_includes(found, [200, {"entries": entries}], node)
+
+    def assert_refused_untouched(self, cluster: ArchivedCluster, reason: str) -> None:
+        before = file_states(cluster.path / "n1")
+        self.assertGreater(cluster.launch("n1").wait(PATIENCE_SECONDS), 0)
+        self.assertIn(reason, cluster.log("n1"))
+        self.assertEqual(file_states(cluster.path / "n1"), before)
+
+    def assert_migration_survives(self, fault: Callable[[int], disk_faults.DiskControl], code: int) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            data = cluster.path / "n1"
+            original = data.rename(cluster.path / "original")
+            phases = set()
+            step = 1
+            while True:
+                shutil.copytree(original, data)
+                node = cluster.launch("n1", **disk_faults.environment(self.build, data, fault(step)))
+                cluster.wait_until("the fault", lambda: bool(node.poll()) or "migrated" in cluster.log("n1"))
+                committed = "format 2" in (data / "identity").read_text()
+                if "migrated" in cluster.log("n1"):
+                    break
+                self.assertEqual(node.returncode, code, f"step {step}: {cluster.log('n1')}")
+                phases.add(committed)
+                cluster.start()
+                self.assert_contents(cluster)
+                # A snapshot needs the epoch record, which the migration adds.
+                self.assertEqual(cluster.request("n1", "/snapshot")[0], 200, f"step {step}")
+                self.assertEqual(list(data.glob("journal/migration*")), [], f"step {step}")
+                cluster.kill()
+                shutil.rmtree(data)
+                step += 1 if FULL else 2 if committed else 7
+            self.assertEqual(phases, {False, True}, "faults must strike before and after the commit")
+
+    def test_every_archive_opens_whole_and_accepts_writes(self) -> None:
+        self.assertIn(SINGLE_NODE, archive_names())
+        for name in archive_names():
+            with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
+                cluster.start(*(["--restore=snapshot"] if (cluster.path / "snapshot").exists() else []))
+                self.assert_contents(cluster)
+                self.assert_states_agree(cluster)
+                if cluster.expected.get("has_log", True):
+                    self.assert_appends_survive_a_crash(cluster)
+
+    def test_replaying_the_log_gives_the_state_hash_of_the_release(self) -> None:
+        # Each node runs alone, because a snapshot from a peer would hide a difference.
+        for name in ("22c6551/mencius-uneven", "22c6551/paxos-key-value"):
+            with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
+                for node, expected in cluster.expected["started_alone"].items():
+                    cluster.launch(node)
+                    cluster.wait_until(
+                        "the replay", lambda: cluster.request(node, "/cluster")[1]["log"]["applied"])
+                    self.assert_includes(cluster.request(node, "/cluster")[1]["log"], expected, node)
+                    cluster.kill()
+
+    def test_a_migrated_cluster_takes_a_new_member_and_a_higher_level(self) -> None:
+        with ArchivedCluster(self.build, "22c6551/mencius-uneven") as cluster:
+            cluster.start()
+            cluster.join("n4")
+            cluster.wait_until(
+                "identical snapshots",
+                lambda: len({cluster.request(node, "/snapshot")[1] for node in cluster.members}) == 1)
+            self.assert_states_agree(cluster)
+            raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 3}')
+            self.assertEqual(raised[0], 200, raised)
+            self.assert_appends_survive_a_crash(cluster)
+            self.assert_states_agree(cluster)
+
+    def test_a_kill_during_migration_loses_nothing(self) -> None:
+        self.assert_migration_survives(disk_faults.kill_at, -signal.SIGKILL)
+
+    def test_a_full_disk_during_migration_loses_nothing(self) -> None:
+        self.assert_migration_survives(disk_faults.full_disk_from, 1)
+
+    def test_a_linked_journal_is_migrated_in_place(self) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            journal = cluster.path / "n1/journal"
+            journal.symlink_to(journal.rename(cluster.path / "elsewhere"))
+            cluster.start()
+            self.assert_contents(cluster)
+            self.assertTrue(journal.is_symlink())
+
+    def test_an_unfinished_first_start_is_migrated(self) -> None:
+        with ArchivedCluster(self.build, "22c6551/mencius-unbootstrapped") as cluster:
+            rewrite_identity(cluster.path / "n1", b"settled 1", b"settled 0")
+            shutil.rmtree(cluster.path / "n1/state")
+            (cluster.path / "n1/journal/NEWEST").write_bytes(b"")
+            cluster.start()
+            self.assert_contents(cluster)
+
+    def test_a_newer_format_is_refused_untouched(self) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            rewrite_identity(cluster.path / "n1", b"format 1", b"format 999")
+            self.assert_refused_untouched(cluster, "format 999, written by a newer version")
+
+    def test_a_directory_in_use_by_the_old_release_is_refused_untouched(self) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster, open(cluster.path / "n1/lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assert_refused_untouched(cluster, "in use")
+
+    def test_a_damaged_journal_is_refused_untouched(self) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            segments = {path: path.read_bytes() for path in cluster.path.glob("n1/journal/*.segment")}
+            used = {path: intact for path, intact in segments.items() if intact.startswith(b"qoteseg1")}
+            self.assertEqual(len(used), 2)
+            for path, intact in used.items():
+                path.unlink()
+                self.assert_refused_untouched(cluster, "is missing")
+                for damaged, reason in ((intact[:4096], "should have"),
+                                        (b"x" + intact[1:], "invalid header"),
+                                        (intact.replace(b"rec1", b"xxxx", 1), "unreadable record")):
+                    path.write_bytes(damaged)
+                    self.assert_refused_untouched(cluster, reason)
+                path.write_bytes(intact)
+
+    def test_inspection_and_declined_recovery_change_nothing(self) -> None:
+        for name in BOTH_FORMATS:
+            with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
+                before = file_states(cluster.path / "n1")
+                self.assertRegex(cluster.offline("n1", "--show").stdout, "below index [1-9]")
+                declined = cluster.offline("n1", "--force-new-epoch", "no\n")
+                self.assertIn("nothing has been changed", declined.stderr)
+                self.assertEqual(file_states(cluster.path / "n1"), before)
+
+    def test_root_keeps_the_owner_of_the_directory(self) -> None:
+        for name, forced in ((SINGLE_NODE, False), *itertools.product(BOTH_FORMATS, [True])):
+            with self.subTest(name, forced=forced), ArchivedCluster(self.build, name) as cluster:
+                data = cluster.path / "n1"
+                try:
+                    for path in file_states(data):
+                        os.chown(path, OTHER_USER, OTHER_USER)
+                except OSError as error:
+                    print(f"SKIPPED: file ownership: needs root ({error.strerror})")
+                    self.skipTest("needs root")
+                if forced:
+                    result = cluster.offline("n1", "--force-new-epoch", "demo\n")
+                    self.assertEqual(result.returncode, 0, result.stderr)
+                cluster.members = ["n1"]
+                cluster.start()
+                self.assert_appends_survive_a_crash(cluster)
+                cluster.kill()
+                for path in file_states(data):
+                    self.assertEqual((path.stat().st_uid, path.stat().st_gid), (OTHER_USER, OTHER_USER), path)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2 or not Path(sys.argv[1], "runtime/node_runtime").is_file():
+        sys.exit(__doc__)
+    ReleasedData.build = Path(sys.argv.pop(1)).resolve()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
+    unittest.main(verbosity=2)
