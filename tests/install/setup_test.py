@@ -20,10 +20,11 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = """awk basename bash c++ cat cmake cp curl cut dirname env find flock grep gzip head id mkdir mktemp mv ninja
-realpath rm sed sh sha256sum sort tail tar uname""".split()
+TOOLS = """awk basename bash c++ cat cmake cp curl cut dirname env find flock grep gzip head id mkdir mktemp
+mv ninja realpath rm sed sh sha256sum sort tail tar uname""".split()
 CAF_FILES = {
-    "CMakeLists.txt": "cmake_minimum_required(VERSION 3.25)\nproject(caf NONE)\ninstall(FILES marker DESTINATION .)\n",
+    "CMakeLists.txt": "cmake_minimum_required(VERSION 3.25)\n"
+                      "project(caf NONE)\ninstall(FILES marker DESTINATION .)\n",
     "marker": "",
     "libcaf_core/src/binary_serializer.cpp": "",
     "libcaf_io/src/io/network/native_socket.cpp": "",
