@@ -38,8 +38,14 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 "$work/first_release/parts"
 "$work/first_release/cluster"
 "$work/outside/outside_test"
-"$work/testing_kit/testing_kit"
-"$work/afternoon/afternoon_test"
+if [[ ${QUORATE_FULL:-} == 1 ]]; then
+  "$work/testing_kit/testing_kit"
+  "$work/afternoon/afternoon_test"
+else
+  # The long explorations are slow at -O0, and both samples also run whole as suites of their own.
+  "$work/testing_kit/testing_kit" --test-case-exclude='a poll is the same*,our protocol conforms'
+  QUORATE_SEEDS=10 "$work/afternoon/afternoon_test"
+fi
 "$work/map_reduce/map_reduce" --help
 
 # The tutorial, on free ports.
