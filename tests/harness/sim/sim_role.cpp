@@ -2,6 +2,7 @@
 #include "tests/harness/sim/sim_role.hpp"
 
 #include "actors/step_text.hpp"
+#include "protocols/messages.hpp"
 
 namespace quorate::testing {
 
@@ -47,7 +48,8 @@ void sim_role::start() {
 void sim_role::take(const origin& from, const box& message) {
   before();
   role_->out().set_sender(from.address());
-  if (!role_->on(from.node, message))
+  // Handling step_aside is optional: protocols of the first release predate it, and a node stops without an answer.
+  if (!role_->on(from.node, message) && message.get<step_aside>() == nullptr)
     home_.broken("routing", text(where_) + " does not take " + message.type().name);
   after();
 }
