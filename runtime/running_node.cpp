@@ -19,6 +19,7 @@
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
+#include "runtime/route_support.hpp"
 #include "runtime/secrets/passwords.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -168,9 +169,7 @@ status running_node::settle() {
       return failure{errc::bad_config, "the cluster now runs " + quorate::quoted(record.protocol()) +
                                            ", which this program does not support; upgrade this program"};
     if (record.level() > level_newest)
-      return failure{errc::bad_config, "the cluster is at feature level " + std::to_string(record.level()) +
-                                           ", but this program supports at most " +
-                                           std::to_string(level_newest) + "; upgrade this program"};
+      return failure{errc::bad_config, level_unsupported(record.level(), level_newest)};
   }
   // Clients may be served before the replica has read its state: until then nobody may more than the rules on the disk say.
   auto known = access_rules::load(*state->view(), record.members_size() > 0 ? record.users() : spec.users);
@@ -344,6 +343,12 @@ edge_backend running_node::backend() {
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
   out.snapshot = [this] { return snapshot(); };
   out.services = spec.machine.starts_with("services");
+  out.check_route = [this](std::string_view path) {
+    return check_route_support(path, spec.machine, [this] {
+      const auto record = node->figures().replica.epoch;
+      return record ? record->level() : level_newest;
+    });
+  };
   out.state = [this, several = out.services](service_id id) -> std::shared_ptr<const store_view> {
     if (!health_of(node->figures(), self.id).ok)
       return nullptr;

@@ -90,6 +90,8 @@ struct edge_backend {
   bool audit_reads = false;
   /// The cluster's state machine is made of several: what is for one of them says which (actors/service.hpp).
   bool services = false;
+  /// Optional: why this cluster does not support the route with this path pattern.
+  std::function<status(std::string_view path)> check_route = {};
 };
 
 }  // namespace quorate

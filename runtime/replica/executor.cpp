@@ -130,6 +130,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   // From the first batch on it is in every snapshot.
   if (index == log_index{0} && record_.members_size() > 0)
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
+  // Level 1 is release 22c6551, whose hashes do not cover this row.
+  const auto unhashed = record_.level() == 1 ? writes.ops().size() : 0;
   if (index == log_index{0} && record_.users())
     access_->begin(writes);
   std::vector<outcome> results(commands->size());
@@ -269,7 +271,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   sessions_.save(index, writes);
 
   auto hash = hash_bytes(point_.state_hash, body);
-  for (const auto& op : writes.ops())
+  for (const auto& op : std::span{writes.ops()}.subspan(unhashed))
     hash = hash_bytes(hash_bytes(hash, op.key), op.value);
   point_ = {index.next(), epoch, at, hash};
   writes.put(std::string{store_keys::applied}, encode(point_));

@@ -150,6 +150,26 @@ class ReleasedData(unittest.TestCase):
             self.assert_appends_survive_a_crash(cluster)
             self.assert_states_agree(cluster)
 
+    def test_newer_features_name_the_request_that_raises_the_level(self) -> None:
+        requests = (("/log/trim", "POST", '{"before": 1}', {}),
+                    ("/append_log", "POST", '{"key": "k", "value": 1}', {"Idempotency-Key": "once"}),
+                    ("/access/users/alice", "PUT", '{"roles": ["admin"]}', {}))
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            cluster.start()
+            for request in requests:
+                self.assertIn('PUT /cluster/level {"level":2}', cluster.request("n1", *request)[1]["message"])
+            self.assertEqual(cluster.request("n1", "/cluster/level", "PUT", '{"level":2}')[0], 200)
+            for request in requests:
+                self.assertEqual(cluster.request("n1", *request)[0], 200, request)
+
+    def test_key_value_requests_leave_a_migrated_log_unchanged(self) -> None:
+        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+            cluster.start()
+            for path, method in (("/kv/a", "PUT"), ("/kv/a", "DELETE"), ("/txn", "POST"), ("/watch", "GET")):
+                found = cluster.request("n1", path, method, "{}")
+                self.assert_includes(found, [400, {"error": "not_spoken"}], path)
+            self.assert_contents(cluster)
+
     def test_a_kill_during_migration_loses_nothing(self) -> None:
         self.assert_migration_survives(disk_faults.kill_at, -signal.SIGKILL)
 
