@@ -110,7 +110,7 @@ foreach(row IN LISTS rows)
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
 
-quorate_compile_quickly(quorate_runtime_cli quorate_runtime_spec quorate_runtime_setup)
+quorate_compile_quickly(quorate_runtime_cli)
 
 # The program has the console's files in it.
 set(QUORATE_CONSOLE_LIBRARIES "" CACHE PATH "The console's libraries; by default where cmake/setup.sh puts them")

@@ -47,6 +47,8 @@ endfunction()
 foreach(folder IN ITEMS actors protocols balancers sync runtime simulation process)
   quorate_test(${folder} quorate::testing quorate::runtime)
 endforeach()
+# The linker prefers a test's copy of a template to the library's, which would slow the simulator.
+target_compile_options(simulation_test PRIVATE $<$<CONFIG:Release>:-O1>)
 # Reads source text only, so that it still builds when nothing else does.
 quorate_test(tidy)
 add_test(NAME tidy_format COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy/format.sh")
@@ -92,6 +94,8 @@ set_tests_properties(quickstart_test PROPERTIES RESOURCE_LOCK sample_ports
   ENVIRONMENT "QUORATE_NODE_RUNTIME=${PROJECT_BINARY_DIR}/runtime/node_runtime")
 
 add_test(NAME docs_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py" "${PROJECT_BINARY_DIR}")
+# It uses the Prometheus that observe_test fetches.
+set_tests_properties(docs_test PROPERTIES DEPENDS observe_test)
 add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME upgrade_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" 4716c50)
 set_tests_properties(upgrade_test PROPERTIES LABELS full RUN_SERIAL TRUE)

@@ -101,7 +101,7 @@ TEST_CASE("a spec with nodes more or less is one line, and members and numbers s
             "cluster.nodes omits n2, still a member, so this node cannot initiate a connection to it");
   const auto both = settled(spec_of({"n1", "n2", "n4"}), list);
   CHECK(nodes_text(both.spec) == "1 n1 10.0.0.1, 2 n2 10.0.0.2, 3 n3 -, 15384 n4 10.0.0.4 unfounded");
-  CHECK(has(both.warning, "names n4"));
+  CHECK(has(both.warning, "lists n4"));
   CHECK(has(both.warning, "omits n3"));
   CHECK(!has(both.warning, "\n"));
 }
@@ -120,9 +120,9 @@ TEST_CASE("founded protocol, options and machine are used, and what the spec say
   CHECK(result.spec.protocol == "mencius");
   CHECK(result.spec.protocol_options == std::map<std::string, std::string>{{"window", "4"}});
   CHECK(result.spec.machine == "append_log");
-  CHECK(result.warning ==
-        std::string{in_front} + "cluster.protocol is \"mencius\" (the config file says \"paxos\"); "
-                                "cluster.machine is \"append_log\" (the config file says \"key_value\")");
+  CHECK(result.warning == std::string{in_front} +
+                              "cluster.protocol is \"mencius\" (the config file says \"paxos\"); "
+                              "cluster.machine is \"append_log\" (the config file says \"key_value\")");
   // These are a node's own matter.
   CHECK(result.spec.balancer == "random");
   CHECK(result.spec.timeouts.request == std::chrono::seconds{9});

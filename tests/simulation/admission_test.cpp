@@ -4,6 +4,7 @@
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/client.hpp"
 #include "tests/harness/sim/simulator.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -59,6 +60,9 @@ TEST_CASE(
   for (const auto& p : all_protocols())
     for (std::size_t members = 1; members <= 5; ++members)
       for (std::size_t full = 0; full <= members; ++full) {
+        // The default run covers both sides of the boundary for three members.
+        if (!full_run() && (members != 3 || full == 0 || full == 3))
+          continue;
         auto s = calm(members * 10 + full, members);
         if (full > 0)
           s.faults.push_back({struck_at, struck_for, fault_kind::low_disk, first_nodes(full), 0});

@@ -5,6 +5,7 @@
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/script.hpp"
 #include "tests/simulation/matrix.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -68,6 +69,8 @@ std::vector<figures> play(const std::vector<square>& squares, const protocol& or
 /// is also printed as a script.
 void judge(const protocol& ordering, const bounds& of_three, const bounds& of_five) {
   auto squares = short_matrix();
+  if (!full_run())
+    std::erase_if(squares, [](const square& s) { return s.members > 3; });
   if (const auto* only = std::getenv("QUORATE_MATRIX")) {
     squares = matrix();
     std::erase_if(squares, [&](const square& s) { return s.text().find(only) == std::string::npos; });

@@ -6,8 +6,11 @@
 #include "protocols/mencius/proposer.hpp"
 #include "protocols/mencius/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
+#include "tests/known_seeds.hpp"
+#include "tests/simulation/cluster_sizes.hpp"
 #include "tests/simulation/matrix.hpp"
 #include "tests/simulation/mencius_mutants.hpp"
+#include "tests/tier.hpp"
 
 #include <algorithm>
 
@@ -211,7 +214,7 @@ TEST_CASE("an acceptor that refuses revocations because it hears the owner stops
 }
 
 TEST_CASE("a learner that believes that it hears everybody has the living revoked") {
-  for (const std::size_t members : {3, 5}) {
+  for (const std::size_t members : cluster_sizes_for_tier()) {
     const square deaf{"deaf", "once", members, false};
     const auto s = scenario_of(deaf, 1);
     CHECK(play(deaf, *find_protocol("mencius"), s).by.revoked_others == 0);
@@ -220,7 +223,7 @@ TEST_CASE("a learner that believes that it hears everybody has the living revoke
 }
 
 TEST_CASE("an owner that believes one who comes and goes hands over what it could order itself") {
-  for (const std::size_t members : {3, 5}) {
+  for (const std::size_t members : cluster_sizes_for_tier()) {
     const square flaps{"flapping", "steadily", members, false};
     const auto s = scenario_of(flaps, 1);
     const auto sound = play(flaps, with_roles(one_complains), s);
@@ -236,9 +239,8 @@ TEST_CASE("an owner that never takes back what it has handed over never answers"
     return std::count_if(o.r.operations.list().begin(), o.r.operations.list().end(),
                          [](const operation& op) { return op.at == node_id{3} && op.fate() != fate::done; });
   };
-  std::ptrdiff_t never = 0;
   // Not in every run it has something in others' hands just then.
-  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+  const auto exposes = [&](std::uint64_t seed) {
     auto s = scenario_of(slow, seed);
     for (const std::uint32_t n : {1, 2})
       s.faults.push_back({3500ms + n * 400ms, 200ms, fault_kind::crash, {node_id{n}}, 0});
@@ -247,9 +249,12 @@ TEST_CASE("an owner that never takes back what it has handed over never answers"
     const auto sound = play(slow, *find_protocol("mencius"), s);
     CHECK_MESSAGE(sound.r.ok, sound.r.failure);
     CHECK(unanswered(sound) == 0);
-    never += unanswered(play(slow, with_roles(hand_off_for_ever), s));
-  }
-  CHECK(never > 0);
+    return unanswered(play(slow, with_roles(hand_off_for_ever), s)) > 0;
+  };
+  constexpr std::uint64_t seeds = 8;
+  CHECK(any_seed("mencius proposer: a hand-off that never times out", seeds, exposes));
+  for (std::uint64_t seed = 1; full_run() && seed <= seeds; ++seed)
+    exposes(seed);
 }
 
 }  // namespace availability_mutants_test

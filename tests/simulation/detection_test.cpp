@@ -4,6 +4,7 @@
 #include "protocols/registry.hpp"
 #include "runtime/members/membership.hpp"
 #include "tests/harness/sim/simulator.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -94,7 +95,7 @@ figures measure(const scenario& s) {
 }  // namespace
 
 TEST_CASE("a dead node is noticed within a second, and a living one is seldom taken for dead") {
-  constexpr std::uint64_t seeds = 10;
+  const auto seeds = seeds_for_tier(10);
   std::printf("loss %%  wrongly silent, per node and hour  noticed after, heartbeats: median  worst\n");
   for (const double loss : {0.0, 5.0, 10.0, 20.0, 30.0}) {
     std::size_t wrongly = 0;
@@ -108,7 +109,8 @@ TEST_CASE("a dead node is noticed within a second, and a living one is seldom ta
     }
     std::ranges::sort(noticed);
     REQUIRE(noticed.size() >= 4 * seeds);  // everybody else, each time
-    const auto hours = std::chrono::duration<double, std::ratio<3'600>>(lasts).count() * seeds * 5;
+    const auto hours =
+        std::chrono::duration<double, std::ratio<3'600>>(lasts).count() * static_cast<double>(seeds) * 5;
     std::printf("%6.0f  %35.1f  %35d  %5d\n", loss, static_cast<double>(wrongly) / hours,
                 noticed[noticed.size() / 2], noticed.back());
     CHECK(noticed.back() <= 11);
@@ -121,14 +123,14 @@ TEST_CASE(
     "pauses shorter than the limit are forgiven, and a way that is cut in one direction is seen as that") {
   for (const auto pause : {100ms, 200ms, 500ms, 900ms}) {
     std::size_t wrongly = 0;
-    for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(5); ++seed) {
       auto s = quiet(seed, 0);
       for (auto at = 2s; at < lasts; at += 2s)
         s.faults.push_back({at, pause, fault_kind::freeze, {victim}, 0});
       wrongly += measure(s).wrongly;
     }
     std::printf("pauses of %3lld ms: taken for dead in %zu of %d looks\n",
-                static_cast<long long>(pause.count()), wrongly, 5 * 9 * 4);
+                static_cast<long long>(pause.count()), wrongly, static_cast<int>(seeds_for_tier(5)) * 9 * 4);
     if (pause == 100ms)
       CHECK(wrongly == 0);
   }

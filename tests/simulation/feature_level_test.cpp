@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Programs that support different feature levels agree on the level of their cluster.
+#include "actors/ensure.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/tier.hpp"
@@ -12,26 +13,16 @@ namespace {
 
 constexpr std::uint32_t older_level = level_newest - 1;
 
-/// Requires the older program's level in every epoch.
-class level_check final : public check {
+/// A node that requires the older program's level in every epoch. The mutant takes the first level from its program.
+class checked_node final : public assembly {
 public:
-  explicit level_check(verdict& result) : check(result) {}
-  [[nodiscard]] std::string_view name() const override { return "level"; }
-  void sent(const role_start&, const std::vector<node_id>&, const box& message) override {
-    if (const auto* began = message.get<epoch_began>();
-        began != nullptr && began->record.level() != older_level)
-      fail("an epoch has feature level " + std::to_string(began->record.level()));
-  }
-};
-
-/// The mutant: a node that takes the first epoch's level from its program.
-class ignores_stored_level final : public assembly {
-public:
-  explicit ignores_stored_level(std::unique_ptr<assembly> node) : node_(std::move(node)) {}
+  checked_node(std::unique_ptr<assembly> node, bool mutated) : node_(std::move(node)), mutated_(mutated) {}
   void start() override { node_->start(); }
   void on(node_id from, const box& message) override {
+    if (const auto* began = message.get<epoch_began>())
+      ENSURE(began->record.level() == older_level, "an epoch has the wrong feature level");
     const auto* original = message.get<founded>();
-    if (original == nullptr)
+    if (original == nullptr || !mutated_)
       return node_->on(from, message);
     auto changed = *original;
     changed.level = level_newest;
@@ -40,6 +31,7 @@ public:
 
 private:
   std::unique_ptr<assembly> node_;
+  bool mutated_;
 };
 
 /// Runs n1 with an older program. The other members and all joiners run the current one.
@@ -48,14 +40,10 @@ findings explore_mixed_versions(const protocol& ordering, std::uint64_t seeds, b
   what.seeds = seeds;
   what.shape = [](scenario& s) { draw_changes(s, all_protocols().size()); };
   options how;
-  how.checks.emplace_back([](verdict& result) { return std::make_unique<level_check>(result); });
   how.make = [mutated](node_setup setup, role_runner& runner) -> std::unique_ptr<assembly> {
     if (setup.name == "n1")
       setup.level = older_level;
-    auto node = whole_node()(setup, runner);
-    if (mutated)
-      return std::make_unique<ignores_stored_level>(std::move(node));
-    return node;
+    return std::make_unique<checked_node>(whole_node()(setup, runner), mutated);
   };
   return explore(what, ordering, how);
 }
@@ -71,7 +59,7 @@ TEST_CASE("newer members and joiners run at the feature level that the cluster w
 TEST_CASE("a node that takes the first feature level from its program is caught") {
   const auto found = explore_mixed_versions(*find_protocol("mencius"), 20, true);
   REQUIRE(!found.failures.empty());
-  CHECK(found.failures.front().failure.starts_with("level: "));
+  CHECK(found.failures.front().failure.find("wrong feature level") != std::string::npos);
 }
 
 }  // namespace quorate::testing::feature_level_test

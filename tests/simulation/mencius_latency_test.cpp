@@ -5,6 +5,8 @@
 #include "protocols/mencius/ports.hpp"
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/simulator.hpp"
+#include "tests/simulation/cluster_sizes.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -163,7 +165,7 @@ void judge(std::size_t members, const char* what, const latencies& l) {
 
 TEST_CASE("a command takes mencius one round trip, in which all syncs lie, and little more" *
           doctest::skip(sanitized)) {
-  for (const std::size_t members : {3, 5}) {
+  for (const std::size_t members : cluster_sizes_for_tier()) {
     const auto all = first_members(members);
     const auto one = measure(play(calm(members, {node_id{1}}, 10 * delay, 1)), from);
     judge(members, "one active:", one);
@@ -183,6 +185,8 @@ TEST_CASE("what a batch costs mencius grows with the members, not with their squ
   std::printf("mencius, messages a batch, and mean and p99 in link delays:\n"
               "members   one active          all, low rate       all, high rate\n");
   for (const std::size_t members : {3, 5, 7, 9}) {
+    if (members > 5 && !full_run())
+      break;
     const auto all = first_members(members);
     std::printf("%zu      ", members);
     struct load {
@@ -208,10 +212,10 @@ TEST_CASE("mencius pauses once when a member dies or freezes, for its patience a
           doctest::skip(sanitized)) {
   constexpr auto struck_at = from + 500ms;
   constexpr duration every = delay;
-  for (const std::size_t members : {3, 5})
+  for (const std::size_t members : cluster_sizes_for_tier())
     for (const auto kind : {fault_kind::crash, fault_kind::freeze}) {
       duration worst{};
-      for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+      for (std::uint64_t seed = 1; seed <= seeds_for_tier(3); ++seed) {
         auto s = calm(members, first_members(members), every, seed);
         add_fault(s, struck_at, kind, members, 700ms);
         const auto gap =
@@ -231,7 +235,7 @@ TEST_CASE("a member that stands still nine tenths of the time stops the others f
   constexpr auto struck_at = from + 200ms;
   constexpr auto lasts = 4s;
   constexpr duration pause = 10 * delay;
-  for (const std::size_t members : {3, 5}) {
+  for (const std::size_t members : cluster_sizes_for_tier()) {
     auto s = calm(members, first_members(members), delay, members, struck_at + lasts);
     for (auto at = struck_at; at < struck_at + lasts; at += 50ms)
       add_fault(s, at, fault_kind::freeze, members, 45ms);

@@ -2,6 +2,7 @@
 // How many bytes an append costs where links are slow: each body goes to each other member once.
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/simulator.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -80,7 +81,8 @@ cost measure(const protocol& ordering, std::uint64_t rate, std::size_t members, 
 void judge(const char* name, std::size_t members, load where,
            const std::vector<std::uint64_t>& rates = {1'000 * mbit, 100 * mbit, 10 * mbit}) {
   const auto& ordering = *find_protocol(name);
-  for (const auto rate : rates) {
+  // The default run tries only the slowest link.
+  for (const auto rate : full_run() ? rates : std::vector{rates.back()}) {
     const auto c = measure(ordering, rate, members, where);
     // What is sent to the one that is down counts too.
     const auto needed = static_cast<double>(where == load::while_one_is_down ? members : members - 1);

@@ -93,7 +93,7 @@ const std::map<std::string, way_to_end> ways = {
     {"control characters", {[] { end_process("a\nb\x1b[0m"); }, 1, R"(a\?b\?\[0m)"}},
     {"an exception", {throws, 1, "unexpected error: no more threads"}},
     {"an exception of another thread",
-     {[] { std::thread{throws}.join(); }, 1, "an error .*: no more threads"}},
+     {[] { std::thread{throws}.join(); }, 1, "unexpected error: no more threads"}},
     {"no memory", {[] { limit_memory(), eats_memory(); }, 1, "out of memory"}},
     {"no memory in another thread",
      {[] { std::thread{[] { limit_memory(), eats_memory(); }}.join(); }, 1, "out of memory"}},

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/transport/messages.hpp"
 
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
 #include <caf/binary_serializer.hpp>
 #include <doctest/doctest.h>
 
@@ -10,10 +13,14 @@ namespace {
 
 template <class Message, class... Fields>
 Message decode(const Fields&... fields) {
+  register_messages();
+  caf::actor_system_config config;
+  config.set("caf.scheduler.policy", "testing");
+  caf::actor_system system{config};
   caf::byte_buffer bytes;
-  caf::binary_serializer sink{nullptr, bytes};
+  caf::binary_serializer sink{system, bytes};
   const auto written = (sink.apply(fields) && ...);
-  caf::binary_deserializer source{nullptr, bytes};
+  caf::binary_deserializer source{system, bytes};
   Message message;
   REQUIRE(written);
   REQUIRE(source.apply(message));

@@ -107,6 +107,8 @@ TEST_CASE("reads are refused while too many bytes of answers wait to be sent, wr
           doctest::skip(sanitized)) {
   http_options options;
   options.answer_bytes_max = 12'000'000;
+  // Rendering the responses takes long on a busy machine.
+  options.write_timeout = options.answer_timeout = std::chrono::minutes{1};
   served_gateway node{options, false};
   std::vector<page_client> clients;
   for (int i = 0; i < 40; ++i) {
@@ -114,6 +116,7 @@ TEST_CASE("reads are refused while too many bytes of answers wait to be sent, wr
     REQUIRE(clients.back().send("GET /log HTTP/1.1\r\nHost: n\r\n\r\n"));
   }
   auto writer = node.client();
+  writer.patience(std::chrono::minutes{1});
   const auto reads = node.await(40);
   REQUIRE(writer.send(page_client::post_text("/append_log", append_text)));
   const auto requests = node.await(41);

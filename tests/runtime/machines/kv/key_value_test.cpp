@@ -10,6 +10,7 @@
 #include "runtime/machines/kv/rows.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "tests/runtime/machines/kv/dumb_store.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -461,7 +462,7 @@ std::string play(std::uint64_t seed, const row_fault& wrong = {}) {
 
 TEST_CASE(
     "the key-value store answers, and remembers, what a store that keeps every revision as a map does") {
-  for (std::uint64_t seed = 1; seed <= 1'500; ++seed) {
+  for (std::uint64_t seed = 1; seed <= quorate::testing::seeds_for_tier(1'500); ++seed) {
     const auto difference = play(seed);
     CAPTURE(seed);
     REQUIRE(difference == "");
