@@ -8,6 +8,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # EPOCHREALTIME has a decimal point only here.
 export LC_ALL=C
+# It may name credentials that this script has yet to create.
+unset QUORATE_CURL_CONF
 
 usage() {
   cat <<'TEXT'
