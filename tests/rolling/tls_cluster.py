@@ -30,7 +30,7 @@ class TlsCluster(contextlib.ExitStack):
         self.nodes = {}
         self.peer_ports = {name: self.reserve_port() for name in NAMES}
         self.http_ports = {name: self.reserve_port() for name in NAMES}
-        self.cli(build, "n1", "cert", "init", "demo", *NAMES)
+        subprocess.check_output([build / "runtime/quorate", "cert", "init", "demo", *NAMES], cwd=self.path)
         self.tls = ssl.create_default_context(cafile=self.path / "certs/ca.pem")
         self.tls.load_cert_chain(self.path / "certs/admin.pem", self.path / "certs/admin.key")
 
