@@ -89,6 +89,13 @@ public:
   /// The cluster goes on from an earlier moment than some clients have seen (a forced recovery): what was given out since, such as
   /// numbers, must not be given out again.
   virtual void go_on_from_earlier(machine_state& /*state*/) const {}
+  /// Called instead of `go_on_from_earlier` from feature level 4 on. `floor` grows with the time of the recovery, so numbers
+  /// that start above it also differ from those of an earlier recovery from the same state.
+  virtual void skip_past(machine_state& state, std::uint64_t /*floor*/) const { go_on_from_earlier(state); }
+
+  /// Whether the command releases space or keeps existing data alive, as a delete or a lease renewal does. Such a command is
+  /// still accepted when the disks are full. Called from any thread.
+  [[nodiscard]] virtual bool frees_space(const command_view& /*command*/) const { return false; }
 
   /// The clocks in its state.
   [[nodiscard]] virtual std::vector<machine_clock> clocks(const store_view& /*state*/) const { return {}; }
@@ -106,6 +113,12 @@ public:
   /// The same of a query.
   [[nodiscard]] virtual std::vector<access_need> needs_to_ask(std::string_view /*request*/) const {
     return {{access_verb::read}};
+  }
+  /// Further rights that a command needs because of what `state` holds, such as the keys attached to a lease. Checked when
+  /// the command is executed, from feature level 4 on.
+  [[nodiscard]] virtual std::vector<access_need> needs_in_state(const command_view& /*command*/,
+                                                                const store_view& /*state*/) const {
+    return {};
   }
 
   /// How it stands, for the node's metrics: names of small letters and underscores, with their values. Called from any thread.

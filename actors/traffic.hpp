@@ -50,6 +50,7 @@ struct client_request {
   bool about_users = false;  ///< not for the state machine: `body` is an access::Change or an access::Query
   /// An operator's wish, which goes to the replica instead of a command to the edge (runtime/messages/local_messages.hpp).
   std::shared_ptr<const cluster_wish> change = {};
+  bool frees_space = false;  ///< of a write: it is accepted when the disks are full, see state_machine::frees_space
 };
 
 /// All requests that one turn of the gateway's event loop has.
