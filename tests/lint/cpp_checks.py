@@ -27,9 +27,9 @@ def clang_tidy(files: list[Path], flags: list[str]) -> str:
 
     # Each assertion multiplies the paths through a test, so a deep analysis would always exhaust its budget.
     analysis = "mode=shallow,max-nodes=10000" if is_test(files[0]) else "mode=deep,max-nodes=50000"
-    language = "c++-header" if files[0].suffix in HEADER_SUFFIXES else "c++"
+    # A header is compiled as a source file: with `-x c++-header`, clang-tidy discards all the flags.
     command = [debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
-               str(files[0]), "--", "-x", language, "-w", *flags,
+               str(files[0]), "--", "-x", "c++", "-w", *flags,
                "-Xclang", "-analyzer-config", "-Xclang", analysis]
     # Skipping unused templates in the libraries saves time, and hides nothing if these files define none.
     # The option is not standard C++, so a compiler error must be confirmed without it.

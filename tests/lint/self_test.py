@@ -67,7 +67,7 @@ class LintTest(unittest.TestCase):
             "src/new.cpp": '#include "src/old.hpp"\n#include "src/used.hpp"\n' + USE_AFTER_FREE
                            + "int crash() { return load(nullptr); }\n",
             "src/used.hpp": "template <class Unused> " + DIVISION % "half",
-            "src/alone.hpp": "#pragma once\ninline " + USE_AFTER_FREE,
+            "src/alone.hpp": '#pragma once\n#include "src/old.hpp"\ninline ' + USE_AFTER_FREE,
             "src/new.py": "import old\n\n\ndef untyped():\n    return old.count\n",
             "src/new.js": 'import {count} from "./old.js";\ncount.toUpperCase();\n',
             "src/shell_script": UNQUOTED,
