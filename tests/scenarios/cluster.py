@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Runs real nodes on loopback for a test, with TLS unless the test asks otherwise."""
+import contextlib
+import http.client
+import json
+import os
+import shutil
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+import unittest
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
+FULL_RUN = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
+TIMEOUT_SECONDS = 90
+
+
+def wait_until(goal, reached):
+    """Returns the first true result of `reached`. A connection that fails counts as not yet."""
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while True:
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            if result := reached():
+                return result
+        assert time.monotonic() < deadline, f"timed out waiting for {goal}"
+        time.sleep(0.05)
+
+
+@dataclass
+class Response:
+    status: int
+    headers: http.client.HTTPMessage
+    body: bytes
+
+    def json(self):
+        return json.loads(self.body)
+
+
+class Node:
+    """A node's ports and directory, which outlive its processes."""
+
+    def __init__(self, cluster, name):
+        self.cluster = cluster
+        self.name = name
+        self.directory = cluster.path / name
+        self.peer_port = cluster.reserve_port()
+        self.http_port = cluster.reserve_port()
+        self.address = f"127.0.0.1:{self.http_port}"
+        self.process = None
+
+    def row(self):
+        return (f'{{ name = "{self.name}", host = "127.0.0.1", port = {self.peer_port}, '
+                f'http = "{self.address}" }}')
+
+    def start(self, *options, build=BUILD, **environment):
+        config = self.cluster.path / f"{self.name}.conf"
+        config.write_text(self.cluster.config())
+        self.process = self.cluster.spawn(
+            self.name, build / "runtime/node_runtime", f"--config-file={config}", f"--node={self.name}",
+            f"--data-dir={self.directory}", *options, **environment)
+        return self
+
+    def stop(self):
+        self.process.terminate()
+        assert self.process.wait(TIMEOUT_SECONDS) == 0
+        return self
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+        return self
+
+    def wipe(self):
+        shutil.rmtree(self.kill().directory)
+        return self
+
+    def log(self):
+        return self.cluster.log(self.name)
+
+    def connect(self, identity="admin"):
+        """Returns an HTTP connection. `identity` names a certificate in certs/; None presents none."""
+        if not self.cluster.tls:
+            return http.client.HTTPConnection(self.address, timeout=TIMEOUT_SECONDS)
+        context = self.cluster.tls_context(identity)
+        return http.client.HTTPSConnection(self.address, timeout=TIMEOUT_SECONDS, context=context)
+
+    def request(self, method, path, body=None, headers=None, identity="admin"):
+        """Sends one request. A dictionary as `body` is sent as JSON."""
+        content = json.dumps(body) if isinstance(body, dict) else body
+        with contextlib.closing(self.connect(identity)) as connection:
+            connection.request(method, path, content, headers or {})
+            response = connection.getresponse()
+            return Response(response.status, response.headers, response.read())
+
+    def ok(self, method, path, *arguments, **options):
+        response = self.request(method, path, *arguments, **options)
+        assert response.status == 200, f"{self.name}: {path}: {response.status} {response.body[:300]}"
+        return response
+
+    def wait_until_ready(self):
+        wait_until(f"{self.name} to be ready", lambda: self.request("GET", "/readyz").status == 200)
+        return self
+
+
+class Cluster(contextlib.ExitStack):
+    """Use in a `with` block: it ends all processes, and prints their logs if the block fails."""
+
+    def __init__(self, size=3, protocol="mencius", settings="", tls=True):
+        super().__init__()
+        self.protocol = protocol
+        self.settings = settings
+        self.tls = tls
+        self.path = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-")))
+        self.push(self.print_logs_on_failure)
+        self.nodes = [Node(self, f"n{number}") for number in range(1, size + 1)]
+        if tls:
+            self.run_cert("init", "demo", *(node.name for node in self.nodes))
+
+    def run_cert(self, *arguments):
+        subprocess.check_output([BUILD / "runtime/quorate", "cert", *arguments], cwd=self.path)
+
+    def tls_context(self, identity):
+        context = ssl.create_default_context(cafile=self.path / "certs/ca.pem")
+        if identity:
+            context.load_cert_chain(self.path / f"certs/{identity}.pem", self.path / f"certs/{identity}.key")
+        return context
+
+    def config(self):
+        tls = 'tls { ca = "certs/ca.pem", certificate = "certs/{node}.pem", key = "certs/{node}.key" }'
+        rows = ",\n".join(node.row() for node in self.nodes)
+        return (f'cluster {{\nname = "demo"\nprotocol = "{self.protocol}"\n{self.settings}\n'
+                f'nodes = [{rows}]\n{tls if self.tls else ""}\n}}\n')
+
+    def start(self, *options, **settings):
+        """Starts all nodes and returns them once they are ready."""
+        for node in self.nodes:
+            node.start(*options, **settings)
+        return [node.wait_until_ready() for node in self.nodes]
+
+    def add_node(self):
+        """Returns a new node, not yet started, which config files list from now on."""
+        node = Node(self, f"n{len(self.nodes) + 1}")
+        self.nodes.append(node)
+        if self.tls:
+            self.run_cert("node", "demo", node.name)
+        return node
+
+    def client_environment(self):
+        settings = {"QUORATE_ENDPOINTS": ",".join(node.address for node in self.nodes)}
+        return settings | ({"QUORATE_CURL_CONF": str(self.path / "certs/curl.conf")} if self.tls else {})
+
+    def cli(self, *arguments, stdin=b"", build=BUILD, **environment):
+        """Runs `quorate` as the administrator and returns the completed process."""
+        return subprocess.run([build / "runtime/quorate", *arguments], cwd=self.path, input=stdin,
+                              capture_output=True, timeout=TIMEOUT_SECONDS,
+                              env=os.environ | self.client_environment() | environment)
+
+    def spawn(self, name, *command, **environment):
+        """Starts a process that appends its output to the log `name`."""
+        with open(self.path / f"{name}.log", "a") as log:
+            process = subprocess.Popen(command, cwd=self.path, stdin=subprocess.DEVNULL, stdout=log,
+                                       stderr=log, env=os.environ | environment)
+        self.callback(process.wait)
+        self.callback(process.kill)
+        return process
+
+    def log(self, name):
+        return (self.path / f"{name}.log").read_text(errors="replace")
+
+    def reserve_port(self):
+        """A bound socket that never listens reserves the port across restarts of its node."""
+        reservation = self.enter_context(socket.socket())
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        return reservation.getsockname()[1]
+
+    def print_logs_on_failure(self, failure, *_):
+        if failure and not issubclass(failure, unittest.SkipTest):
+            for path in sorted(self.path.glob("*.log")):
+                print(f"--- {path.name}\n{self.log(path.stem)[-3000:]}")
