@@ -92,6 +92,8 @@ struct edge_backend {
   bool services = false;
   /// Optional: why this cluster does not support the route with this path pattern.
   std::function<status(std::string_view path)> check_route = {};
+  /// Optional, used instead of `snapshot`: it also completes `head`, of which the caller sets `current`.
+  std::function<std::function<bool(std::string&)>(wire::SnapshotHead& head)> backup = {};
 };
 
 }  // namespace quorate

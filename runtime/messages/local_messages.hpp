@@ -107,6 +107,7 @@ QUORATE_LOCAL_MESSAGE(founded, node)
 struct not_founded {
   static constexpr std::string_view name = "not_founded";
   std::string reason;
+  bool fenced = false;  ///< it had a cluster, and has stopped serving
 };
 QUORATE_LOCAL_MESSAGE(not_founded, node)
 
@@ -159,6 +160,7 @@ struct cluster_wish {
     level,     ///< what may stand in the log from then on, which all members' programs have to speak
     relieve,  ///< the member called `node.name` has been away for long: the standby `names[0]` takes its place
     follow,   ///< `node` follows the log and has no vote
+    look_up,  ///< changes nothing: reports on the accepted change with the ID `node.name` (change_status.hpp)
   };
   kind what = kind::add;
   member node = {};

@@ -25,6 +25,7 @@ constexpr duration kept_for = 600s;         // a wish whose node never catches u
 constexpr duration left_behind_after = 2s;  // longer than a change takes once its node has caught up
 constexpr unsigned left_behind_doublings = 5;
 constexpr std::size_t wishes_max = 64;
+constexpr std::size_t results_max = 256;
 
 const wire::Member* find(const wire::Epoch& record, const std::string& name) {
   for (const auto& m : record.members())
@@ -56,6 +57,16 @@ failure no_other_disk(const std::string& name) {
 
 failure not_following(const std::string& name) {
   return {errc::not_following, name + " has not requested to join: start it with --join"};
+}
+
+std::string request_text(const cluster_wish& what) {
+  constexpr std::string_view verbs[] = {"add ",   "remove ",  "replace ", "members ", "protocol ",
+                                        "level ", "relieve ", "follow ",  "look up "};
+  return std::string{verbs[static_cast<std::size_t>(what.what)]} +
+         (what.what == cluster_wish::kind::members    ? listed(what.names)
+          : what.what == cluster_wish::kind::protocol ? what.protocol
+          : what.what == cluster_wish::kind::level    ? std::to_string(what.level)
+                                                      : what.node.name);
 }
 
 }  // namespace
@@ -154,30 +165,48 @@ void change_desk::enter(wish& w, stage next, time_point now, std::string detail)
 }
 
 void change_desk::reply(wish& w, errc code, const std::string& text, steps& out) const {
+  if (code != errc::ok)
+    w.failed = failure{code, text};
   if (!std::exchange(w.replied, true))
     out.replies.list.push_back({w.asked.id, code, payload{text}});
 }
 
-void change_desk::reply_stage(wish& w, const wire::Epoch& record, steps& out) const {
+void change_desk::reply_stage(wish& w, const wire::Epoch& record, steps& out) {
+  const auto continues = w.at != stage::closed && !w.replied;
+  if (continues && w.id.empty())
+    w.id =
+        std::to_string(self_.value) + "-" + std::to_string(boot_.value) + "-" + std::to_string(++accepted_);
   reply(w, errc::ok,
-        std::string{to_string(w.at)} + (w.detail.empty() ? "" : " " + w.detail) + "\n" +
-            record.SerializeAsString(),
+        std::string{to_string(w.at)} + (w.detail.empty() ? "" : " " + w.detail) +
+            (continues ? "\t" + w.id : "") + "\n" + record.SerializeAsString(),
         out);
+}
+
+void change_desk::keep_result(const wish& w, steps& out) {
+  if (w.id.empty())
+    return;
+  const auto result = w.failed.value_or(failure{});
+  results_.push_back(
+      {w.id, request_text(w.asked.what), std::string{to_string(w.at)}, result.code, result.message});
+  if (w.failed)
+    out.warnings.push_back("change " + w.id + " (" + results_.back().request + ") failed: " + result.message);
+  if (results_.size() > results_max)
+    results_.pop_front();
+}
+
+std::optional<change_status> change_desk::look_up(std::string_view id) const {
+  if (const auto w = std::ranges::find(wishes_, id, &wish::id); !id.empty() && w != wishes_.end())
+    return change_status{w->id, request_text(w->asked.what), std::string{to_string(w->at)}, std::nullopt,
+                         w->detail};
+  const auto result = std::ranges::find(results_, id, &change_status::id);
+  return result == results_.end() ? std::nullopt : std::optional{*result};
 }
 
 std::vector<std::string> change_desk::under_way() const {
   std::vector<std::string> out;
-  for (const auto& w : wishes_) {
-    const auto& what = w.asked.what;
-    constexpr std::string_view verbs[] = {"add ",      "remove ", "replace ", "members ",
-                                          "protocol ", "level ",  "relieve ", "follow "};
-    out.push_back(std::string{verbs[static_cast<std::size_t>(what.what)]} +
-                  (what.what == cluster_wish::kind::members    ? listed(what.names)
-                   : what.what == cluster_wish::kind::protocol ? what.protocol
-                   : what.what == cluster_wish::kind::level    ? std::to_string(what.level)
-                                                               : what.node.name) +
-                  ": " + std::string{to_string(w.at)} + (w.detail.empty() ? "" : ", " + w.detail));
-  }
+  for (const auto& w : wishes_)
+    out.push_back(request_text(w.asked.what) + ": " + std::string{to_string(w.at)} +
+                  (w.detail.empty() ? "" : ", " + w.detail));
   return out;
 }
 
@@ -293,6 +322,8 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
     if (find_disk(record, what.node.disk) == nullptr)
       p.newcomer = what.node;
     return p;
+  case cluster_wish::kind::look_up:
+    break;
   }
   return failure{errc::no_such_node, "unknown node " + what.node.name + "; members are " + names_of(record)};
 }
@@ -493,7 +524,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     if (!answers.value_or(false)) {
       if (answers)
         reply(w, errc::not_following, no_other_disk(w.asked.what.node.name).message, out);
-      return w.replied;
+      return w.failed.has_value();
     }
   }
   if (is_so) {
@@ -522,7 +553,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   }
   if (p.newcomer && w.asked.what.what == cluster_wish::kind::replace && !w.asked.what.force &&
       !holder_is_gone(w, p, around, out))
-    return w.replied;
+    return w.failed.has_value();
   w.seated = w.seated || !p.newcomer;
   if (p.dismissed)
     removed_.insert(w.asked.what.node.name);
@@ -553,7 +584,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
         enter(w, stage::catching_up, around.now, name_in(record, id) + " has not responded yet");
         return false;
       }
-      if (durable.value + caught_up_within >= around.next.value)
+      if (w.joiners[id].caught_up(durable, around.next, around.now) &&
+          durable.value + caught_up_within >= around.next.value)
         continue;
       enter(w, stage::catching_up, around.now,
             name_in(record, id) + " is " + std::to_string(around.next.value - durable.value) +
@@ -561,7 +593,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return false;
     }
     if (!w.asked.what.force && !ask_members(w, p, around, out))
-      return w.replied && w.at == stage::asking && around.now - w.began >= answer_within;
+      return w.failed.has_value();
     for (const auto& [id, answer] : w.answers)
       if (!answer.cannot().empty()) {
         reply(w, errc::not_spoken, name_in(record, id) + " " + answer.cannot(), out);
@@ -598,6 +630,8 @@ change_desk::steps change_desk::turn(const surroundings& around) {
     const auto answered = std::ranges::find(wishes_, true, &wish::replied);
     if (answered == wishes_.end())
       break;
+    reply(*answered, errc::unknown_outcome, "dropped for newer reconfigurations; check GET /cluster", out);
+    keep_result(*answered, out);
     wishes_.erase(answered);
   }
   if (wishes_.size() > wishes_max) {
@@ -609,7 +643,13 @@ change_desk::steps change_desk::turn(const surroundings& around) {
     auto ended = move(*w, around, out);
     if (!ended && around.now >= w->deadline)
       reply_stage(*w, around.record, out);
-    ended = ended || around.now - w->since > kept_for;
+    if (!ended && around.now - w->since > kept_for) {
+      reply(*w, w->at == stage::catching_up ? errc::not_caught_up : errc::unknown_outcome,
+            "no progress for 10 minutes; check GET /cluster and retry", out);
+      ended = true;
+    }
+    if (ended)
+      keep_result(*w, out);
     if (w->at != before && w->at != stage::asking)
       out.notes.push_back("reconfiguration is " + std::string{to_string(w->at)} +
                           (w->detail.empty() ? "" : ": " + w->detail));

@@ -5,9 +5,12 @@
 #include "actors/command.hpp"
 #include "actors/messages.pb.h"
 #include "actors/traffic.hpp"
+#include "runtime/messages/change_status.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/replica/catch_up_rounds.hpp"
 #include "runtime/replica/peer_progress.hpp"
 
+#include <deque>
 #include <list>
 #include <map>
 #include <set>
@@ -56,6 +59,7 @@ public:
     std::vector<question> questions;
     client_replies replies;
     std::vector<std::string> notes;
+    std::vector<std::string> warnings = {};
   };
 
   void ask(const change_request& request, time_point now);
@@ -72,6 +76,8 @@ public:
   [[nodiscard]] bool idle() const { return wishes_.empty() && !outdated_ && joining_.empty(); }
   /// A sentence for each change under way.
   [[nodiscard]] std::vector<std::string> under_way() const;
+  /// The change that was accepted under this ID, if it is running or among the latest results.
+  [[nodiscard]] std::optional<change_status> look_up(std::string_view id) const;
 
 private:
   struct wish {
@@ -93,6 +99,9 @@ private:
     std::optional<time_point> doubted;  ///< when whoever is to be replaced was asked whether it is there
     unsigned round = 0;                 ///< of questions: only answers to one and the same count together
     std::map<std::uint32_t, wire::Applied> answers;
+    std::map<std::uint32_t, catch_up_rounds> joiners;
+    std::string id;  ///< given when the change is accepted before it has finished
+    status failed;
   };
   /// What is to be: or why it cannot.
   struct plan {
@@ -121,7 +130,9 @@ private:
   void adopt_left_behind(const surroundings& around);
   void enter(wish& w, stage next, time_point now, std::string detail = {});
   void reply(wish& w, errc code, const std::string& text, steps& out) const;
-  void reply_stage(wish& w, const wire::Epoch& record, steps& out) const;
+  void reply_stage(wish& w, const wire::Epoch& record, steps& out);
+  /// Keeps the result of a change that has ended, for clients that were told it had been accepted.
+  void keep_result(const wish& w, steps& out);
   [[nodiscard]] const member* find_blank(const std::string& name, time_point now) const;
 
   node_id self_;
@@ -143,6 +154,8 @@ private:
       blanks_;                      ///< nodes without a cluster that were heard, by name
   std::set<std::string> replaced_;  ///< names that another disk has had
   std::set<std::string> removed_;
+  std::uint64_t accepted_ = 0;
+  std::deque<change_status> results_;  ///< oldest first
 };
 
 [[nodiscard]] std::string_view to_string(change_desk::stage stage);

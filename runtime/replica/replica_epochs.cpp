@@ -311,6 +311,11 @@ void replica::on(node_id, const stepped_aside& msg, out& o) {
 void replica::on(node_id, const change_requests& msg, out& o) {
   client_replies refused;
   for (const auto& one : msg.list) {
+    if (one.what.what == cluster_wish::kind::look_up) {
+      const auto found = desk_.look_up(one.what.node.name);
+      refused.list.push_back({one.id, errc::ok, payload{found ? found->encode() : ""}});
+      continue;
+    }
     // Whoever begins an epoch with options that do not go ends with it, at every start: also where nobody else is asked.
     const auto& known = setup_.seat.protocols;
     const auto is_known = known.empty() || std::ranges::find(known, one.what.protocol) != known.end();
@@ -333,6 +338,8 @@ void replica::serve_desk(out& o) {
   auto steps = desk_.turn({executor_.record(), closed_below_, next(), peers_, o.now()});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
+  for (const auto& line : steps.warnings)
+    o.note(severity::warning, line);
   propose fresh;
   for (auto& planned : steps.commands) {
     auto c = as_ordered(std::move(planned));

@@ -6,6 +6,7 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/change_body.hpp"
+#include "runtime/messages/change_status.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -110,24 +111,38 @@ page_result get_welcome(const page_request& asked, const edge_backend& backend) 
   return answer;
 }
 
-page_result get_snapshot(const page_request&, const edge_backend& backend) {
-  // A cluster that was begun with it would go on with what is wrong.
-  if (const auto health = backend.health(); !health.ok && health.why == errc::state_differs)
-    return error_answer(health.why, health.reason);
-  http_answer answer;
-  answer.type = "application/octet-stream";
-  if (backend.snapshot)
-    answer.pieces = backend.snapshot();
-  if (!answer.pieces)
-    return error_answer(errc::not_founded, "This node has not joined a cluster yet.");
-  return answer;
+page_result get_change(const page_request& asked, const edge_backend&) {
+  cluster_wish wish;
+  wish.what = cluster_wish::kind::look_up;
+  wish.node.name = asked.name;
+  return wished(asked, std::move(wish));
+}
+
+http_answer change_status_answer(std::string_view body, std::string_view) {
+  const auto change = change_status::decode(body);
+  if (!change)
+    return error_answer(
+        http_error::not_found,
+        "This node has no result for that change. Query the node that accepted it; if that node "
+        "has restarted, check GET /cluster and repeat the request, which is safe.");
+  nlohmann::ordered_json out;
+  out["change"] = change->id;
+  out["status"] = !change->result ? "running" : change->result == errc::ok ? "success" : "failed";
+  out["request"] = change->request;
+  out["state"] = change->state;
+  if (change->result.value_or(errc::ok) != errc::ok)
+    out["error"] = to_string(*change->result);
+  if (!change->message.empty())
+    out["message"] = change->message;
+  return {.body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
 }
 
 http_answer change_answer(std::string_view body, std::string_view) {
-  const auto line = body.substr(0, body.find('\n'));
+  const auto head = body.substr(0, body.find('\n'));
+  const auto line = head.substr(0, head.rfind('\t'));
   wire::Epoch record;
-  if (line.size() == body.size() ||
-      !record.ParseFromArray(body.data() + line.size() + 1, static_cast<int>(body.size() - line.size() - 1)))
+  if (head.size() == body.size() ||
+      !record.ParseFromArray(body.data() + head.size() + 1, static_cast<int>(body.size() - head.size() - 1)))
     return error_answer(http_error::internal, "The node's response cannot be parsed.");
   const auto state = line.substr(0, line.find(' '));
   const auto closed = state == "closed";
@@ -136,6 +151,9 @@ http_answer change_answer(std::string_view body, std::string_view) {
   out["state"] = state;
   if (state.size() < line.size())
     out["detail"] = line.substr(state.size() + 1);
+  const auto id = head.substr(std::min(head.size(), line.size() + 1));
+  if (!id.empty())
+    out["change"] = id;
   out["epoch"] = record.number();
   out["protocol"] = record.protocol();
   out["members"] = nlohmann::ordered_json::array();
@@ -144,8 +162,11 @@ http_answer change_answer(std::string_view body, std::string_view) {
   if (const auto count = record.members_size(); closed && count % 2 == 0)
     out["note"] =
         std::to_string(count) + " members tolerate no more failures than " + std::to_string(count - 1);
-  return {.status = closed ? 200u : 202u,
-          .body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+  http_answer answer{.status = closed ? 200u : 202u,
+                     .body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+  if (!id.empty())
+    answer.fields.add("Location", "/cluster/changes/" + std::string{id});
+  return answer;
 }
 
 }  // namespace quorate::pages

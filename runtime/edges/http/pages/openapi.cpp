@@ -45,6 +45,7 @@ constexpr sentence sentences[] = {
     {http_method::put, "/cluster/level", "Raise the cluster's feature level."},
     {http_method::get, "/cluster/welcome",
      "Get the cluster configuration for a joining node (used by nodes)."},
+    {http_method::get, "/cluster/changes/{name}", "Get the result of a reconfiguration that returned 202."},
     {http_method::get, "/snapshot", "Download a snapshot of the full state."},
     {http_method::put, "/kv/{name}", "Set a key."},
     {http_method::get, "/kv/{name}", "Get the value of a key."},

@@ -27,6 +27,7 @@ constexpr std::array<std::string_view, 4> query_parameters{"service", "consisten
 
 constexpr std::array<std::string_view, 4> change_parameters{"expect", "force", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> welcome_parameters{"disk"};
+constexpr std::array<std::string_view, 3> snapshot_parameters{"consistency", "timeout_ms", "wait"};
 
 constexpr std::array<std::string_view, 5> put_parameters{"ttl_ms", "lease", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> get_parameters{"revision", "consistency", "timeout_ms", "wait"};
@@ -40,7 +41,7 @@ constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
 constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 
-constexpr std::array<http_page, 56> table{{
+constexpr std::array<http_page, 57> table{{
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
     {{get}, "/log", read, log_parameters, get_log, log_answer},
     {{get}, "/log/watch", stream, watch_parameters, watch_log, nullptr, log_events},
@@ -138,7 +139,24 @@ constexpr std::array<http_page, 56> table{{
      nullptr,
      nullptr,
      page_right::joining},
-    {{get}, "/snapshot", at_once, {}, get_snapshot, nullptr, nullptr, nullptr, page_right::admin},
+    {{get},
+     "/cluster/changes/{name}",
+     read,
+     {},
+     get_change,
+     change_status_answer,
+     nullptr,
+     nullptr,
+     page_right::observe},
+    {{get},
+     "/snapshot",
+     read,
+     snapshot_parameters,
+     get_snapshot,
+     bytes_answer,
+     nullptr,
+     nullptr,
+     page_right::admin},
     {{put}, "/kv/{name}", write, put_parameters, put_key, put_key_answer},
     {{get}, "/kv/{name}", read, get_parameters, get_key, get_key_answer},
     {{del}, "/kv/{name}", write, append_parameters, delete_key, delete_key_answer},

@@ -80,6 +80,8 @@ handler put_members;
 handler put_protocol;
 handler put_level;
 answerer change_answer;
+handler get_change;
+answerer change_status_answer;
 handler get_welcome;
 handler get_me;
 handler get_mode;
