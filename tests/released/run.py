@@ -40,6 +40,18 @@ def rewrite_identity(directory: Path, old: bytes, new: bytes) -> None:
     (directory / "identity").write_bytes(text + b"checksum %08x\n" % (crc32c ^ 0xFFFFFFFF))
 
 
+def snapshot_rows(cluster: ArchivedCluster, node: str) -> tuple[bytes, ...]:
+    """Returns the frames of a snapshot without its header, which names the node and the time."""
+    rest = cluster.request(node, "/snapshot?timeout_ms=60000")[1].encode("latin-1").partition(b"\n")[2]
+    frames = []
+    while rest:
+        end = 8 + int.from_bytes(rest[:4], "little")
+        frames.append(rest[8:end])
+        rest = rest[end:]
+    assert len(frames) > 2, frames
+    return tuple(frames[1:])
+
+
 class ReleasedData(unittest.TestCase):
     build: Path
 
@@ -143,9 +155,9 @@ class ReleasedData(unittest.TestCase):
             cluster.join("n4")
             cluster.wait_until(
                 "identical snapshots",
-                lambda: len({cluster.request(node, "/snapshot")[1] for node in cluster.members}) == 1)
+                lambda: len({snapshot_rows(cluster, node) for node in cluster.members}) == 1)
             self.assert_states_agree(cluster)
-            raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 3}')
+            raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 4}')
             self.assertEqual(raised[0], 200, raised)
             self.assert_appends_survive_a_crash(cluster)
             self.assert_states_agree(cluster)

@@ -97,6 +97,11 @@ def check(cluster, old, new):
     cluster.start("n4", new, join="n1")
     cluster.wait_until_ready()
     wait_until("equal states with the joiner", lambda: states_agree(cluster))
+    with load(cluster, MEMBERS, acknowledged), cluster.connect("n2") as request:
+        assert json.loads(request("GET", "/cluster"))["level"] == 3
+        request("PUT", "/cluster/level?timeout_ms=60000", '{"level":4}')
+        assert json.loads(request("GET", "/cluster"))["level"] == 4
+    wait_until("equal states at the new level", lambda: states_agree(cluster))
     assert set(acknowledged) <= set(cluster.cli(old, "n4", "scan", "load-").split())
     for name in watchers:
         wait_until("all events", lambda: set(acknowledged) <= set(cluster.log(name).split()))
