@@ -4,6 +4,7 @@
 #include "actors/members.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
+#include "runtime/edges/http/http_access.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
@@ -111,6 +112,8 @@ void print(const stopped_node& node) {
                                                                                   : "non-voting");
   std::printf("durably applied: all entries below index %llu\n",
               static_cast<unsigned long long>(node.log->stands_at().value));
+  if (const auto why = founding::fence_in(*node.journal->view(lasting_role(founding::kind))); !why.empty())
+    std::puts(why.c_str());
   if (const auto why = node.log->quarantine(); !why.empty())
     std::printf("do NOT recover from this data directory: %s\n", why.c_str());
 }
@@ -141,7 +144,7 @@ status force_new_epoch(const std::string& data_dir) {
   std::printf(
       "\nThe cluster will continue from this data directory alone. Writes that other nodes acknowledged "
       "beyond index %llu will be lost.\n"
-      "If a majority of the other nodes is still running, this creates two separate clusters.\n"
+      "Other nodes that are still running stop serving when they meet this one, but not before.\n"
       "Inspect every data directory with --show first: the one with the highest index is the most complete.\n"
       "To continue, type the cluster's name: ",
       static_cast<unsigned long long>(at.value));
@@ -169,7 +172,7 @@ status force_new_epoch(const std::string& data_dir) {
     return failed;
   if (auto failed = node.use_journal(segment_journal::open(node.disk->journal_path(), database::must_exist)))
     return failed;
-  if (auto failed = node.journal->commit(rows_by_force(next, node.cluster, lineage), true))
+  if (auto failed = node.journal->commit(rows_by_force(next, node.cluster, lineage, wall_clock_ms()), true))
     return failed;
   std::printf(
       "\nDone. Start this node as usual, then add the other nodes again with empty data directories.\n");

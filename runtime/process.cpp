@@ -139,7 +139,8 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     static_cast<void>(sigtimedwait(&signals, nullptr, &most));
   }
   log(severity::info, "node",
-      again              ? "restarting with the node ID that the cluster assigned to this data directory"
+      again && !r.history->fence().empty() ? "stopping all roles; only the status endpoints keep running"
+      : again            ? "restarting with the node ID that the cluster assigned to this data directory"
       : signal == SIGINT ? "stopping: SIGINT"
                          : "stopping: SIGTERM");
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since

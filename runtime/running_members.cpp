@@ -5,14 +5,18 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
+#include "runtime/edges/http/http_access.hpp"
 #include "runtime/joining.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/logging.hpp"
+#include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/machines/services.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/forced_start.hpp"
+#include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "runtime/snapshot_file.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -23,6 +27,8 @@
 #include <cstdlib>
 #include <random>
 #include <set>
+
+#include <unistd.h>
 
 namespace quorate {
 
@@ -185,24 +191,55 @@ status running_node::restore(const std::string& file) {
   log(severity::warning, "node",
       "restoring a single-node cluster from " + file + ", the state at index " + std::to_string(head.next()));
   // What was written after the snapshot is lost: its state machine and the clients' sessions go on as where a majority is.
-  auto rows = rows_by_force(record, cluster, random_number());
+  auto rows = rows_by_force(record, cluster, random_number(), wall_clock_ms());
   rows.push_back({mark, mark + '\0', std::nullopt, true});
   return journal->commit(std::move(rows), true);
 }
 
 std::function<bool(std::string&)> running_node::snapshot() const {
+  wire::SnapshotHead head;
+  return backup(head);
+}
+
+std::function<bool(std::string&)> running_node::backup(wire::SnapshotHead& head) const {
   const auto saved = founding::saved_in(*journal->view(lasting_role(founding::kind)));
   const auto now = state->view();
   const auto applied = now->get(store_keys::applied);
   const auto point = applied ? decode_applied_point(*applied) : std::nullopt;
-  wire::SnapshotHead head;
   const auto record = now->get(store_keys::epoch);
   if (!saved || saved->phase() != wire::Hello::FOUNDED || !point || !record ||
       !head.mutable_epoch()->ParseFromString(*record))
     return {};
   *head.mutable_founding() = saved->founding();
   head.set_next(point->next.value);
+  head.set_node(self.name);
+  head.set_taken_ms(wall_clock_ms());
+  if (spec.machine.starts_with("services"))
+    head.set_revision(
+        kvs::head_of(*view_of_service(std::make_shared<machine_view>(now), key_value_service)).revision);
+  else if (spec.machine == "key_value")
+    head.set_revision(kvs::head_of(machine_view{now}).revision);
   return write_snapshot(now, head);
+}
+
+status running_node::watch_history(transport_setup& setup) {
+  wire::DirectoryPoint start;
+  start.set_boot(disk->boot().value);
+  start.set_nonce(random_number());
+  start.set_commits(journal->durable_commits());
+  history =
+      std::make_shared<history_watch>(journal, start,
+                                      history_watch::hooks{[this](std::vector<journal_op> rows, bool sync) {
+                                                             node->save(std::move(rows), sync);
+                                                           },
+                                                           [this] {
+                                                             again = true;
+                                                             ::kill(::getpid(), SIGUSR2);
+                                                           }});
+  setup.describe_history = std::bind_front(&history_watch::describe, history);
+  setup.check_history = std::bind_front(&history_watch::check, history);
+  lineage = founding::saved_in(*journal->view(lasting_role(founding::kind)))->founding().lineage();
+  return history->begin();
 }
 
 void running_node::know(const wire::Epoch& record) {
@@ -257,6 +294,12 @@ void running_node::know(const wire::Epoch& record) {
 }
 
 void running_node::submit(std::vector<client_request> requests) {
+  if (const auto fence = history->fence(); !fence.empty()) {
+    std::vector<client_reply> refused;
+    for (const auto& r : requests)
+      refused.push_back({r.id, errc::not_founded, payload{fence}});
+    return http->answer(std::move(refused));
+  }
   std::vector<change_request> changes;
   for (auto& r : requests)
     if (r.change)

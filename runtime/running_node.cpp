@@ -15,6 +15,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
+#include "runtime/observe/hexadecimal.hpp"
 #include "runtime/process.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
@@ -256,11 +257,14 @@ status running_node::start() {
           token && all ? all->owner_of(token->number, token->hash, wall_clock_ms()) : std::nullopt;
       return who ? who->name + "#" + std::to_string(who->token) : std::string{};
     });
+  if (auto failed = watch_history(t))
+    return failed;
   network = std::make_unique<transport>(*system, std::move(t));
 
   http_options options;
   options.node = self.name;
   options.restricted = is_restricted(spec, self);
+  options.lineage = lineage == 0 ? "" : hexadecimal(lineage);
   options.connections_max = files.connections;
   options.turned_away_max = files.turned_away;
   options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
@@ -342,6 +346,7 @@ edge_backend running_node::backend() {
   out.submit = [this](std::vector<client_request> requests) { submit(std::move(requests)); };
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
   out.snapshot = [this] { return snapshot(); };
+  out.backup = [this](wire::SnapshotHead& head) { return backup(head); };
   out.services = spec.machine.starts_with("services");
   out.check_route = [this](std::string_view path) {
     return check_route_support(path, spec.machine, [this] {
@@ -400,15 +405,19 @@ void running_node::look_at_files() {
 
 void running_node::stop() {
   // First of all: clients of other nodes, too, would wait for what only this one does.
-  if (node && network)
+  if (node && network && history->fence().empty())
     node->step_aside(step_aside_within);
   if (http)
     http->stop();
   if (network)
     network->stop();
   room.reset();
+  if (history)
+    history->detach();
   if (node)
     node->stop();
+  if (const auto failed = history ? history->finish() : std::nullopt)
+    log(severity::warning, "node", "the peers' histories cannot be saved: " + failed->message);
 }
 
 page_facts running_node::spec_facts() const {
@@ -422,6 +431,7 @@ page_facts running_node::spec_facts() const {
   f.balancer = spec.balancer;
   f.sync = spec.sync;
   f.machine = spec.machine;
+  f.lineage = lineage;
   return f;
 }
 

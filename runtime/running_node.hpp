@@ -4,6 +4,7 @@
 
 #include "runtime/edges/http/http_gateway.hpp"
 #include "runtime/file_budget.hpp"
+#include "runtime/history_watch.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/cluster_page.hpp"
@@ -48,6 +49,8 @@ struct running_node {
   listening_socket for_clients = {};
   std::shared_ptr<segment_journal> journal = {};
   std::shared_ptr<rocks_store> state = {};
+  std::shared_ptr<history_watch> history = {};
+  std::uint64_t lineage = 0;  ///< changes with each restore or forced recovery
   caf::actor_system_config config = {};
   std::unique_ptr<caf::actor_system> system = {};
   std::shared_ptr<quorate::links> links = {};
@@ -95,6 +98,8 @@ struct running_node {
   /// Begins a cluster of this node alone with the state in `file`. \pre nothing is founded on this disk
   status restore(const std::string& file);
   status settle();
+  /// Records this boot, and has the transport compare histories with each peer.
+  status watch_history(transport_setup& setup);
   status start();
   void stop();
   /// Certificates may be others.
@@ -107,6 +112,8 @@ struct running_node {
   [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const;
   /// The state of this moment as a file, piece by piece (snapshot_file.hpp); empty: there is no cluster yet.
   [[nodiscard]] std::function<bool(std::string&)> snapshot() const;
+  /// The same; it completes `head`, of which the caller sets `current`.
+  [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const;
   [[nodiscard]] page_facts facts() const;
 
   // What it says about itself (running_figures.cpp).

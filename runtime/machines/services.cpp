@@ -157,6 +157,13 @@ void services::go_on_from_earlier(machine_state& state) const {
   }
 }
 
+void services::skip_past(machine_state& state, std::uint64_t floor) const {
+  for (const auto& [id, machine] : machines_) {
+    service_state part{id, state};
+    machine->skip_past(part, floor);
+  }
+}
+
 std::vector<machine_clock> services::clocks(const store_view& state) const {
   std::vector<machine_clock> out;
   for (const auto& [id, machine] : machines_)

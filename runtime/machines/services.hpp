@@ -25,6 +25,7 @@ public:
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] std::vector<event_rows> events() const override;
   void go_on_from_earlier(machine_state& state) const override;
+  void skip_past(machine_state& state, std::uint64_t floor) const override;
   [[nodiscard]] std::vector<std::pair<std::string, double>> figures(const store_view& state) const override;
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override;
   [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,

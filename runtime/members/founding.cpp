@@ -17,6 +17,7 @@ namespace {
 
 constexpr timer_tag hello_timer{1};
 constexpr std::string_view key = "f";
+constexpr std::string_view fence_key = "x";
 constexpr std::string_view address_prefix = "a";  // + name: where the node was at the last start
 constexpr std::string_view address_end = "b";
 
@@ -110,6 +111,14 @@ journal_op founding::saved_as(const wire::Hello& welcome) {
           false};
 }
 
+std::string founding::fence_in(const journal_view& saved) {
+  return saved.get(fence_key).value_or("");
+}
+
+journal_op founding::fence_row(const std::string& reason) {
+  return {key_prefix_of(lasting_role(kind)) + std::string{fence_key}, reason, std::nullopt, false};
+}
+
 node_id founding::number_in(const wire::Hello& saved, const std::string& name) {
   if (saved.admitted() != 0)
     return node_id{saved.admitted()};
@@ -131,6 +140,7 @@ void founding::recover(const journal_view& saved) {
   list_ = state->founding();
   admitted_ = state->admitted();
   joined_ = state->epoch();
+  fence_ = fence_in(saved);
   saved.scan(address_prefix, address_end, [&](journal_row&& row) {
     addresses_[row.key.substr(address_prefix.size())] = row.value;
     return true;
@@ -152,6 +162,11 @@ void founding::mind_addresses(out& o) {
 }
 
 void founding::start(out& o) {
+  if (!fence_.empty()) {
+    o.note(severity::error, fence_);
+    o.send(setup_.self, not_founded{fence_, true});
+    return;
+  }
   // Whoever makes a node settles what it runs with first; to run with anything else would tear the state
   // apart.
   if (phase_ != wire::Hello::BLANK)
@@ -334,6 +349,8 @@ void founding::hear_of_founded(const std::string& who, const wire::Founding& lis
 // By name, not by the number in the message's origin: a node whose spec differs may have another one for
 // itself.
 void founding::on(node_id sender, const wire::Hello& msg, out& o) {
+  if (!fence_.empty())
+    return;
   if (phase_ == wire::Hello::FOUNDED)
     return answer(number_of(msg.name()).value_or(sender), msg, o);
   // Somebody is sure that this very disk has a number.

@@ -64,6 +64,11 @@ public:
   /// What a node that joins has on its disk before it starts: a row of this role's, whose answer `welcome` is.
   [[nodiscard]] static journal_op saved_as(const wire::Hello& welcome);
 
+  /// Why this node has stopped serving (history_guard.hpp); empty if it has not. A fenced node starts no other role.
+  [[nodiscard]] static std::string fence_in(const journal_view& saved);
+  /// The row that saves a fence, or lifts it if `reason` is empty.
+  [[nodiscard]] static journal_op fence_row(const std::string& reason);
+
   void recover(const journal_view& saved);
   void start(out& o);
   void on(node_id from, const wire::Hello& msg, out& o);
@@ -101,6 +106,7 @@ private:
   wire::Founding list_;         ///< confirmed or founded
   std::uint32_t admitted_ = 0;  ///< this node's number, where it joined later
   wire::Epoch joined_;          ///< the epoch that it was told of then
+  std::string fence_;
   epoch_view newest_;
   std::map<std::string, std::string> addresses_;  ///< of the last start
   std::map<node_id, disk_id> disks_;

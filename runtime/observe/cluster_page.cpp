@@ -81,6 +81,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["founded"] = board.founded;
   if (!board.founded)
     page["reason"] = board.reason;
+  page["fenced"] = board.fenced;
+  page["lineage"] = hexadecimal(facts.lineage);
   page["protocol"] = board.founded ? board.protocol : facts.protocol;
   const auto* record = board.replica.epoch.get();
   page["epoch"] = record == nullptr ? 0 : record->number();
@@ -145,6 +147,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
 }
 
 health_state health_of(const status_board::contents& board, node_id self) {
+  if (board.fenced)
+    return {false, board.reason, errc::not_founded};
   if (!board.founded)
     return {false, "this node has not joined a cluster yet: " + board.reason, errc::not_founded};
   if (!board.replica.quarantine.empty())

@@ -32,6 +32,7 @@ struct page_facts {
   };
   std::map<node_id, link_stats> links;
   std::map<node_id, std::string> names;
+  std::uint64_t lineage = 0;  ///< changes with each restore or forced recovery
 };
 
 /// The text of a JSON object.

@@ -17,6 +17,7 @@ public:
   struct contents {
     bool founded = false;
     std::string reason = "this node is starting";  ///< why it has no cluster, while it has none
+    bool fenced = false;                           ///< `reason` says why it has stopped serving
     std::string protocol;
     std::vector<member> members;
     connectivity peers;

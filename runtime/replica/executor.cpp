@@ -73,7 +73,10 @@ status executor::force(const wire::Epoch& record) {
     writes.erase_range(std::string{of_clients}, store_keys::end_of(of_clients));
   const machine_view below{store_};
   batch_state state{&below};
-  machine_.go_on_from_earlier(state);
+  if (record.level() >= 4)
+    machine_.skip_past(state, record.numbers_from());
+  else
+    machine_.go_on_from_earlier(state);
   state.keep(writes, store_keys::machine);
   if (auto failed = store_.write(writes, point_.next))
     return failed;

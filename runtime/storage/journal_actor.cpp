@@ -19,10 +19,9 @@ struct writer {
     end_with_exceptions(self_, setup_.fatal, name);
     return {[this](journal_write& msg) {
       std::move(msg.ops.begin(), msg.ops.end(), std::back_inserter(ops_));
-      if (msg.sync) {
-        sync_ = true;
+      sync_ = sync_ || msg.sync;
+      if (msg.sync && msg.role)
         waiting_.emplace_back(msg.role, msg.ticket);
-      }
       // Whatever waits in the mailbox shares the sync: that is the group commit.
       if (self_->mailbox().empty() || ops_.size() >= ops_per_commit)
         commit();

@@ -292,7 +292,8 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
   }
   if (!failed_ && sync) {
     failed_ = sync_head();
-    synced_ = next_seq_;
+    if (!failed_)
+      synced_ = next_seq_;
   }
   count();
   return failed_;

@@ -52,6 +52,8 @@ public:
   /// How long the one under way has waited; 0: there is none. From any thread.
   [[nodiscard]] duration syncing_for() const;
   [[nodiscard]] std::uint64_t written_bytes() const { return written_.load(std::memory_order_relaxed); }
+  /// Grows with every commit that becomes durable, and never goes back, also across restarts. From any thread.
+  [[nodiscard]] std::uint64_t durable_commits() const { return synced_; }
   /// Where the next commit goes. Not while another thread commits.
   [[nodiscard]] std::pair<std::filesystem::path, std::size_t> tail() const {
     return {head_->path(), head_->end()};
@@ -107,8 +109,8 @@ private:
   segment_directory directory_;
   file head_;
   std::uint64_t next_seq_ = 1;
-  std::uint64_t synced_ = 1;  ///< records below this are durable
-  std::uint64_t oldest_ = 1;  ///< generations below this were given up
+  std::atomic<std::uint64_t> synced_ = 1;  ///< records below this are durable
+  std::uint64_t oldest_ = 1;               ///< generations below this were given up
   std::string buffer_;
   bool replaying_ = false;
   std::atomic<std::size_t> batches_count_ = 0;

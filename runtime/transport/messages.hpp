@@ -26,6 +26,8 @@ struct peer_hello {
   caf::strong_actor_ptr handshake;
   bool answer = false;            ///< this answers a hello
   std::uint32_t version_max = 0;  ///< the sender supports `version` up to this; 0: only `version`
+  std::string history = {};       ///< see transport_setup::describe_history; release 4716c50 sends none
+  bool refused = false;  ///< the sender refuses the receiver because of the histories; expects no answer
 };
 
 /// The actors of the sender's roles: all of them after the hello, later ones as they start.
@@ -73,10 +75,12 @@ bool inspect(Inspector& f, role_address& x) {
 }
 template <class Inspector>
 bool inspect(Inspector& f, peer_hello& x) {
-  return inspect_extended(f, x, f.field("version_max", x.version_max), f.field("version", x.version),
-                          f.field("cluster", x.cluster), f.field("name", x.name), f.field("disk", x.disk),
-                          f.field("boot", x.boot), f.field("peer_handshake", x.handshake),
-                          f.field("answer", x.answer));
+  return inspect_extended(f, x,
+                          std::tuple{f.field("version_max", x.version_max), f.field("history", x.history),
+                                     f.field("refused", x.refused)},
+                          f.field("version", x.version), f.field("cluster", x.cluster),
+                          f.field("name", x.name), f.field("disk", x.disk), f.field("boot", x.boot),
+                          f.field("peer_handshake", x.handshake), f.field("answer", x.answer));
 }
 template <class Inspector>
 bool inspect(Inspector& f, peer_roles& x) {

@@ -55,7 +55,7 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
         if (const auto service = shared_->setup.links->own().find(lasting_role(role_kind::client_service)))
           enqueue(self_, service, std::move(hello));
       },
-      [this](const peer_dialled& msg) { send_hello(msg.handshake, false); },
+      [this](const peer_dialled& msg) { send_hello(msg.handshake, disk_id{}, false); },
       [this](const peer_published& msg) {
         if (!msg.handle) {
           roles_.erase(msg.address);
@@ -79,11 +79,13 @@ std::vector<node_id> peer_handshake::connected_as(std::string_view name, boot_id
   return out;
 }
 
-void peer_handshake::send_hello(const caf::strong_actor_ptr& handshake, bool answer) {
+void peer_handshake::send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer,
+                                bool refused) {
   const auto& s = shared_->setup;
   enqueue(self_, handshake,
           peer_hello{s.versions.oldest, s.cluster, s.self.name, s.disk, s.boot,
-                     caf::actor_cast<caf::strong_actor_ptr>(self_), answer, s.versions.newest});
+                     caf::actor_cast<caf::strong_actor_ptr>(self_), answer, s.versions.newest,
+                     s.describe_history ? s.describe_history(peer) : "", refused});
 }
 
 void peer_handshake::send_roles(const caf::strong_actor_ptr& handshake,
@@ -115,6 +117,15 @@ void peer_handshake::on(const peer_hello& msg) {
   if (msg.cluster != s.cluster)
     return refuse(msg, "it belongs to cluster \"" + msg.cluster + "\", but this node belongs to \"" +
                            s.cluster + "\"");
+  if (s.check_history && !msg.history.empty())
+    if (const auto why = s.check_history(msg.name, msg.disk, msg.history); !why.empty()) {
+      // The peer needs our history to draw its own conclusion.
+      if (!msg.refused)
+        send_hello(msg.handshake, msg.disk, true, true);
+      return refuse(msg, why);
+    }
+  if (msg.refused)
+    return;
   if (!expected)
     return refuse(
         msg, "it is not in this node's config file (cluster.nodes) and has not joined; start it with --join");
@@ -145,7 +156,7 @@ void peer_handshake::on(const peer_hello& msg) {
                                            std::to_string(*version));
   }
   if (!msg.answer)
-    send_hello(msg.handshake, true);
+    send_hello(msg.handshake, msg.disk, true);
   if (fresh || !msg.answer)
     send_roles(msg.handshake, {roles_.begin(), roles_.end()});
   shared_->set_connected(node, true);
@@ -180,7 +191,7 @@ void peer_handshake::tick() {
   if (since_hello_ >= hello_every) {
     since_hello_ = {};
     for (const auto& [node, p] : peers_) {
-      send_hello(p.handshake, true);
+      send_hello(p.handshake, p.disk, true);
       send_roles(p.handshake, {roles_.begin(), roles_.end()});
     }
   }

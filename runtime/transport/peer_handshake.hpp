@@ -87,7 +87,7 @@ private:
 
   void on(const peer_hello& msg);
   void on(const peer_roles& msg);
-  void send_hello(const caf::strong_actor_ptr& handshake, bool answer);
+  void send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer, bool refused = false);
   void send_roles(const caf::strong_actor_ptr& handshake,
                   std::vector<std::pair<role_address, caf::strong_actor_ptr>> list);
   void acknowledge(node_id node);

@@ -48,6 +48,11 @@ struct transport_setup {
   std::function<void(const std::string& message)> fatal;
   stream_factory streams = plain_streams;  ///< over the connections to other nodes
   version_range versions = peer_versions;  ///< tests simulate other releases
+  /// Optional: this node's history, for the hello to the node with the given disk (0 if it is unknown).
+  std::function<std::string(disk_id peer)> describe_history = {};
+  /// With `describe_history`: returns why a peer with this history is refused, or an empty string.
+  std::function<std::string(const std::string& name, disk_id peer, const std::string& history)>
+      check_history = {};
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.

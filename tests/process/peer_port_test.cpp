@@ -438,10 +438,10 @@ TEST_CASE("a data directory that was put back from an old copy does not vote") {
   fs::remove_all(cluster.data(1));
   fs::copy(copy, cluster.data(1), fs::copy_options::recursive);
   cluster.launch(1);
-  const std::string line =
-      R"(refused a connection from "n1": it reports boot 2 of its data directory, but boot 3)";
+  const std::string line = R"(refused a connection from "n1": its data directory is an old copy)";
   REQUIRE(cluster.wait_log(2, line));
   REQUIRE(cluster.wait_log(3, line));
+  REQUIRE(cluster.wait_log(1, "this node has stopped serving because its data directory is an old copy"));
   std::this_thread::sleep_for(3s);
   CHECK(cluster.log_lines(2, line).size() == 1);
   CHECK_FALSE(cluster.healthy(1));

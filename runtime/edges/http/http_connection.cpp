@@ -325,6 +325,8 @@ void http_connection::collect_answers() {
     loop_.count_answer(next.page, next.ready->status, now - next.began);
     if (now - next.began >= loop_.options().slow_request || (next.trace && next.trace->sampled))
       report(next, now);
+    if (const auto& lineage = loop_.options().lineage; !lineage.empty())
+      next.ready->fields.add("X-Quorate-Lineage", lineage);
     output_.put(std::move(*next.ready), {next.close, next.head_only, next.say_keep_alive, loop_.date()},
                 std::move(next.lease), next.due);
   }

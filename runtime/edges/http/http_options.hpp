@@ -50,6 +50,7 @@ struct http_options {
   std::chrono::milliseconds linger_timeout{1'000};  ///< after the last answer, for the client to close
   std::chrono::milliseconds drain_timeout{3'000};   ///< on stop, for requests in flight
   bool restricted = false;                          ///< see restricted_mode.hpp
+  std::string lineage = {};  ///< sent with every response once the cluster has been restored or recovered
 };
 
 }  // namespace quorate

@@ -303,9 +303,9 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
   all.finish();
 }
 
-void key_value::go_on_from_earlier(machine_state& state) const {
+void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
   auto h = head_of(state);
-  h.revision += lost_revisions;
+  h.revision = floor > h.revision ? floor : h.revision + lost_revisions;
   h.compacted = h.revision;
   h.sweeping = 1;
   // Somebody may have renewed them since.

@@ -22,7 +22,8 @@ public:
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] std::vector<event_rows> events() const override;
-  void go_on_from_earlier(machine_state& state) const override;
+  void go_on_from_earlier(machine_state& state) const override { skip_past(state, 0); }
+  void skip_past(machine_state& state, std::uint64_t floor) const override;
   [[nodiscard]] std::vector<std::pair<std::string, double>> figures(const store_view& state) const override;
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override;
   [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,

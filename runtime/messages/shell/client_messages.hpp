@@ -127,13 +127,14 @@ struct client_wake {};
 
 template <class Inspector>
 bool inspect(Inspector& f, client_hello& x) {
-  return inspect_extended(f, x, f.field("version_max", x.version_max), f.field("version", x.version),
-                          f.field("cluster", x.cluster), f.field("client", x.client),
-                          f.field("attempt", x.attempt), f.field("answerer", x.answerer));
+  return inspect_extended(f, x, std::tuple{f.field("version_max", x.version_max)},
+                          f.field("version", x.version), f.field("cluster", x.cluster),
+                          f.field("client", x.client), f.field("attempt", x.attempt),
+                          f.field("answerer", x.answerer));
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_welcome& x) {
-  return inspect_extended(f, x, f.field("version", x.version), f.field("attempt", x.attempt),
+  return inspect_extended(f, x, std::tuple{f.field("version", x.version)}, f.field("attempt", x.attempt),
                           f.field("node", x.node), f.field("boot", x.boot),
                           f.field("client_service", x.service));
 }

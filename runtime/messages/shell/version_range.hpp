@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <type_traits>
 
 namespace quorate {
@@ -35,15 +36,19 @@ struct version_range {
   }
 };
 
-/// Inspects a message whose last field, `appended`, was added after a release. CAF ignores bytes that follow a message,
-/// so older programs can read it; in their messages the field is absent and keeps its default.
+/// Inspects a message whose last fields, `appended`, were added after a release. CAF ignores bytes that follow a message,
+/// so older programs can read it; in their messages these fields are absent and keep their defaults.
 /// \pre the message is the last value in its frame
-template <class Inspector, class Message, class Appended, class... Fields>
-bool inspect_extended(Inspector& f, Message& message, Appended appended, Fields... fields) {
-  if constexpr (std::is_same_v<Inspector, caf::binary_deserializer>)
-    return f.object(message).fields(fields...) && (f.remaining() == 0 || appended(f));
-  else
-    return f.object(message).fields(fields..., appended);
+template <class Inspector, class Message, class... Appended, class... Fields>
+bool inspect_extended(Inspector& f, Message& message, std::tuple<Appended...> appended, Fields... fields) {
+  return std::apply(
+      [&](auto&... later) {
+        if constexpr (std::is_same_v<Inspector, caf::binary_deserializer>)
+          return f.object(message).fields(fields...) && ((f.remaining() == 0 || later(f)) && ...);
+        else
+          return f.object(message).fields(fields..., later...);
+      },
+      appended);
 }
 
 }  // namespace quorate

@@ -115,7 +115,10 @@ struct node_state : role_runner {
           tell_members(msg.record);
         },
         [this](const origin&, const not_founded& msg) {
-          parts_.board->set([&](auto& board) { board.reason = msg.reason; });
+          parts_.board->set([&](auto& board) {
+            board.reason = msg.reason;
+            board.fenced = msg.fenced;
+          });
         },
         [this](const origin&, const connectivity& msg) {
           if (!msg.traced.empty() && parts_.traced)
@@ -403,6 +406,10 @@ void node_host::tell_room(disk_level level) {
   // Before there is a cluster nobody needs to know; it is told again.
   if (const auto handle = environment_->links->own().find(lasting_role(role_kind::membership)))
     caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, disk_room{level});
+}
+
+void node_host::save(std::vector<journal_op> rows, bool sync) {
+  caf::anon_send(environment_->journal, journal_write{std::move(rows), sync, 0, nullptr});
 }
 
 void node_host::subscribe(feed_subscribe request) {

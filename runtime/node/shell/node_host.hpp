@@ -81,6 +81,8 @@ public:
   void set_trace(bool on) { environment_->trace = on; }
   /// How much room there is on this node's disks. From any thread.
   void tell_room(disk_level level);
+  /// Queues rows for the journal, without waiting for them. From any thread.
+  void save(std::vector<journal_op> rows, bool sync);
   [[nodiscard]] status_board::contents figures() const { return board_->get(); }
   /// Has others take over what only this node does for them, before it stops; returns when that is done, at the latest
   /// after `within`. From any thread but the scheduler's.

@@ -24,6 +24,9 @@ public:
   [[nodiscard]] std::string_view name() const override { return whole_->name(); }
   [[nodiscard]] std::vector<event_rows> events() const override { return whole_->events(); }
   void go_on_from_earlier(machine_state& state) const override { whole_->go_on_from_earlier(state); }
+  void skip_past(machine_state& state, std::uint64_t floor) const override {
+    whole_->skip_past(state, floor);
+  }
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override {
     return whole_->clocks(state);
   }

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Operator mistakes around backups and recovery neither split a cluster nor roll it back."""
+import shutil
+import subprocess
+import unittest
+
+from cluster import BUILD, Cluster, wait_until
+
+
+def wait_until_fenced(node, cause):
+    wait_until(f"{node.name} to stop serving", lambda: node.request("GET", "/cluster").json().get("fenced"))
+    for response in (node.request("GET", "/readyz"), node.request("PUT", "/kv/k", "refused"),
+                     node.request("GET", "/kv/k?consistency=local")):
+        assert response.status == 503 and cause in response.body.decode(), response.body
+
+
+def force_new_epoch(node):
+    subprocess.run([BUILD / "runtime/node_runtime", "--force-new-epoch", f"--data-dir={node.directory}"],
+                   input=b"demo\n", check=True, capture_output=True)
+
+
+def put(node, value):
+    return node.ok("PUT", "/kv/k?wait=true&timeout_ms=60000", value).json()["revision"]
+
+
+class RecoveryTest(unittest.TestCase):
+    def test_an_old_copy_never_votes_and_is_replaced(self):
+        with Cluster() as cluster:
+            n1, n2, n3 = cluster.start()
+            put(n1, "old")
+            shutil.copytree(n2.stop().directory, cluster.path / "copy")
+            n2.start().wait_until_ready()
+            wait_until("n3 to see the restart", lambda: "connected to n2 (boot 2)" in n3.log())
+            n3.stop()
+            put(n1, "acknowledged")
+            n1.kill()
+            shutil.move(cluster.path / "copy", n2.wipe().directory)
+            n2.start()
+            n3.start()
+            wait_until_fenced(n2, "old copy")
+            self.assertNotEqual(n3.request("GET", "/kv/k?timeout_ms=300").status, 200)
+
+            # The fence needs no witness after a restart.
+            n3.kill()
+            n2.kill().start()
+            wait_until_fenced(n2, "old copy")
+
+            for node in (n1, n2.wipe(), n3):
+                node.start()
+            wait_until("the replacement", lambda: n1.request("POST", "/cluster/nodes/n2/replace").status == 200)
+            self.assertEqual(n2.wait_until_ready().ok("GET", "/kv/k?timeout_ms=60000").body, b"acknowledged")
+
+    def test_one_backup_restored_everywhere_stops_all_and_revisions_never_repeat(self):
+        with Cluster() as cluster:
+            n1, n2, n3 = nodes = cluster.start()
+            revision = put(n1, "saved")
+            backup = n2.ok("GET", "/snapshot?timeout_ms=60000")
+            self.assertEqual(backup.headers["X-Quorate-Revision"], str(revision))
+            self.assertEqual(backup.headers["X-Quorate-Consistency"], "linearizable")
+            (cluster.path / "backup").write_bytes(backup.body)
+            for node in nodes:
+                node.wipe()
+            first = put(n1.start("--restore=backup").wait_until_ready(), "lost")
+            lineage = n1.ok("GET", "/kv/k").headers["X-Quorate-Lineage"]
+            n2.start("--restore=backup")
+            n3.start("--restore=backup")
+            for node in nodes:
+                wait_until_fenced(node, "--restore on one node only")
+
+            for node in nodes:
+                node.wipe()
+            restored = n1.start("--restore=backup").wait_until_ready().ok("GET", "/kv/k?timeout_ms=60000")
+            self.assertEqual(restored.body, b"saved")
+            self.assertNotEqual(restored.headers["X-Quorate-Lineage"], lineage)
+            self.assertGreater(put(n1, "new"), first)
+            n2.start(f"--join={n1.address}").wait_until_ready()
+
+    def test_old_members_stop_after_a_forced_recovery(self):
+        with Cluster() as cluster:
+            n1, n2, n3 = cluster.start()
+            put(n1, "kept")
+            force_new_epoch(n1.stop())
+            n1.start().wait_until_ready()
+            for node in (n2, n3):
+                wait_until_fenced(node, "forcibly reconfigured")
+            put(n1, "new history")
+
+            # The recovery was the mistake: another one lifts the fence of the directory to keep.
+            n1.kill()
+            n3.kill()
+            force_new_epoch(n2.stop())
+            n2.start().wait_until_ready()
+            put(n2, "serving again")
+
+    def test_a_minority_gives_only_local_backups_and_reports_a_failed_change(self):
+        with Cluster() as cluster:
+            n1, n2, n3 = cluster.start()
+            put(n1, "value")
+            n3.kill()
+            accepted = n1.request("DELETE", "/cluster/nodes/n2?timeout_ms=1")
+            self.assertEqual(accepted.status, 202)
+            location = accepted.headers["Location"]
+            self.assertEqual(location, "/cluster/changes/" + accepted.json()["change"])
+            wait_until("the result", lambda: n1.ok("GET", location).json()["status"] != "running")
+            result = n1.ok("GET", location).json()
+            self.assertEqual((result["status"], result["error"], result["request"]),
+                             ("failed", "no_majority", "remove n2"))
+            self.assertIn("(remove n2) failed", n1.log())
+            self.assertEqual(n2.request("GET", location).status, 404)
+
+            n2.kill()
+            self.assertIn(n1.request("GET", "/snapshot?timeout_ms=300").status, (503, 504))
+            local = n1.ok("GET", "/snapshot?consistency=local")
+            self.assertEqual(local.headers["X-Quorate-Consistency"], "local")
