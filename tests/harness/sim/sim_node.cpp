@@ -220,6 +220,7 @@ wire::Epoch sim_node::force(std::uint64_t lineage) {
   r.protocol = cluster->founding().protocol();
   for (const auto& option : cluster->founding().options())
     r.options[option.name()] = option.value();
+  r.level = founding_level(cluster->founding());
   r.machine = machine;
   r.state = &disk_->state();
   r.sessions = setup_.sessions;
