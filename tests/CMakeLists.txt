@@ -39,6 +39,7 @@ function(quorate_test folder)
     # These only compute. They run one at a time, on the processor time that the suites with real timeouts leave over.
     add_test(NAME ${folder}_test COMMAND nice -n 19 "$<TARGET_FILE:${folder}_test>")
     set_tests_properties(${folder}_test PROPERTIES RESOURCE_LOCK processors)
+    quorate_fast_allocation(${folder}_test)
   else()
     add_test(NAME ${folder}_test COMMAND ${folder}_test)
   endif()

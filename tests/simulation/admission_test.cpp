@@ -91,6 +91,9 @@ TEST_CASE(
 TEST_CASE("without a majority in sight a request is refused at once, with one it is served") {
   constexpr duration split_for = 6s;
   for (const auto& p : all_protocols()) {
+    // The edge refuses these requests, whatever the protocol.
+    if (p.name != "mencius" && !full_run())
+      continue;
     // Two of five are alone together; then one of them hears only the other.
     auto s = calm(1, 5);
     s.faults_for = struck_at + split_for + 2s;

@@ -70,7 +70,9 @@ std::vector<figures> play(const std::vector<square>& squares, const protocol& or
 void judge(const protocol& ordering, const bounds& of_three, const bounds& of_five) {
   auto squares = short_matrix();
   if (!full_run())
-    std::erase_if(squares, [](const square& s) { return s.members > 3; });
+    std::erase_if(squares, [](const square& s) {
+      return s.members > 3 || (s.fault != "crash" && s.fault != "mute" && s.fault != "slow disk");
+    });
   if (const auto* only = std::getenv("QUORATE_MATRIX")) {
     squares = matrix();
     std::erase_if(squares, [&](const square& s) { return s.text().find(only) == std::string::npos; });

@@ -88,6 +88,8 @@ TEST_CASE("wherever one node reaches a majority both ways, work goes on within f
   for (const auto& p : all_protocols())
     for (const auto& cut : cuts)
       for (const auto members : cut.members) {
+        if (members != cut.members.front() && !full_run())
+          continue;
         duration longest{};
         for (std::uint64_t seed = 1; seed <= seeds; ++seed)
           longest = std::max(longest, longest_silence(with_cut(members, cut.links(members), seed), p));
@@ -103,7 +105,7 @@ TEST_CASE(
   constexpr std::uint32_t members = 5;
   for (const auto& p : all_protocols()) {
     duration longest{};
-    for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    for (std::uint64_t seed = 1; seed <= (p.leaderless ? seeds_for_tier(5) : 5); ++seed) {
       auto s = with_cut(members, bridge(members), seed);
       s.clients.think_max = 10ms;
       // While the last one misses something, the others go on; then it is their only link, and their leader has died.

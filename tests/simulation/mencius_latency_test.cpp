@@ -185,7 +185,7 @@ TEST_CASE("what a batch costs mencius grows with the members, not with their squ
   std::printf("mencius, messages a batch, and mean and p99 in link delays:\n"
               "members   one active          all, low rate       all, high rate\n");
   for (const std::size_t members : {3, 5, 7, 9}) {
-    if (members > 5 && !full_run())
+    if (members > 3 && !full_run())
       break;
     const auto all = first_members(members);
     std::printf("%zu      ", members);

@@ -7,6 +7,7 @@
 
 #include "protocols/registry.hpp"
 #include "tests/source_dir.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -174,7 +175,7 @@ TEST_CASE("a run can be drawn") {
 
 TEST_CASE("what batches wait for is known of each, and adds up") {
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    for (std::uint64_t seed = 1; seed <= (full_run() ? 20U : 3U); ++seed) {
       CAPTURE(p.name);
       CAPTURE(seed);
       diagram picture;
