@@ -28,8 +28,9 @@ const payload nobody_knows{
 const payload nobody_has_a_majority{
     "neither this node nor its reachable peers can reach a majority of the members; the request was not and "
     "will not be executed (use wait=true to wait until the deadline)"};
-const payload no_room{"fewer than a majority of the members have free disk space above the reserve; the "
-                      "command was not and will not be executed"};
+const payload no_room{
+    "fewer than a majority of the members have free disk space above the reserve; the "
+    "command was not and will not be executed (delete data and compact, or add disk space)"};
 /// The number of a service, which a gateway has put in front of the body, does not count.
 const payload too_long{"a command is limited to " + std::to_string(limits::command_bytes_max) +
                        " bytes and its key to " + std::to_string(limits::key_bytes_max)};
@@ -63,7 +64,7 @@ void edge::flush(client_replies& replies, node_id self, out& o) {
     o.send_now(self, std::exchange(replies, {}));
 }
 
-std::pair<errc, payload> edge::judge(const client_request& r) const {
+std::pair<errc, payload> edge::judge(const client_request& r) {
   const auto write = r.kind == request_kind::write;
   // Each kind has room of its own: readers who do not fetch their answers must not stop those who write.
   const auto reads = reads_.size();
@@ -80,7 +81,7 @@ std::pair<errc, payload> edge::judge(const client_request& r) const {
   if (r.kind == request_kind::read && may_.majority_lost && !r.wait)
     return {errc::no_quorum, nobody_has_a_majority};
   if (write)
-    if (const auto code = may_.verdict(command_class::growing, r.wait); code != errc::ok)
+    if (const auto code = classifier_.verdict(may_, r); code != errc::ok)
       return {code, code == errc::disk_full ? no_room : nobody_has_a_majority};
   return {errc::ok, {}};
 }

@@ -11,7 +11,7 @@
 #include "runtime/edges/edge_limits.hpp"
 #include "runtime/edges/pending_queries.hpp"
 #include "runtime/edges/pending_writes.hpp"
-#include "runtime/messages/admission.hpp"
+#include "runtime/messages/command_classifier.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 
@@ -34,12 +34,14 @@ public:
                            route_again, nodes_lost, admission, quarantined, not_a_member>;
   static constexpr role_kind kind = role_kind::edge;
 
-  /// `session_window`: sequences that the replicas remember of a session.
+  /// `session_window`: sequences that the replicas remember of a session. `make_machine`: see command_classifier.
   edge(node_id self, boot_id boot, edge_limits limits = {},
        std::uint64_t session_window = limits::session_window,
-       std::shared_ptr<const link_account> account = std::make_shared<instant_links>())
+       std::shared_ptr<const link_account> account = std::make_shared<instant_links>(),
+       machine_factory make_machine = {})
       : self_(self), boot_(boot), limits_(limits),
-        writes_(self, limits.patience, session_window, std::move(account)) {}
+        writes_(self, limits.patience, session_window, std::move(account)),
+        classifier_(std::move(make_machine)) {}
 
   void start(out& o);
   void on(node_id from, const client_requests& msg, out& o);
@@ -62,7 +64,7 @@ private:
   friend struct testing::spoil<edge>;
 
   /// ok, or why the request is not let in: then no copy of it is anywhere.
-  [[nodiscard]] std::pair<errc, payload> judge(const client_request& r) const;
+  [[nodiscard]] std::pair<errc, payload> judge(const client_request& r);
   void open_session(out& o);
   void submit(out& o);
   void send(std::vector<command>&& commands, const std::vector<node_id>& avoid, out& o);
@@ -86,6 +88,7 @@ private:
   std::uint64_t openings_ = 0;
   pending_writes writes_;
   pending_queries reads_;
+  command_classifier classifier_;
   std::optional<payload> quarantine_;  ///< why this node serves nobody
   std::optional<payload> moved_;       ///< why it orders nothing now: it is no member
   bool founded_ = false;               ///< its replica has been there

@@ -200,6 +200,10 @@ std::optional<machine_answer> refusal(const command_view& entry) {
 
 }  // namespace
 
+bool append_log::frees_space(const command_view& command) const {
+  return command.body.empty() && trimmed_by(command.key).has_value();
+}
+
 std::vector<access_need> append_log::needs(const command_view& command) const {
   if (command.body.empty())
     return {{access_verb::write}};

@@ -25,6 +25,8 @@ public:
   /// from beyond it gets an empty page whose `next` is its own `from`, so that a client that follows the log
   /// can simply ask for `next` again.
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+  /// True for a trim.
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   /// An entry needs its key, trimming all of them.
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   /// The same for reading with a key, and without one.

@@ -122,6 +122,15 @@ void plain_map::apply(log_index /*index*/, std::span<const command_view> command
     answers.push_back(execute(command, state));
 }
 
+bool plain_map::frees_space(const command_view& command) const {
+  byte_reader in{command.body};
+  const auto what = static_cast<verb>(in.little<std::uint8_t>());
+  std::optional<std::string_view> expected;
+  std::optional<std::string_view> desired;
+  return what == verb::erase || (what == verb::compare_and_set && read_optional(in, expected) &&
+                                 read_optional(in, desired) && !desired);
+}
+
 machine_answer plain_map::query(std::string_view request, const store_view& view) const {
   byte_reader in{request};
   if (static_cast<verb>(in.little<std::uint8_t>()) != verb::get)

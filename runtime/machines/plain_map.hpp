@@ -34,6 +34,8 @@ public:
   [[nodiscard]] std::string_view name() const override { return "plain_map"; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
+  /// True for commands that remove a key.
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
 };
 

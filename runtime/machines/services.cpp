@@ -157,6 +157,15 @@ void services::go_on_from_earlier(machine_state& state) const {
   }
 }
 
+bool services::frees_space(const command_view& command) const {
+  const auto found = command.body.empty() ? machines_.end() : machines_.find(id_of(command));
+  if (found == machines_.end())
+    return false;
+  auto own = command;
+  own.body.remove_prefix(1);
+  return found->second->frees_space(own);
+}
+
 std::vector<machine_clock> services::clocks(const store_view& state) const {
   std::vector<machine_clock> out;
   for (const auto& [id, machine] : machines_)

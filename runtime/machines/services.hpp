@@ -29,6 +29,7 @@ public:
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override;
   [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,
                                        node_id by) const override;
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;

@@ -18,7 +18,7 @@ enum class disk_level : std::uint8_t {
 
 /// Which reserve a command may be ordered from.
 enum class command_class : std::uint8_t {
-  growing,  ///< what may make the state larger: every client's write
+  growing,  ///< what may make the state larger
   freeing,  ///< what makes room, or keeps the cluster alive; goes on until the second reserve is reached
 };
 

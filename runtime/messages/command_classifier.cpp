@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/messages/command_classifier.hpp"
+
+namespace quorate {
+
+errc command_classifier::verdict(const admission& may, const client_request& request) {
+  if (may.room_to_grow)
+    return may.verdict(command_class::growing, request.wait);
+  if (request.frees_space)
+    return may.verdict(command_class::freeing, request.wait);
+  const auto kind = request.about_users ? command_kind::access : command_kind::machine;
+  return may.verdict(class_of({{}, 0, kind, request.key, request.body.view()}), request.wait);
+}
+
+errc command_classifier::verdict(const admission& may, const command& c) {
+  if (may.room_to_grow)
+    return may.verdict(command_class::growing, false);
+  return may.verdict(class_of({c.id, c.done_below, c.kind, c.key, c.body.view()}), false);
+}
+
+command_class command_classifier::class_of(const command_view& c) {
+  if (c.kind != command_kind::machine)
+    return command_class::freeing;
+  if (!machine_ && make_machine_)
+    machine_ = make_machine_();
+  try {
+    return machine_ && machine_->frees_space(c) ? command_class::freeing : command_class::growing;
+  } catch (const std::exception&) {
+    // A command that the machine cannot parse must not end the node.
+    return command_class::growing;
+  }
+}
+
+}  // namespace quorate

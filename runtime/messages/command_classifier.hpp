@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides which commands are still accepted when the disks are full.
+#pragma once
+
+#include "actors/state_machine.hpp"
+#include "runtime/messages/admission.hpp"
+
+namespace quorate {
+
+/// Applies an `admission` to the commands of any client port. Sessions, access changes and reconfigurations always use the
+/// second reserve; the state machine classifies its own commands. Commands are examined only while the disks are full, so
+/// ordinary writes pay nothing.
+class command_classifier {
+public:
+  /// `make_machine` is called at most once, when the first command has to be examined. If it is null, all commands for the
+  /// state machine count as growing.
+  explicit command_classifier(machine_factory make_machine = {}) : make_machine_(std::move(make_machine)) {}
+
+  /// Returns ok, no_quorum or disk_full. \pre `request` is a write
+  [[nodiscard]] errc verdict(const admission& may, const client_request& request);
+  /// The same for a command of a client that retries by itself, and therefore never waits for a majority.
+  [[nodiscard]] errc verdict(const admission& may, const command& c);
+
+private:
+  [[nodiscard]] command_class class_of(const command_view& c);
+
+  machine_factory make_machine_;
+  std::shared_ptr<const state_machine> machine_;
+};
+
+}  // namespace quorate
