@@ -61,11 +61,15 @@ void disk_watch::look() {
   auto level = disk_level::roomy;
   std::optional<disk_stats> fullest;
   for (std::size_t i = 0; i < gauges_.size(); ++i) {
-    const auto found = figures_of(setup_.directories[i], setup_.reserve);
+    auto found = figures_of(setup_.directories[i], setup_.reserve);
     if (!found)
       continue;  // whoever writes there finds out what is wrong
-    level = std::max(level, gauges_[i].measure(found->free, found->reserve));
-    if (!fullest || found->free < fullest->free)
+    const auto holds_state = i + 1 == gauges_.size() && setup_.state_bytes;
+    const auto headroom = holds_state ? delete_headroom(setup_.state_bytes()) : 0;
+    level = std::max(level, gauges_[i].measure(found->free, found->reserve, headroom));
+    // Metrics and alerts show the bound at which writes stop.
+    found->reserve += headroom;
+    if (!fullest || found->free < fullest->free + headroom)
       fullest = found;
   }
   if (!fullest)

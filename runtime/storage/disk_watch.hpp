@@ -22,6 +22,8 @@ struct disk_watch_setup {
   /// The level, after each look that has found another one, and once a second. On the watch's own thread.
   std::function<void(disk_level)> tell;
   std::function<void(severity, const std::string& line)> log;
+  /// The size of the state, which is in the last of `directories`; see delete_headroom. May be null.
+  std::function<std::uint64_t()> state_bytes = {};
 };
 
 /// Looks at the file systems on a thread of its own, since a look may block as long as a disk hangs. Warns once, before

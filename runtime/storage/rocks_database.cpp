@@ -1,9 +1,36 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/rocks_database.hpp"
 
+#include "runtime/storage/checked_iterator.hpp"
 #include "runtime/storage/rocks_log.hpp"
 
+#include <rocksdb/listener.h>
+
+#include <cerrno>
+
 namespace quorate {
+
+namespace {
+
+/// Reports damage that a flush or a compaction finds. Otherwise only the next write would.
+class background_damage_listener final : public rocksdb::EventListener {
+public:
+  background_damage_listener(std::string what, damage_listener on_damage)
+      : what_(std::move(what)), on_damage_(std::move(on_damage)) {}
+
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* s) override {
+    // A compaction also reads. Verification shows whether its I/O error came from an input file.
+    if (s->IsCorruption() || (reason == rocksdb::BackgroundErrorReason::kCompaction && s->IsIOError() &&
+                              rocks_database::is_damage(*s)))
+      on_damage_(what_ + ": " + s->ToString());
+  }
+
+private:
+  std::string what_;
+  damage_listener on_damage_;
+};
+
+}  // namespace
 
 rocksdb::DBOptions rocks_database::small_options() {
   rocksdb::DBOptions options;
@@ -11,6 +38,7 @@ rocksdb::DBOptions rocks_database::small_options() {
   options.max_open_files = 128;
   options.max_file_opening_threads = 1;
   options.info_log = std::make_shared<rocks_log>();
+  options.statistics = make_failed_read_counter();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   // One thread writes.
@@ -33,14 +61,50 @@ failure rocks_database::describe(const std::string& what, const rocksdb::Status&
   return {code, what + ": " + text};
 }
 
+failure rocks_database::describe(const rocksdb::Status& s) const {
+  auto failed = describe(what_, s);
+  if (failed.code == errc::corrupt && on_damage_)
+    on_damage_(failed.message);
+  return failed;
+}
+
+failure rocks_database::describe_read(const rocksdb::Status& s) const {
+  auto failed = describe(what_, s);
+  if (!is_damage(s))
+    return failed;
+  if (on_damage_)
+    on_damage_(failed.message);
+  return {errc::corrupt, std::move(failed.message)};
+}
+
+bool rocks_database::is_damage(const rocksdb::Status& s) {
+  if (!s.IsIOError())
+    return s.IsCorruption() || s.IsNotFound() || s.IsNotSupported() || s.IsInvalidArgument();
+  // RocksDB keeps only the text of errno.
+  const auto is = [&](int error) {
+    return s.ToString().find(std::generic_category().message(error)) != std::string::npos;
+  };
+  return is(ENOENT) || is(EIO);
+}
+
+std::uint64_t rocks_database::property(const std::string& name) const {
+  std::uint64_t value = 0;
+  db_->GetIntProperty(family(0), name, &value);
+  return value;
+}
+
 rocks_database::opened rocks_database::open(const std::string& what, const std::filesystem::path& directory,
                                             database presence, rocksdb::DBOptions options,
-                                            const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
+                                            const std::vector<rocksdb::ColumnFamilyDescriptor>& families,
+                                            damage_listener on_damage) {
   const auto name = what + " in " + directory.string();
   std::error_code error;
   // CURRENT names the newest manifest: without it RocksDB would take whatever is there for nothing.
   if (presence != database::may_be_new && !std::filesystem::exists(directory / "CURRENT", error))
-    return failure{errc::corrupt, name + " is missing: this node's durable data is lost"};
+    return error ? failure{errc::io_failed, name + " cannot be accessed: " + error.message()}
+                 : failure{errc::corrupt, name + " is missing: this node's durable data is lost"};
+  if (on_damage)
+    options.listeners.push_back(std::make_shared<background_damage_listener>(name, on_damage));
   options.create_if_missing = presence == database::may_be_new;
   options.create_missing_column_families = true;
   rocksdb::DB* db = nullptr;
@@ -52,7 +116,8 @@ rocks_database::opened rocks_database::open(const std::string& what, const std::
           : rocksdb::DB::Open(options, directory.string(), families, &result->families_, &db);
   result->db_.reset(db);
   if (!s.ok())
-    return describe(name, s);
+    return presence == database::read_only ? result->describe_read(s) : describe(name, s);
+  result->on_damage_ = std::move(on_damage);
   return result;
 }
 

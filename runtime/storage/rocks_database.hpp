@@ -7,6 +7,7 @@
 #include <rocksdb/db.h>
 
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <variant>
@@ -18,6 +19,9 @@ namespace quorate {
 /// `read_only`: it must exist, no file is created or changed, and every write fails.
 enum class database : std::uint8_t { may_be_new, must_exist, read_only };
 
+/// Called with a description when a database's files seem to be damaged, on the thread that noticed. It need not return.
+using damage_listener = std::function<void(const std::string& why)>;
+
 /// An open database with its column families; closed with its last owner.
 class rocks_database {
 public:
@@ -27,15 +31,23 @@ public:
   /// default one. Errors: corrupt, in_use (another process has it open), io_failed.
   [[nodiscard]] static opened open(const std::string& what, const std::filesystem::path& directory,
                                    database presence, rocksdb::DBOptions options,
-                                   const std::vector<rocksdb::ColumnFamilyDescriptor>& families);
+                                   const std::vector<rocksdb::ColumnFamilyDescriptor>& families,
+                                   damage_listener on_damage = {});
   ~rocks_database();
   rocks_database(const rocks_database&) = delete;
   rocks_database& operator=(const rocks_database&) = delete;
 
   [[nodiscard]] rocksdb::DB& db() const { return *db_; }
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family(std::size_t i) const { return families_[i]; }
-  /// This database's name and directory in front of what RocksDB says.
-  [[nodiscard]] failure describe(const rocksdb::Status& s) const { return describe(what_, s); }
+  /// This database's name and directory in front of what RocksDB says. Corruption also goes to the damage listener.
+  [[nodiscard]] failure describe(const rocksdb::Status& s) const;
+  /// The same for a failed read, where `is_damage` decides what is corruption.
+  [[nodiscard]] failure describe_read(const rocksdb::Status& s) const;
+  /// Whether a failed read means that data is lost: wrong contents, a missing file or an unreadable sector. A lack of
+  /// permissions, memory or descriptors does not.
+  [[nodiscard]] static bool is_damage(const rocksdb::Status& s);
+  /// An integer property of the first family; 0 if RocksDB does not provide it.
+  [[nodiscard]] std::uint64_t property(const std::string& name) const;
 
   /// Options that suit a small machine: few threads, no info log on disk, no statistics.
   [[nodiscard]] static rocksdb::DBOptions small_options();
@@ -45,6 +57,7 @@ private:
   rocks_database() = default;
 
   std::string what_;
+  damage_listener on_damage_;
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
 };

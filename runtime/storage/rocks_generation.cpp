@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "runtime/storage/checked_iterator.hpp"
 
 namespace quorate {
 
@@ -89,17 +90,25 @@ std::vector<std::optional<std::string>> generation_reader::get_many(std::span<co
 
 void generation_reader::scan(std::string_view from, std::string_view to,
                              const std::function<bool(std::string_view, std::string_view)>& pair) const {
+  if (const auto failed = try_scan(from, to, pair))
+    fatal_storage_error(failed->message);
+}
+
+status
+generation_reader::try_scan(std::string_view from, std::string_view to,
+                            const std::function<bool(std::string_view, std::string_view)>& pair) const {
   if (!to.empty() && from >= to)
-    return;
+    return std::nullopt;
   const auto end = to.empty() ? std::string{static_cast<char>(generation_ + 1)} : full_key(generation_, to);
   const rocksdb::Slice end_slice{end};
   auto options = options_;
   options.iterate_upper_bound = &end_slice;
-  const std::unique_ptr<rocksdb::Iterator> it{database_.db().NewIterator(options, database_.family(0))};
-  for (it->Seek(full_key(generation_, from)); it->Valid(); it->Next())
-    if (!pair(it->key().ToStringView().substr(1), it->value().ToStringView()))
-      return;
-  must_be_read(it->status());
+  checked_iterator it{database_, options};
+  for (it.seek(full_key(generation_, from)); it.valid(); it.next())
+    if (!pair(it.key().substr(1), it.value()))
+      return std::nullopt;
+  const auto s = it.status();
+  return s.ok() ? std::nullopt : status{database_.describe_read(s)};
 }
 
 std::optional<std::pair<std::string, std::string>> generation_reader::last(std::string_view from,
@@ -108,18 +117,18 @@ std::optional<std::pair<std::string, std::string>> generation_reader::last(std::
   const rocksdb::Slice begin_slice{begin};
   auto options = options_;
   options.iterate_lower_bound = &begin_slice;
-  const std::unique_ptr<rocksdb::Iterator> it{database_.db().NewIterator(options, database_.family(0))};
-  it->SeekForPrev(full_key(generation_, upto));
-  must_be_read(it->status());
+  checked_iterator it{database_, options};
+  it.seek_for_prev(full_key(generation_, upto));
+  must_be_read(it.status());
   // A lower bound above the place sought need not stop the iterator by itself.
-  if (!it->Valid() || it->key().compare(begin_slice) < 0)
+  if (!it.valid() || it.key() < begin)
     return std::nullopt;
-  return std::pair{std::string{it->key().ToStringView().substr(1)}, it->value().ToString()};
+  return std::pair{std::string{it.key().substr(1)}, std::string{it.value()}};
 }
 
 void generation_reader::must_be_read(const rocksdb::Status& s) const {
   if (!s.ok())
-    fatal_storage_error(database_.describe(s).message);
+    fatal_storage_error(database_.describe_read(s).message);
 }
 
 std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database, char generation) {
@@ -139,12 +148,12 @@ rocksdb::Status generation_writer::erase_range(char generation, const std::vecto
   options.iterate_upper_bound = &end;
   options.max_skippable_internal_keys = erased_rows_passed_max;
   std::vector<std::string> keys;
-  const std::unique_ptr<rocksdb::Iterator> it{database_.db().NewIterator(options, database_.family(0))};
-  for (it->Seek(from); it->Valid() && keys.size() <= row_erasures_max; it->Next())
-    keys.push_back(it->key().ToString());
-  const auto given_up = it->status().IsIncomplete();
-  if (!it->status().ok() && !given_up)
-    return it->status();
+  checked_iterator it{database_, options};
+  for (it.seek(from); it.valid() && keys.size() <= row_erasures_max; it.next())
+    keys.emplace_back(it.key());
+  const auto given_up = it.status().IsIncomplete();
+  if (!it.status().ok() && !given_up)
+    return it.status();
   // The iterator does not see what these same changes have put.
   for (std::size_t i = 0; i < at && keys.size() <= row_erasures_max; ++i)
     if (ops[i].what == store_batch::op::kind::put && ops[i].key >= ops[at].key && ops[i].key < ops[at].value)
@@ -175,7 +184,7 @@ status generation_writer::put(char generation, const store_batch& changes, rocks
     }
   }
   if (!s.ok())
-    return database_.describe(s);
+    return database_.describe_read(s);
   return std::nullopt;
 }
 

@@ -24,6 +24,9 @@ public:
   [[nodiscard]] std::vector<std::optional<std::string>> get_many(std::span<const std::string> keys) const;
   void scan(std::string_view from, std::string_view to,
             const std::function<bool(std::string_view, std::string_view)>& pair) const;
+  /// Like `scan`, but returns a failed read. The rows before it have been delivered, and are correct.
+  [[nodiscard]] status try_scan(std::string_view from, std::string_view to,
+                                const std::function<bool(std::string_view, std::string_view)>& pair) const;
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view from,
                                                                         std::string_view upto) const;
 

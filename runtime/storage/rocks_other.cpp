@@ -7,16 +7,11 @@
 
 namespace quorate {
 
-namespace {
-
-constexpr std::uint64_t file_bytes = 64u << 20;
-
-}  // namespace
-
 rocks_other::rocks_other(std::shared_ptr<rocks_database> database, char generation,
                          std::shared_ptr<std::mutex> order, std::filesystem::path files)
     : database_(std::move(database)), generation_(generation), order_(std::move(order)),
-      folder_(std::move(files)), reader_(*database_, generation, nullptr), writer_(*database_) {}
+      folder_(std::move(files)), reader_(*database_, generation, nullptr), writer_(*database_),
+      file_bytes_max_(2 * database_->db().GetOptions(database_->family(0)).target_file_size_base) {}
 
 rocks_other::~rocks_other() {
   file_.reset();
@@ -39,7 +34,7 @@ status rocks_other::write(const store_batch& changes, log_index) {
 
 rocksdb::Status rocks_other::add(const store_batch::op& op) {
   auto key = full_key(generation_, op.key);
-  if (file_ && (file_->FileSize() >= file_bytes || key <= last_key_)) {
+  if (file_ && (file_->FileSize() >= file_bytes_max_ || key <= last_key_)) {
     const auto again = key <= last_key_;
     if (const auto s = end_file(); !s.ok())
       return s;

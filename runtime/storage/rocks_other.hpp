@@ -50,6 +50,7 @@ private:
   std::filesystem::path folder_;
   generation_reader reader_;
   generation_writer writer_;
+  std::uint64_t file_bytes_max_;
   std::unique_ptr<rocksdb::SstFileWriter> file_;
   std::string last_key_;            ///< in `file_`
   std::vector<std::string> whole_;  ///< files that the database has not taken yet, in the order of their keys

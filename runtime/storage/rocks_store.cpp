@@ -4,12 +4,11 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/rocks_other.hpp"
+#include "runtime/storage/space_reclaimer.hpp"
 
-#include <rocksdb/cache.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <charconv>
@@ -68,42 +67,27 @@ private:
   std::shared_ptr<shared_time_counts> times_;
 };
 
-rocksdb::ColumnFamilyDescriptor family(const rocks_store::tuning& sizes, std::shared_ptr<table_pacer> pacer) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(sizes.cache);
-  table.cache_index_and_filter_blocks = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  rocksdb::ColumnFamilyOptions options;
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  options.table_properties_collector_factories.push_back(std::move(pacer));
-  // From the first level on: commits share the disk with flushes.
-  options.compression = rocksdb::kLZ4Compression;
-  options.bottommost_compression = rocksdb::kLZ4Compression;
-  options.write_buffer_size = sizes.memory;
-  options.max_write_buffer_number = 4;
-  options.target_file_size_base = 32u << 20;
-  options.memtable_whole_key_filtering = true;
-  options.memtable_prefix_bloom_size_ratio = 0.05;
-  return {rocksdb::kDefaultColumnFamilyName, options};
-}
-
 }  // namespace
 
+rocks_store::rocks_store() = default;
+
 rocks_store::opened rocks_store::open(const std::filesystem::path& directory, database presence,
-                                      const tuning& sizes) {
+                                      const tuning& sizes, const damage_listener& on_damage) {
   std::unique_ptr<rocks_store> result{new rocks_store};
   auto options = rocks_database::small_options();
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
   options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
-  auto opened =
-      rocks_database::open("the state", directory, presence, options, {family(sizes, result->pacer_)});
+  auto family = state_family_options(sizes.memory, sizes.cache, sizes.scale);
+  family.table_properties_collector_factories.push_back(result->pacer_);
+  auto opened = rocks_database::open("the state", directory, presence, options,
+                                     {{rocksdb::kDefaultColumnFamilyName, family}}, on_damage);
   if (auto* failed = std::get_if<failure>(&opened))
     return std::move(*failed);
   result->database_ = std::move(std::get<std::shared_ptr<rocks_database>>(opened));
   result->writer_ = std::make_unique<generation_writer>(*result->database_);
   result->pacer_->watch(&result->database_->db());
   result->directory_ = directory;
+  result->reserve_ = sizes.reserve;
   if (auto failed = result->load())
     return std::move(*failed);
   if (presence == database::read_only) {
@@ -112,8 +96,13 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   }
   std::error_code ignored;
   std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died
+  if (sizes.reserve > 0)
+    result->reclaimer_ =
+        std::make_unique<space_reclaimer>(*result->database_, directory, sizes.reserve, sizes.scale);
   if (auto failed = result->drop_other_generation())
     return std::move(*failed);
+  if (on_damage)
+    result->scrub_ = std::make_unique<table_scrub>(*result->database_, sizes.scrub);
   return result;
 }
 
@@ -128,7 +117,7 @@ status rocks_store::load() {
   std::string row;
   const auto s = database_->db().Get({}, database_->family(0), system_key, &row);
   if (!s.ok() && !s.IsNotFound())
-    return database_->describe(s);
+    return database_->describe_read(s);
   if (s.ok()) {
     byte_reader in{row};
     const auto version = in.little<std::uint8_t>();
@@ -166,6 +155,16 @@ void rocks_store::scan(std::string_view from, std::string_view to,
                        const std::function<bool(std::string_view, std::string_view)>& pair) const {
   release_for_read();
   generation_reader{*database_, generation_, nullptr}.scan(from, to, pair);
+}
+
+status rocks_store::try_scan(std::string_view from, std::string_view to,
+                             const std::function<bool(std::string_view, std::string_view)>& pair) const {
+  release_for_read();
+  return generation_reader{*database_, generation_, nullptr}.try_scan(from, to, pair);
+}
+
+status rocks_store::verify_files() const {
+  return verify_tables(*database_, [](std::size_t) { return true; });
 }
 
 std::optional<std::pair<std::string, std::string>> rocks_store::last(std::string_view from,
@@ -236,6 +235,8 @@ rocksdb::Status rocks_store::commit(rocksdb::WriteBatch& changes, std::optional<
   auto s = database_->db().Write(options, &changes);
   if (s.ok() && index)
     ledger_->written(database_->db().GetLatestSequenceNumber(), *index);
+  if (s.ok() && reclaimer_)
+    reclaimer_->wrote(changes);
   return s;
 }
 
@@ -265,9 +266,14 @@ status rocks_store::write(const store_batch& changes, log_index index) {
     return failed;
   if (const auto s = out.Put(system_key, system_row(generation_, index)); !s.ok())
     return database_->describe(s);
+  if (reclaimer_)
+    reclaimer_->make_room_for(out.GetDataSize());
   if (auto failed = apply(out, index))
     return failed;
   newest_ = index;
+  for (const auto& op : changes.ops())
+    if (reclaimer_ && op.what == store_batch::op::kind::erase_range && op.key < op.value)
+      reclaimer_->erased(full_key(generation_, op.key), full_key(generation_, op.value));
   if (writer_->wants_flush())
     start_flush();
   return std::nullopt;
@@ -299,7 +305,13 @@ status rocks_store::flush_and_wait() {
 }
 
 void rocks_store::start_flush() {
-  // A failure comes back from the next write.
+  // A failure, here and below, comes back from the next write.
+  if (other_begun_ && other_.expired()) {
+    // The transfer was abandoned: free its space, and pace the background work again.
+    other_begun_ = false;
+    pacer_->watch(&database_->db());
+    static_cast<void>(drop_other_generation());
+  }
   if (!release_for_write() && flush_asked_ < database_->db().GetLatestSequenceNumber())
     static_cast<void>(flush(false));
 }
@@ -307,19 +319,32 @@ void rocks_store::start_flush() {
 status rocks_store::drop_other_generation() {
   const auto leftover = other(generation_);
   auto empty = true;
-  generation_reader{*database_, leftover, nullptr}.scan({}, {}, [&](auto, auto) { return empty = false; });
-  if (empty)
-    return std::nullopt;
-  rocksdb::WriteBatch out;
-  const auto s = out.DeleteRange(std::string{leftover}, std::string{static_cast<char>(leftover + 1)});
-  if (!s.ok())
-    return database_->describe(s);
-  return apply(out);
+  if (auto failed = generation_reader{*database_, leftover, nullptr}.try_scan(
+          {}, {}, [&](auto, auto) { return empty = false; }))
+    return failed;
+  if (!empty) {
+    rocksdb::WriteBatch out;
+    const auto s = out.DeleteRange(std::string{leftover}, std::string{static_cast<char>(leftover + 1)});
+    if (!s.ok())
+      return database_->describe(s);
+    if (auto failed = apply(out))
+      return failed;
+  }
+  // Also if it is empty: an earlier process may have erased it and died before the compaction.
+  reclaim_generation(leftover);
+  return std::nullopt;
+}
+
+void rocks_store::reclaim_generation(char generation) {
+  if (reclaimer_)
+    reclaimer_->erased(std::string{generation}, std::string{static_cast<char>(generation + 1)});
 }
 
 store::begun rocks_store::begin_other() {
   if (auto failed = drop_other_generation())
     return std::move(*failed);
+  // A peer has offered a good state, so a damaged one is no longer the only copy.
+  damaged_files{directory_}.discard_if_in_the_way(reserve_);
   // A folder for each: one that is void may still be in somebody's hands.
   const auto folder = incoming() / std::to_string(++others_);
   std::error_code error;
@@ -329,7 +354,10 @@ store::begun rocks_store::begin_other() {
   // A node that is being brought up serves nobody, and waits for flushes.
   pacer_->watch(nullptr);
   other_begun_ = true;
-  return std::make_shared<rocks_other>(database_, other(generation_), order_, folder);
+  std::shared_ptr<other_state> staged =
+      std::make_shared<rocks_other>(database_, other(generation_), order_, folder);
+  other_ = staged;
+  return staged;
 }
 
 status rocks_store::take_other(log_index index) {
@@ -352,7 +380,12 @@ status rocks_store::take_other(log_index index) {
     generation_ = other(old);
   }
   newest_ = index;
-  return flush(true);
+  if (auto failed = flush(true))
+    return failed;
+  reclaim_generation(old);
+  if (replaced_)
+    replaced_();
+  return std::nullopt;
 }
 
 status rocks_store::keep_copy(const std::string& name) {
@@ -371,27 +404,22 @@ status rocks_store::keep_copy(const std::string& name) {
 rocks_figures rocks_store::figures() const {
   using names = rocksdb::DB::Properties;
   rocks_figures out;
-  out.memtable_bytes = property(names::kSizeAllMemTables);
-  out.cache_bytes = property(names::kBlockCacheUsage);
-  out.to_compact_bytes = property(names::kEstimatePendingCompactionBytes);
+  out.memtable_bytes = database_->property(names::kSizeAllMemTables);
+  out.cache_bytes = database_->property(names::kBlockCacheUsage);
+  out.to_compact_bytes = database_->property(names::kEstimatePendingCompactionBytes);
   for (std::size_t level = 0; level < out.files.size(); ++level) {
     std::string count;
     database_->db().GetProperty(database_->family(0), names::kNumFilesAtLevelPrefix + std::to_string(level),
                                 &count);
     std::from_chars(count.data(), count.data() + count.size(), out.files[level]);
   }
-  out.held = property(names::kIsWriteStopped) > 0 || property(names::kActualDelayedWriteRate) > 0;
+  out.held = database_->property(names::kIsWriteStopped) > 0 ||
+             database_->property(names::kActualDelayedWriteRate) > 0;
   return out;
 }
 
 std::uint64_t rocks_store::disk_bytes() const {
-  return property(rocksdb::DB::Properties::kTotalSstFilesSize);
-}
-
-std::uint64_t rocks_store::property(const std::string& name) const {
-  std::uint64_t value = 0;
-  database_->db().GetIntProperty(database_->family(0), name, &value);
-  return value;
+  return database_->property(rocksdb::DB::Properties::kTotalSstFilesSize);
 }
 
 }  // namespace quorate

@@ -8,12 +8,16 @@
 #include "runtime/storage/flush_ledger.hpp"
 #include "runtime/storage/held_rows.hpp"
 #include "runtime/storage/rocks_generation.hpp"
+#include "runtime/storage/rocks_options.hpp"
 #include "runtime/storage/table_pacer.hpp"
+#include "runtime/storage/table_scrub.hpp"
 
 #include <atomic>
 #include <mutex>
 
 namespace quorate {
+
+class space_reclaimer;
 
 /// A replica's state on disk: one database of one family without a write-ahead log.
 ///
@@ -31,12 +35,17 @@ public:
     std::size_t memory = 16u << 20;  ///< bytes of writes before they go to a file; four of these at most
     std::size_t cache = 32u << 20;   ///< bytes of blocks read back
     bool flush_on_close = true;      ///< saves the next start the work; a test that crashes does without
+    /// The disk reserve in bytes. With 0, the space of erased rows is left to RocksDB's own compactions.
+    std::uint64_t reserve = 0;
+    std::uint64_t scale = store_scale_max;  ///< see state_family_options
+    scrub_pace scrub = {};
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
-  /// Opens, or makes, the state in `directory`. Errors: corrupt, in_use, io_failed.
+  /// Opens, or makes, the state in `directory`. `on_damage` is called before a failed read stops the process; if it is set,
+  /// the table files are also scrubbed. Errors: corrupt, in_use, io_failed.
   [[nodiscard]] static opened open(const std::filesystem::path& directory, database presence,
-                                   const tuning& sizes);
+                                   const tuning& sizes, const damage_listener& on_damage = {});
   [[nodiscard]] static opened open(const std::filesystem::path& directory,
                                    database presence = database::may_be_new) {
     return open(directory, presence, tuning{});
@@ -51,6 +60,11 @@ public:
             const std::function<bool(std::string_view, std::string_view)>& pair) const override;
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view from,
                                                                         std::string_view upto) const override;
+  /// Like `scan`, but returns a failed read instead of stopping the process.
+  [[nodiscard]] status try_scan(std::string_view from, std::string_view to,
+                                const std::function<bool(std::string_view, std::string_view)>& pair) const;
+  /// Checks all table files at full speed; see verify_tables.
+  [[nodiscard]] status verify_files() const;
   [[nodiscard]] status write(const store_batch& changes, log_index index) override;
   /// May outlive the store: it keeps the database open.
   [[nodiscard]] std::shared_ptr<const store_view> view() const override;
@@ -69,6 +83,10 @@ public:
   /// Is told of the first write or flush that fails, on the thread that asked for it. Set before the first
   /// write.
   void when_failed(std::function<void(const failure&)> told) { told_ = std::move(told); }
+  /// `replaced` is called at the end of each successful `take_other`, on its thread. Set before the first one.
+  void when_replaced(std::function<void()> replaced) { replaced_ = std::move(replaced); }
+  /// Whether flushes and compactions pause at present; see table_pacer.
+  [[nodiscard]] bool is_paced() const { return pacer_->may_pause(); }
 
   /// The index that the store stands at.
   [[nodiscard]] std::optional<log_index> newest() const { return newest_; }
@@ -80,9 +98,10 @@ public:
   [[nodiscard]] std::uint64_t disk_bytes() const;
 
 private:
-  rocks_store() = default;
+  rocks_store();
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
+  void reclaim_generation(char generation);
   /// `index`: where these changes bring the store; nothing: they are not of its state.
   [[nodiscard]] status apply(rocksdb::WriteBatch& changes, std::optional<log_index> index = std::nullopt);
   /// `may_wait`: else the answer is Incomplete where writes are being slowed down.
@@ -98,8 +117,6 @@ private:
   [[nodiscard]] std::filesystem::path incoming() const { return directory_ / "incoming"; }
   [[nodiscard]] status flush(bool wait);
   [[nodiscard]] status fail(const rocksdb::Status& why);
-  /// 0 where RocksDB does not say.
-  [[nodiscard]] std::uint64_t property(const std::string& name) const;
 
   std::shared_ptr<flush_ledger> ledger_ = std::make_shared<flush_ledger>();
   std::shared_ptr<shared_time_counts> flushes_ = std::make_shared<shared_time_counts>();
@@ -114,11 +131,17 @@ private:
   mutable std::mutex switching_;              ///< from one generation to the other
   std::shared_ptr<std::mutex> order_ = std::make_shared<std::mutex>();  ///< see rocks_other
   std::filesystem::path directory_;
+  std::uint64_t reserve_ = 0;
   bool other_begun_ = false;
+  std::weak_ptr<other_state> other_;
   std::uint64_t others_ = 0;
   std::uint64_t flush_asked_ = 0;  ///< the sequence number that the last flush asked for goes up to
   status failed_;                  ///< the first one: from then on nothing is written
   std::function<void(const failure&)> told_;
+  std::function<void()> replaced_;
+  // Last, because their threads use the database. Either may be null.
+  std::unique_ptr<space_reclaimer> reclaimer_;
+  std::unique_ptr<table_scrub> scrub_;
 };
 
 }  // namespace quorate

@@ -267,6 +267,7 @@ void segment_journal::encode_put(const std::string& key, const std::string& valu
 status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
   if (failed_)
     return failed_;
+  const auto erases = std::ranges::any_of(ops, &journal_op::erase);
   std::size_t most = 0;
   for (const auto& op : ops)
     most += encoded_size(op);
@@ -294,6 +295,9 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
     failed_ = sync_head();
     synced_ = next_seq_;
   }
+  // An idle node may never fill the newest file.
+  if (!failed_ && erases)
+    failed_ = give_up_old(true);
   count();
   return failed_;
 }
@@ -358,14 +362,16 @@ bool segment_journal::crowded() const {
   return directory_.used_bytes() > 2 * live + spare_segments * sizes_.segment_bytes;
 }
 
-status segment_journal::give_up_old() {
+status segment_journal::give_up_old(bool early) {
   const auto& files = directory_.files();
   for (auto large_moves = 0; files.size() > 2;) {
     const auto& oldest = *files.begin()->second;
     // What is still wanted of it is written again. While that is much the file stays, but not for ever: those
     // behind it, of which nothing may be wanted, have to wait for it.
-    if (oldest.live_bytes > std::min(sizes_.segment_bytes, oldest.size()) / 4 &&
-        (!crowded() || ++large_moves > large_moves_max))
+    const auto size = std::min(sizes_.segment_bytes, oldest.size());
+    if (oldest.live_bytes > size / 4 && (early || !crowded() || ++large_moves > large_moves_max))
+      return std::nullopt;
+    if (early && oldest.live_bytes > size / 64 && !crowded())
       return std::nullopt;
     if (auto failed = move_on(oldest))
       return failed;

@@ -90,7 +90,8 @@ private:
   [[nodiscard]] status sync_head();
   [[nodiscard]] status make_room(std::size_t body_bytes);
   [[nodiscard]] status next_segment(std::size_t body_bytes);
-  [[nodiscard]] status give_up_old();
+  /// `early`: before the newest file is full. Then only files with little live data go, since the rest may still be erased.
+  [[nodiscard]] status give_up_old(bool early = false);
   [[nodiscard]] bool crowded() const;
   [[nodiscard]] status move_on(const segment_file& oldest);
   [[nodiscard]] static std::variant<std::string, failure> body_of(const stored_batch& b, const batch_id& id);

@@ -28,6 +28,19 @@ TEST_CASE("the reserve is 1 GiB or 2 %, of a small disk an eighth, and what the 
     CHECK(disk_reserve_for(total, 7 * MiB) == 7 * MiB);
 }
 
+TEST_CASE("writes leave room to delete the state, and deletes may use it") {
+  constexpr std::uint64_t mib = 1u << 20;
+  CHECK(delete_headroom(mib - 1) == 0);
+  CHECK(delete_headroom(10 * mib) == 20 * mib);
+  CHECK(delete_headroom(10'000 * mib) == 128 * mib);
+  disk_gauge gauge;
+  CHECK(gauge.measure(600, 100, 500) == disk_level::low);
+  CHECK(gauge.measure(599, 100, 500) == disk_level::full);
+  CHECK(gauge.measure(25, 100, 500) == disk_level::full);
+  CHECK(gauge.measure(24, 100, 500) == disk_level::spent);
+  CHECK(gauge.measure(125, 100, 0) == disk_level::low);
+}
+
 TEST_CASE("a disk goes through its levels down and up, and does not flip at a bound") {
   disk_gauge gauge;
   const auto at = [&](std::uint64_t free) { return gauge.measure(free * MiB, 100 * MiB); };

@@ -142,6 +142,21 @@ TEST_CASE("files are used again, and what is wanted of them moves on") {
   CHECK(count == 21);
 }
 
+TEST_CASE("erasing frees the old files without further writes") {
+  const temporary_directory directory;
+  auto journal = open_journal(directory / "journal");
+  REQUIRE(!journal->commit({put("vote", "kept")}, true));
+  for (auto i = 100; i < 300; ++i)
+    REQUIRE(!journal->commit({put("l" + std::to_string(i), std::string(4'000, 'v'))}, false));
+  CHECK(journal->disk_bytes() > 20 * small.segment_bytes);
+  REQUIRE(!journal->commit({erase("l", "m")}, true));
+  CHECK(journal->disk_bytes() <= (2 + small.spares_max) * small.segment_bytes);
+  const auto rows = rows_of(*journal);
+  CHECK(rows.find("kept") != std::string::npos);
+  journal.reset();
+  CHECK(rows_of(*open_journal(directory / "journal")) == rows);
+}
+
 TEST_CASE("many starts leave no more files than few") {
   const temporary_directory directory;
   for (auto i = 0; i < 20; ++i) {

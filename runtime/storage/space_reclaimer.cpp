@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/storage/space_reclaimer.hpp"
+
+#include <algorithm>
+#include <future>
+
+namespace quorate {
+
+namespace {
+
+constexpr duration reclaim_tick = std::chrono::milliseconds{250};
+constexpr duration reclaim_poll = std::chrono::milliseconds{5};
+constexpr duration census_slice = std::chrono::milliseconds{20};
+constexpr duration writer_waits_max = std::chrono::seconds{3};
+constexpr duration futile_pause_min = std::chrono::seconds{1};
+constexpr duration futile_pause_max = std::chrono::seconds{10};
+/// Written in one tick. At a higher rate, RocksDB's own compactions drop the garbage soon enough.
+constexpr std::uint64_t quiet_bytes_max = 128u << 10;
+/// Between two looks. Further ranges are left to the census.
+constexpr std::size_t erased_ranges_max = 64;
+/// RocksDB adds a sequence number and a type to each key.
+constexpr std::size_t key_suffix_bytes = 8;
+
+}  // namespace
+
+space_reclaimer::space_reclaimer(const rocks_database& database, std::filesystem::path directory,
+                                 std::uint64_t reserve, std::uint64_t scale)
+    : database_(database), directory_(std::move(directory)), reserve_(reserve), scale_(scale),
+      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+
+void space_reclaimer::wrote(const rocksdb::WriteBatch& changes) {
+  written_bytes_ += changes.GetDataSize();
+  changed_ = true;
+  if (changes.HasDelete() || changes.HasDeleteRange())
+    has_erasures_ = true;
+}
+
+void space_reclaimer::erased(std::string from, std::string to) {
+  const std::lock_guard guard{mutex_};
+  const auto joined = std::ranges::find_if(
+      ranges_, [&](const key_range& range) { return from <= range.second && range.first <= to; });
+  if (joined != ranges_.end())
+    *joined = {std::min(from, joined->first), std::max(to, joined->second)};
+  else if (ranges_.size() < erased_ranges_max)
+    ranges_.emplace_back(std::move(from), std::move(to));
+}
+
+void space_reclaimer::make_room_for(std::uint64_t bytes) {
+  const auto written = written_bytes_.load();
+  // Waiting helps only if enough has been written since the last time.
+  if (written - waited_at_bytes_ < scale_ / 16 || written + bytes - checked_at_bytes_ < scale_ / 256)
+    return;
+  checked_at_bytes_ = written;
+  // The data is written once by a flush, and once more while it leaves level 0.
+  const auto unflushed = database_.property(rocksdb::DB::Properties::kCurSizeAllMemTables) + bytes;
+  const auto free = free_bytes();
+  if (free >= 2 * unflushed + reserve_ / 2)
+    return;
+  waited_at_bytes_ = written;
+  std::unique_lock lock{mutex_};
+  const auto request = ++requests_;
+  wakeup_.notify_all();
+  wakeup_.wait_for(lock, writer_waits_max, [&] { return requests_served_ >= request; });
+}
+
+void space_reclaimer::run(const std::stop_token& stop) {
+  std::unique_lock lock{mutex_};
+  for (;;) {
+    const auto writer_waits =
+        wakeup_.wait_for(lock, stop, reclaim_tick, [&] { return requests_ > requests_served_; });
+    if (stop.stop_requested())
+      return;
+    const auto request = requests_;
+    lock.unlock();
+    look(stop, writer_waits);
+    lock.lock();
+    requests_served_ = request;
+    wakeup_.notify_all();
+  }
+}
+
+void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
+  const auto free = free_bytes();
+  const auto headroom = delete_headroom(database_.property(rocksdb::DB::Properties::kTotalSstFilesSize));
+  const auto is_full = gauge_.measure(free, reserve_, headroom) >= disk_level::full;
+  if (const auto began = clock::now(); is_full || writer_waits || began >= next_range_compaction_) {
+    compact_erased_ranges(stop);
+    next_range_compaction_ = clock::now() + 4 * (clock::now() - began);
+  }
+  if (const auto began = clock::now();
+      writer_waits || (is_full && changed_ && began >= next_full_compaction_)) {
+    changed_ = false;
+    // The rows that it has counted may be gone.
+    if (std::exchange(census_, std::nullopt))
+      has_erasures_ = true;
+    if (!compact(stop, nullptr, false))
+      changed_ = true;
+    // Lease renewals alone must not keep the disk busy.
+    if (free_bytes() < free + scale_ / 64)
+      next_full_compaction_ =
+          clock::now() + std::clamp<duration>(4 * (clock::now() - began), futile_pause_min, futile_pause_max);
+    return;
+  }
+  const auto written = written_bytes_.load();
+  const auto is_quiet = written - std::exchange(seen_bytes_, written) <= quiet_bytes_max;
+  if (is_quiet && finds_garbage() && !compact(stop, nullptr, true)) {
+    has_erasures_ = true;
+    next_census_ = std::max(next_census_, clock::now() + futile_pause_max);
+  }
+}
+
+void space_reclaimer::compact_erased_ranges(const std::stop_token& stop) {
+  std::vector<key_range> ranges;
+  {
+    const std::lock_guard guard{mutex_};
+    ranges.swap(ranges_);
+  }
+  for (const auto& range : ranges) {
+    const rocksdb::Range keys{range.first, range.second};
+    std::uint64_t bytes = 0;
+    const auto s = database_.db().GetApproximateSizes(database_.family(0), &keys, 1, &bytes);
+    if (s.ok() && bytes >= scale_ / 64)
+      compact(stop, &range, false);
+  }
+}
+
+bool space_reclaimer::finds_garbage() {
+  using names = rocksdb::DB::Properties;
+  const auto disk_bytes = database_.property(names::kLiveSstFilesSize);
+  if (!census_) {
+    if (disk_bytes < scale_ / 64 || clock::now() < next_census_ || !has_erasures_.exchange(false))
+      return false;
+    census_ = census{};
+  }
+  ++census_->slices;
+  // A failed read can only make the count too low, and the compaction then reports it.
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> it{database_.db().NewIterator(options, database_.family(0))};
+  const auto until = clock::now() + census_slice;
+  for (it->Seek(census_->next_key); it->Valid(); it->Next()) {
+    census_->live_bytes += it->key().size() + key_suffix_bytes + it->value().size();
+    if (clock::now() >= until) {
+      census_->next_key = it->key().ToString() + '\0';
+      return false;
+    }
+  }
+  const auto live = static_cast<double>(census_->live_bytes);
+  next_census_ = clock::now() + futile_pause_min + 4 * census_->slices * reclaim_tick;
+  census_.reset();
+  std::map<std::string, std::string> totals;
+  if (!database_.db().GetMapProperty(database_.family(0), names::kAggregatedTableProperties, &totals))
+    return false;
+  const auto stored = std::strtod(totals["raw_key_size"].c_str(), nullptr) +
+                      std::strtod(totals["raw_value_size"].c_str(), nullptr);
+  const auto garbage_share = stored > live ? 1 - live / stored : 0;
+  return garbage_share >= 0.25 &&
+         static_cast<std::uint64_t>(garbage_share * static_cast<double>(disk_bytes)) >= scale_ / 64;
+}
+
+bool space_reclaimer::compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level) {
+  using names = rocksdb::DB::Properties;
+  auto& db = database_.db();
+  // Rows that an older view can still read would survive. The property is 0 if there is no view.
+  for (const auto now = db.GetLatestSequenceNumber();; std::this_thread::sleep_for(reclaim_poll)) {
+    const auto oldest = database_.property(names::kOldestSnapshotSequence);
+    if (stop.stop_requested())
+      return false;
+    if (oldest == 0 || oldest >= now)
+      break;
+  }
+  // The compaction begins with a flush, and a failed flush ends the node.
+  const auto free = free_bytes();
+  const auto unflushed = database_.property(names::kCurSizeAllMemTables);
+  if (free < unflushed + scale_ / 256)
+    return false;
+  const auto free_min = std::min(scale_ / 8, (free - unflushed) / 2);
+
+  std::atomic<bool> cancelled = false;
+  rocksdb::CompactRangeOptions options;
+  options.canceled = &cancelled;
+  options.allow_write_stall = true;
+  if (rewrite_last_level)
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  auto result = std::async(std::launch::async, [&] {
+    if (range == nullptr)
+      return db.CompactRange(options, database_.family(0), nullptr, nullptr);
+    const rocksdb::Slice from{range->first};
+    const rocksdb::Slice to{range->second};
+    return db.CompactRange(options, database_.family(0), &from, &to);
+  });
+  while (result.wait_for(reclaim_poll) != std::future_status::ready) {
+    if (stop.stop_requested())
+      db.DisableManualCompaction();
+    else if (free_bytes() < free_min)
+      cancelled = true;
+  }
+  return result.get().ok();
+}
+
+std::uint64_t space_reclaimer::free_bytes() const {
+  std::error_code error;
+  const auto space = std::filesystem::space(directory_, error);
+  // The next write finds out what is wrong with the directory.
+  return error ? INT64_MAX : space.available;
+}
+
+}  // namespace quorate

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Returns the space of erased rows to the file system.
+#pragma once
+
+#include "runtime/storage/disk_gauge.hpp"
+#include "runtime/storage/rocks_database.hpp"
+
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+namespace quorate {
+
+/// Starts the compactions that RocksDB would not: it compacts when levels grow, and erasing makes nothing grow.
+///
+/// - A large erased range is compacted at once.
+/// - While few writes arrive, the live rows are counted, and the store is compacted if a quarter of it is garbage.
+/// - Below the disk reserve, every change is compacted.
+///
+/// Invariant: these compactions never fill the disk. One that comes close is cancelled and tried again later.
+class space_reclaimer {
+public:
+  /// `database` outlives the reclaimer. `reserve` is the disk reserve in bytes, and `scale` the one that the database's
+  /// files are sized for (see rocks_options.hpp).
+  space_reclaimer(const rocks_database& database, std::filesystem::path directory, std::uint64_t reserve,
+                  std::uint64_t scale);
+  space_reclaimer(const space_reclaimer&) = delete;
+  space_reclaimer& operator=(const space_reclaimer&) = delete;
+
+  /// Reports a write to the database. From any thread.
+  void wrote(const rocksdb::WriteBatch& changes);
+  /// Reports that a write has erased the database's keys in [from, to). From any thread.
+  void erased(std::string from, std::string to);
+  /// Called by the writing thread before a write. Deletes first add to the history, so they can outrun compaction; if the
+  /// write would leave too little space to compact it, this waits for a compaction, for a few seconds at most.
+  void make_room_for(std::uint64_t bytes);
+
+private:
+  using clock = std::chrono::steady_clock;
+  using key_range = std::pair<std::string, std::string>;
+
+  /// A count of the live rows, which takes many slices of time.
+  struct census {
+    std::int64_t slices = 0;
+    std::string next_key = {};
+    std::uint64_t live_bytes = 0;
+  };
+
+  void run(const std::stop_token& stop);
+  void look(const std::stop_token& stop, bool writer_waits);
+  void compact_erased_ranges(const std::stop_token& stop);
+  /// Continues the census. Returns true when it ends with much garbage.
+  [[nodiscard]] bool finds_garbage();
+  /// A null `range` is the whole database. `rewrite_last_level` includes files with nothing above them. Returns whether the
+  /// compaction was completed.
+  bool compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level);
+  [[nodiscard]] std::uint64_t free_bytes() const;
+
+  const rocks_database& database_;
+  const std::filesystem::path directory_;
+  const std::uint64_t reserve_;
+  const std::uint64_t scale_;
+
+  std::atomic<std::uint64_t> written_bytes_ = 0;
+  // An earlier process may have left garbage.
+  std::atomic<bool> changed_ = true;       ///< since the last compaction below the reserve
+  std::atomic<bool> has_erasures_ = true;  ///< since the last census began
+
+  // Used by the writing thread: values of `written_bytes_`.
+  std::uint64_t checked_at_bytes_ = 0;
+  std::uint64_t waited_at_bytes_ = 0;
+
+  std::mutex mutex_;  ///< guards the next three
+  std::vector<key_range> ranges_;
+  std::uint64_t requests_ = 0;
+  std::uint64_t requests_served_ = 0;
+  std::condition_variable_any wakeup_;
+
+  // Used by the reclaimer's thread.
+  disk_gauge gauge_;
+  std::uint64_t seen_bytes_ = 0;
+  clock::time_point next_full_compaction_;
+  clock::time_point next_range_compaction_;
+  clock::time_point next_census_;
+  std::optional<census> census_;
+
+  std::jthread thread_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The space of erased rows returns to the file system without further writes.
+#include "actors/prng.hpp"
+#include "runtime/storage/rocks_store.hpp"
+#include "tests/harness/core/temporary_directory.hpp"
+
+#include <doctest/doctest.h>
+
+namespace quorate::testing::space_reclaimer_test {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t row_count = 400;
+constexpr std::uint64_t row_bytes = 4'000;
+constexpr std::uint64_t all_bytes = row_count * row_bytes;
+
+std::string key_of(std::uint64_t number) {
+  return "k" + std::to_string(1'000 + number);
+}
+
+/// Values that do not compress.
+store_batch all_rows() {
+  prng random{1};
+  store_batch changes;
+  for (std::uint64_t i = 0; i < row_count; ++i) {
+    std::string value(row_bytes, '\0');
+    for (auto& byte : value)
+      byte = static_cast<char>(random.next());
+    changes.put(key_of(i), std::move(value));
+  }
+  return changes;
+}
+
+struct filled_store {
+  explicit filled_store(std::uint64_t reserve = 1) {
+    auto opened = rocks_store::open(directory / "state", database::may_be_new,
+                                    {.memory = 1u << 30, .reserve = reserve, .scale = 8u << 20});
+    store = std::get<std::unique_ptr<rocks_store>>(std::move(opened));
+    REQUIRE(!store->write(all_rows(), log_index{1}));
+    REQUIRE(!store->flush_and_wait());
+    REQUIRE(store->disk_bytes() >= all_bytes);
+  }
+  void erase_every(std::uint64_t step) const {
+    store_batch changes;
+    for (std::uint64_t i = 0; i < row_count; i += step)
+      changes.erase(key_of(i));
+    REQUIRE(!store->write(changes, log_index{2}));
+    store->start_flush();
+  }
+  [[nodiscard]] bool shrinks_below(std::uint64_t bytes) const {
+    const auto until = std::chrono::steady_clock::now() + 60s;
+    while (store->disk_bytes() >= bytes && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(5ms);
+    return store->disk_bytes() < bytes;
+  }
+
+  temporary_directory directory;
+  std::unique_ptr<rocks_store> store;
+};
+
+}  // namespace
+
+TEST_CASE("an erased range is compacted once no view can read it") {
+  const filled_store s;
+  auto view = s.store->view();
+  store_batch changes;
+  changes.erase_range(key_of(0), key_of(row_count - 1));
+  REQUIRE(!s.store->write(changes, log_index{2}));
+  // Gives the reclaimer the chance to compact too early, which would leave the rows in the last level for good.
+  std::this_thread::sleep_for(400ms);
+  CHECK(view->get(key_of(0)));
+  view.reset();
+  CHECK(s.shrinks_below(all_bytes / 20));
+  CHECK(s.store->get(key_of(row_count - 1)));
+}
+
+TEST_CASE("scattered erasures are compacted on an idle store") {
+  const filled_store s;
+  s.erase_every(2);
+  CHECK(s.shrinks_below(all_bytes * 6 / 10));
+  CHECK(s.store->get(key_of(1)));
+}
+
+TEST_CASE("below the reserve even a little garbage is compacted") {
+  const filled_store s{std::uint64_t{1} << 60};
+  s.erase_every(10);
+  CHECK(s.shrinks_below(all_bytes * 95 / 100));
+}
+
+TEST_CASE("the generation that a snapshot replaces is compacted") {
+  const filled_store s;
+  const auto staged = std::get<std::shared_ptr<other_state>>(s.store->begin_other());
+  store_batch changes;
+  changes.put("only", "row");
+  REQUIRE(!staged->write(changes, log_index{5}));
+  REQUIRE(!s.store->take_other(log_index{5}));
+  CHECK(s.shrinks_below(all_bytes / 20));
+  CHECK(s.store->get("only") == "row");
+}
+
+TEST_CASE("an abandoned snapshot frees its space, and pacing resumes") {
+  const filled_store s;
+  auto staged = std::get<std::shared_ptr<other_state>>(s.store->begin_other());
+  REQUIRE(!staged->fill(all_rows()));
+  REQUIRE(!staged->settle());
+  s.store->start_flush();
+  CHECK(!s.store->is_paced());
+  CHECK(s.store->disk_bytes() >= 2 * all_bytes);
+  staged.reset();
+  s.store->start_flush();
+  CHECK(s.shrinks_below(all_bytes * 11 / 10));
+  CHECK(s.store->is_paced());
+  CHECK(s.store->get(key_of(0)));
+}
+
+}  // namespace quorate::testing::space_reclaimer_test
