@@ -11,9 +11,12 @@
 #include "runtime/log/logging.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/machines/plain_map.hpp"
+#include "runtime/members/founding.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/offline.hpp"
+#include "runtime/replica/state_restore.hpp"
 #include "runtime/running_node.hpp"
+#include "runtime/self_restart.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/supervisor.hpp"
 #include "sync/registry.hpp"
@@ -22,6 +25,7 @@
 
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <csignal>
@@ -73,7 +77,14 @@ void warn_of_loose_directory(const std::string& path) {
             " is accessible to other users of this machine; restrict it with chmod -R go=");
 }
 
-/// \returns the exit code; nothing where the node has to start anew, under the number that its disk has got
+/// A process that has restarted itself still has --restore on its command line.
+bool has_restored_already(const running_node& r) {
+  const auto saved = founding::saved_in(*r.journal->view(lasting_role(founding::kind)));
+  return self_restarts() > 0 && saved && saved->phase() == wire::Hello::FOUNDED;
+}
+
+/// \returns the exit code; nothing where the node has to start anew, with a restored state or under the number that its
+/// disk has got
 std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
   const auto& self = *spec.find(opts.node);
   running_node r{.spec = spec, .self = self};
@@ -86,7 +97,7 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     failed = r.open_disk();
   if (!failed && !opts.join.empty())
     failed = r.join(opts.join);
-  if (!failed && !opts.restore.empty())
+  if (!failed && !opts.restore.empty() && !has_restored_already(r))
     failed = r.restore(opts.restore);
   if (!failed)
     failed = r.settle();
@@ -112,6 +123,12 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     log(severity::info, "node",
         "listening on loopback only, without encryption (quorate cert init creates certificates)");
 
+  const auto awaits_state = state_restore::awaited_index(*r.state).has_value();
+  if (awaits_state)
+    r.state->when_replaced([&r] {
+      r.again = true;
+      ::kill(::getpid(), SIGUSR2);
+    });
   failed = r.start();
   if (failed) {
     r.stop();
@@ -139,9 +156,10 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
     static_cast<void>(sigtimedwait(&signals, nullptr, &most));
   }
   log(severity::info, "node",
-      again              ? "restarting with the node ID that the cluster assigned to this data directory"
-      : signal == SIGINT ? "stopping: SIGINT"
-                         : "stopping: SIGTERM");
+      again && awaits_state ? "restarting with the restored state"
+      : again               ? "restarting with the node ID that the cluster assigned to this data directory"
+      : signal == SIGINT    ? "stopping: SIGINT"
+                            : "stopping: SIGTERM");
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since
   // what was acknowledged is durable already.
   end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
@@ -152,6 +170,7 @@ std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
 }
 
 int run(const options& opts, const cluster_spec& spec) {
+  prepare_self_restart();
   if (const auto failed = start_logging(spec.find(opts.node)->name, opts.level, opts.log))
     return fail(*failed);
   capture_library_output();

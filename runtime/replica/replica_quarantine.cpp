@@ -7,6 +7,7 @@
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
+#include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
 
@@ -23,6 +24,9 @@ constexpr int sums_told = 4;
 }  // namespace
 
 std::string replica::why_quarantined() const {
+  if (restore_from_)
+    return "this node's state was damaged and is being restored from a peer: until then it neither votes nor "
+           "serves clients";
   return "this node's state diverged from the majority at index " + std::to_string(differs_->value) +
          ": it still votes but no longer serves clients";
 }
@@ -35,6 +39,17 @@ void replica::recover_quarantine(const journal_view& saved) {
     if (!in.ok())
       fatal_storage_error("the quarantine record cannot be read");
   }
+}
+
+/// The journal belongs to a later state than the placeholder, so it is neither read nor written, and no epoch has roles.
+bool replica::recover_placeholder() {
+  restore_from_ = state_restore::awaited_index(*setup_.state);
+  if (!restore_from_)
+    return false;
+  differs_ = next();
+  begun_ = epoch();
+  count_members();
+  return true;
 }
 
 void replica::tell_state(wire::Applied& msg) const {
@@ -151,7 +166,7 @@ void replica::ask_for_repair(out& o) {
   if (repairs_ >= repairs_max || o.now() - repair_asked_at_ < repair_again)
     return;
   repair_asked_at_ = o.now();
-  auto sound = peers_.ahead_of(log_index{0});
+  auto sound = peers_.ahead_of(log_index{restore_from_ ? restore_from_->value - 1 : 0});
   if (sound.empty())
     return;
   const auto until = peers_.applied(sound.front());
@@ -163,6 +178,10 @@ void replica::ask_for_repair(out& o) {
 void replica::go_on_repairing(out& o) {
   if (!repair_ || repair_->reading)
     return;
+  if (restore_from_) {
+    replace_placeholder(o);
+    return;
+  }
   auto& runs = *repair_->runs;
   while (runs.point().next < next()) {
     const auto entries = log_server_.recent(runs.point().next, limits::chunk_bytes_max);
@@ -186,6 +205,20 @@ void replica::go_on_repairing(out& o) {
   repair_.reset();
   take_other(at, o);
   o.send_now(setup_.self, came_to{transfer, next()});
+}
+
+/// This replica stays as it is. The node restarts, and recovers from the new state and its journal as after a crash.
+void replica::replace_placeholder(out& o) {
+  const auto at = repair_->runs->point().next;
+  if (at < *restore_from_) {
+    stop_repairing(o);
+    return;
+  }
+  repair_.reset();
+  repairs_ = repairs_max;
+  o.note(severity::warning, "restored the state at index " + std::to_string(at.value) + " from a peer");
+  if (const auto failed = setup_.state->take_other(at))
+    fatal_storage_error(failed->message);
 }
 
 void replica::stop_repairing(out& o) {
