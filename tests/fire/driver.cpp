@@ -30,7 +30,8 @@ fire::fire(const fire_options& options) : options_(options), plan_(options.seed,
   if (options_.own_world) {
     network_ = std::make_unique<private_network>(options_.nodes);
     small_disk_ = std::make_unique<small_disk>(place_ / "disk", small_disk_mib);
-    wrong_ += network_->trouble() + small_disk_->trouble();
+    shared_disk_ = std::make_unique<small_disk>(place_ / "shared", small_disk_mib * (options_.nodes - 1));
+    wrong_ += network_->trouble() + small_disk_->trouble() + shared_disk_->trouble();
   }
   if (wrong_.empty())
     cluster_ = std::make_unique<process_cluster>(context());
@@ -48,11 +49,18 @@ cluster_plan fire::context() {
       p.host = network_->host(n);
       p.context.network = network_->descriptor(n);
     }
-    if (small_disk_ && n == options_.nodes)
-      p.data = small_disk_->where() / "data";
+    if (small_disk_)
+      p.data = (n == options_.nodes ? small_disk_ : shared_disk_)->where() / ("data" + std::to_string(n));
     plan.places.push_back(std::move(p));
   }
   return plan;
+}
+
+client_options fire::peer_ports() const {
+  client_options peers{.cluster = "processes", .nodes = {}, .limits = {}};
+  for (std::size_t n = 1; n <= cluster_->size(); ++n)
+    peers.nodes.push_back({cluster_->at(n).host, cluster_->peer_port(n)});
+  return peers;
 }
 
 void fire::say(const std::string& line) const {
@@ -72,7 +80,7 @@ std::string fire::run(const std::atomic<bool>& interrupted) {
   begin_ = clock::now();
   end_ = begin_ + options_.lasts;
   auto healed = true;
-  while (healed && !over())
+  while (healed && (rounds_.empty() || !over()))
     healed = round();
   if (!healed)
     wrong_ += "the cluster does not heal\n";
@@ -95,10 +103,9 @@ bool fire::round() {
   append_clients hasty{cluster_->endpoints(),
                        "h" + number + "-",
                        {.per_node = 1, .timeout = milliseconds{100}, .think = milliseconds{2}}};
-  client_options peers{.cluster = "processes", .nodes = {}, .limits = {}};
-  for (std::size_t n = 1; n <= cluster_->size(); ++n)
-    peers.nodes.push_back({cluster_->endpoints()[n - 1].host, cluster_->peer_port(n)});
-  kv_clients keys{"r" + number + ".", cluster_->endpoints(), std::move(peers)};
+  kv_clients keys{"r" + number + ".", cluster_->endpoints(), peer_ports()};
+  for (const auto& a : std::exchange(options_.first, {}))
+    perform({{a}, milliseconds{200}, {}});
   for (std::size_t i = 0; i < strikes_per_round && !over(); ++i)
     perform(plan_.next());
   const auto healed = cluster_->wait_all_healthy(heal_takes);
@@ -147,6 +154,7 @@ bool fire::possible(const process_fault& a) const {
   case process_fault_kind::cut_one_way:
     return network_ != nullptr;
   case process_fault_kind::full_disk:
+  case process_fault_kind::full_cluster:
     return small_disk_ != nullptr;
   default:
     return true;
@@ -157,9 +165,7 @@ void fire::perform(const strike& planned) {
   strike s{{}, planned.lasts, planned.then_rest};
   std::string line;
   for (const auto& a : planned.faults) {
-    // With a second disk away a majority might be lost for good.
-    const auto alone =
-        a.what == process_fault_kind::lose_disk || a.what == process_fault_kind::leave_and_join;
+    const auto alone = strikes_alone(a.what);
     auto can = possible(a) && (!alone || planned.faults.size() == 1);
     // Whoever still waits for its vote would be missing in the majority that is left.
     if (can && alone && !wait_all_members(*cluster_, heal_takes)) {
@@ -214,6 +220,12 @@ void fire::begin(const process_fault& a) {
     return change_protocol(a.node);
   case process_fault_kind::leave_and_join:
     return take_out(a.node);
+  case process_fault_kind::full_cluster:
+    return fill_cluster(a.node);
+  case process_fault_kind::damaged_table:
+    return damage_table(a);
+  case process_fault_kind::old_copy:
+    return copy_directory(a.node);
   }
 }
 
@@ -244,6 +256,12 @@ void fire::undo(const process_fault& a) {
     return;
   case process_fault_kind::leave_and_join:
     return join_again(a.node, a.node % cluster_->size() + 1);
+  case process_fault_kind::full_cluster:
+    return free_cluster(a.node);
+  case process_fault_kind::damaged_table:
+    return await_restore(a.node);
+  case process_fault_kind::old_copy:
+    return start_old_copy(a.node);
   }
 }
 

@@ -2,6 +2,7 @@
 // Real processes under fire.
 #pragma once
 
+#include "runtime/client/client.hpp"
 #include "tests/fire/plan.hpp"
 #include "tests/fire/slow_disk.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
@@ -21,7 +22,8 @@ struct fire_options {
   std::size_t nodes = 3;
   std::chrono::seconds lasts{120};
   std::string protocol = "mencius";
-  bool own_world = false;  ///< the process has a network and mounts of its own
+  bool own_world = false;                 ///< the process has a network and mounts of its own
+  std::vector<process_fault> first = {};  ///< performed one by one before the plan, whatever `lasts` is
 };
 
 /// A cluster, clients of all its nodes, and what a plan does to the nodes. Prints as it goes. Not for several
@@ -46,6 +48,7 @@ private:
   using milliseconds = std::chrono::milliseconds;
 
   [[nodiscard]] cluster_plan context();
+  [[nodiscard]] client_options peer_ports() const;
   [[nodiscard]] bool over() const { return clock::now() >= end_ || *interrupted_; }
   /// Whether the cluster has healed after it.
   [[nodiscard]] bool round();
@@ -68,6 +71,18 @@ private:
   /// All disks but this one's are lost; the cluster goes on by force. \pre nothing is under way
   void go_on_by_force(std::size_t survivor);
   void await_stop_of_full_disk(std::size_t n);
+
+  // Faults of data directories (disk_faults.cpp).
+  void fill_cluster(std::size_t through);
+  void free_cluster(std::size_t through);
+  void damage_table(const process_fault& a);
+  void await_restore(std::size_t n);
+  void copy_directory(std::size_t n);
+  void start_old_copy(std::size_t n);
+  /// Repeats a request until it gets this status, with `part` in the body; records a failure if it never does.
+  void expect_eventually(std::size_t n, const std::string& method, const std::string& target, unsigned status,
+                         std::string_view part = {});
+
   [[nodiscard]] std::size_t snapshots_sent() const;
   void say(const std::string& line) const;
   void print_summary() const;
@@ -75,7 +90,10 @@ private:
   fire_options options_;
   temporary_directory place_;
   std::unique_ptr<private_network> network_;
-  std::unique_ptr<small_disk> small_disk_;
+  std::unique_ptr<small_disk> small_disk_;   ///< of the last node
+  std::unique_ptr<small_disk> shared_disk_;  ///< of all others
+  std::uint64_t shared_disk_bytes_ = 0;      ///< its size before it was shrunk
+  std::filesystem::path damaged_table_;
   std::vector<slow_disk> disks_;
   std::unique_ptr<process_cluster> cluster_;
   fire_plan plan_;

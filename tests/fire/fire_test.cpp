@@ -22,8 +22,8 @@ using namespace quorate::testing;
 std::atomic<bool> interrupted{false};
 static_assert(std::atomic<bool>::is_always_lock_free);
 
-/// Three nodes: disks are lost, nodes leave and join, and the cluster goes on by force three times.
-constexpr std::uint64_t chosen_seed = 2'076'248'718;
+/// Three nodes: the first six rounds have every kind of fault, and the cluster goes on by force three times.
+constexpr std::uint64_t chosen_seed = 2'658;
 
 std::uint64_t number(const char* name, std::uint64_t otherwise) {
   const auto* given = std::getenv(name);
@@ -88,6 +88,37 @@ TEST_CASE("what clients of keys cannot have seen is noticed") {
   CHECK(violations(wrong).starts_with("the watch tells k=b at revision 5"));
   wrong.told.clear();
   CHECK(violations(wrong) == "the watch has told nothing\n");
+}
+
+void check_single_fault(const process_fault& fault) {
+  fire_options options{.lasts = {}, .own_world = why_no_own_world().empty()};
+  if (const auto* protocol = std::getenv("QUORATE_PROTOCOL"))
+    options.protocol = protocol;
+  options.first = {fault};
+  // After a snapshot, the node cannot rebuild its state from its own log.
+  if (fault.what == process_fault_kind::damaged_table)
+    options.first.insert(options.first.begin(), {process_fault_kind::kill_receiving, fault.node});
+  fire test{options};
+  const auto wrong = test.run(interrupted);
+  if (!wrong.empty())
+    MESSAGE(test.report());
+  CHECK(wrong == "");
+  CHECK(test.times(fault.what) == 1);
+}
+
+TEST_CASE("a full cluster under load accepts deletes on both ports, and resumes") {
+  if (why_no_own_world().empty())
+    check_single_fault({process_fault_kind::full_cluster});
+  else
+    report_skip("full clusters", why_no_own_world());
+}
+
+TEST_CASE("a node with a damaged table restores itself under load" * doctest::skip(!full_run())) {
+  check_single_fault({.what = process_fault_kind::damaged_table, .choice = 1});
+}
+
+TEST_CASE("a node on an old copy of its directory is replaced under load" * doctest::skip(!full_run())) {
+  check_single_fault({process_fault_kind::old_copy});
 }
 
 TEST_CASE("processes under fire lose nothing that they have acknowledged, and answer in one order") {

@@ -21,12 +21,21 @@ constexpr std::array<std::string_view, process_fault_kinds> names = {"kill",
                                                                      "cut one way",
                                                                      "lose the disk of",
                                                                      "other protocol through",
-                                                                     "leave and join"};
+                                                                     "leave and join",
+                                                                     "full cluster through",
+                                                                     "damaged table",
+                                                                     "old copy of"};
 
 }  // namespace
 
 std::string_view to_string(process_fault_kind d) {
   return names.at(static_cast<std::size_t>(d));
+}
+
+bool strikes_alone(process_fault_kind d) {
+  using kind = process_fault_kind;
+  return d == kind::lose_disk || d == kind::leave_and_join || d == kind::full_cluster ||
+         d == kind::damaged_table || d == kind::old_copy;
 }
 
 std::string text(const process_fault& a) {
@@ -54,6 +63,8 @@ process_fault fire_plan::draw(std::size_t node) {
     a.amount = between(2, 15);
   if (a.what == process_fault_kind::slow_disk)
     a.amount = between(5, 120);
+  if (a.what == process_fault_kind::damaged_table)
+    a.choice = random_.next();
   return a;
 }
 

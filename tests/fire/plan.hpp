@@ -27,16 +27,24 @@ enum class process_fault_kind : std::uint8_t {
   lose_disk,       ///< SIGKILL and an empty disk, which an operator has take the lost one's place
   other_protocol,  ///< an operator has the cluster change to the other protocol through it
   leave_and_join,  ///< an operator takes it out of the cluster, and it joins again with an empty disk
+  full_cluster,    ///< a majority of the disks is below the reserve: writes are rejected, and deletes work
+  damaged_table,   ///< a bit of a table file flips, and the node restores its state by itself
+  old_copy,        ///< it is started on an earlier copy of its directory, refuses to serve, and is replaced
 };
-inline constexpr std::size_t process_fault_kinds = 13;
+inline constexpr std::size_t process_fault_kinds = 16;
 
 [[nodiscard]] std::string_view to_string(process_fault_kind d);
+
+/// Whether the fault is skipped in a strike with others. With a second disk away a majority might be lost for good, and a
+/// full cluster is checked by requests that must succeed.
+[[nodiscard]] bool strikes_alone(process_fault_kind d);
 
 struct process_fault {
   process_fault_kind what = process_fault_kind::kill;
   std::size_t node = 1;
   std::size_t other = 2;               ///< of cut_one_way
   std::chrono::milliseconds amount{};  ///< of kill_starting, kill_receiving, stutter, slow_disk
+  std::uint64_t choice = 0;            ///< of damaged_table: selects the file and the bit
 };
 
 [[nodiscard]] std::string text(const process_fault& a);
