@@ -214,6 +214,9 @@ void replica::replace_placeholder(out& o) {
     stop_repairing(o);
     return;
   }
+  // The state's own rules must guard it from its first moment here.
+  if (setup_.rules_changed)
+    setup_.rules_changed(repair_->runs->access());
   repair_.reset();
   repairs_ = repairs_max;
   o.note(severity::warning, "restored the state at index " + std::to_string(at.value) + " from a peer");

@@ -50,6 +50,7 @@ wire::Epoch newest_epoch(const std::optional<rows>& salvaged, const journal_view
                          const wire::Hello& bootstrap) {
   wire::Epoch newest;
   *newest.mutable_members() = bootstrap.founding().members();
+  newest.set_users(bootstrap.founding().users());
   newest.set_protocol(bootstrap.founding().protocol());
   // Of two records of one epoch the later one here wins: only the state has the observers that were added since.
   const auto consider = [&](const std::optional<wire::Epoch>& epoch) {
@@ -72,7 +73,7 @@ store_batch placeholder(log_index lowest, const wire::Epoch& epoch, const std::o
   store_batch out;
   out.put(std::string{store_keys::placeholder}, ordered_key(lowest.value));
   out.put(std::string{store_keys::epoch}, epoch.SerializeAsString());
-  for (const auto& [key, value] : salvaged.value_or(rows{{std::string{access_rows::judged}, "1"}}))
+  for (const auto& [key, value] : salvaged.value_or(rows{}))
     if (key.starts_with(store_keys::access))
       out.put(key, value);
   return out;

@@ -26,8 +26,8 @@ using rows = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] wire::Epoch newest_epoch(const std::optional<rows>& salvaged,
                                        const journal_view& replica_journal, const wire::Hello& bootstrap);
 
-/// The rows of a placeholder that waits for a state at `lowest` or later. Without salvaged access rules it denies
-/// everything. \pre lowest > 0
+/// The rows of a placeholder that waits for a state at `lowest` or later. Without salvaged access rules it has no
+/// users, and enforces access if the cluster was bootstrapped so. \pre lowest > 0
 [[nodiscard]] store_batch placeholder(log_index lowest, const wire::Epoch& epoch,
                                       const std::optional<rows>& salvaged);
 

@@ -102,7 +102,7 @@ rocks_database::opened rocks_database::open(const std::string& what, const std::
   // CURRENT names the newest manifest: without it RocksDB would take whatever is there for nothing.
   if (presence != database::may_be_new && !std::filesystem::exists(directory / "CURRENT", error))
     return error ? failure{errc::io_failed, name + " cannot be accessed: " + error.message()}
-                 : failure{errc::corrupt, name + " is missing: this node's durable data is lost"};
+                 : failure{errc::corrupt, name + " is missing"};
   if (on_damage)
     options.listeners.push_back(std::make_shared<background_damage_listener>(name, on_damage));
   options.create_if_missing = presence == database::may_be_new;

@@ -42,6 +42,7 @@ struct restoring_replica : replica_fixture {
     apply_up_to(*this, 10);
     erase_log_below(*this, 4);
     auto epoch = role().role.newest();
+    epoch.set_users(true);
     const auto empty = std::get<std::shared_ptr<other_state>>(state.begin_other());
     REQUIRE(!empty->write(state_restore::placeholder(log_index{lowest(*this)}, epoch, std::nullopt), {}));
     REQUIRE(!state.take_other({}));
@@ -94,7 +95,7 @@ TEST_CASE(
   const auto journal = journal_text(d);
   CHECK(d.sent<quarantined>().size() == 1);
   CHECK(d.role().role.epochs_to_run().empty());
-  CHECK(std::get<access_rules>(access_rules::load(d.state, false)).judged());
+  CHECK(d.role().role.newest().users());
   d.on(n2, applied(3, 3));
   d.pass_and_tick(2s);
   CHECK(d.sent<catch_up>().empty());

@@ -77,10 +77,17 @@ row_map fill_levels(const fs::path& path) {
     REQUIRE(!store->flush_and_wait());
     REQUIRE(eventually([&] { return store->figures().to_compact_bytes == 0; }));
   }
+  // RocksDB empties level 0 early when the first level is this small, so one more small file goes on top.
+  store_batch last;
+  last.erase(rows.rbegin()->first);
+  last.erase_range(key_of(100), key_of(110));
+  rows.erase(std::prev(rows.end()));
+  rows.erase(rows.lower_bound(key_of(100)), rows.lower_bound(key_of(110)));
+  REQUIRE(!store->write(last, log_index{15}));
+  REQUIRE(!store->flush_and_wait());
   const auto files = store->figures().files;
-  REQUIRE(files[0] > 0);
-  REQUIRE(files[1] > 1);
-  REQUIRE(files[2] > 16);  // RocksDB opens the others only when they are read
+  CHECK(std::ranges::count_if(files, [](auto count) { return count > 0; }) >= 3);
+  CHECK(files[1] + files[2] > 16);  // RocksDB opens the others only when they are read
   return rows;
 }
 
@@ -176,7 +183,7 @@ TEST_CASE("a flipped bit in any file of a multi-level store never gives a wrong 
       auto opened = rocks_store::open(path, database::read_only, tiny_files());
       if (const auto* failed = std::get_if<failure>(&opened)) {
         CHECK_MESSAGE(failed->code == errc::corrupt, failed->message);
-      } else if (const auto& store = *std::get<0>(opened); store.newest() != log_index{14}) {
+      } else if (const auto& store = *std::get<0>(opened); store.newest() != log_index{15}) {
         // This looks like a write that a crash cut short. The node notices it by comparing with its journal.
         CHECK(file.filename().string().starts_with("MANIFEST"));
       } else if (some_read_fails(store, rows, random)) {
@@ -212,14 +219,16 @@ TEST_CASE("damage is reported without a read") {
   }
   SUBCASE("by a compaction, which keeps its input") {
     sizes.scrub.pause = 1h;
-    const auto store = open_store(path, sizes, on_damage);
-    const auto damaged = *files_in(path, ".sst").rbegin();
+    // The first data block of a full file.
+    const auto damaged =
+        std::ranges::max(files_in(path, ".sst"), {}, [](auto& p) { return fs::file_size(p); });
     flip(damaged, 800);
+    const auto store = open_store(path, sizes, on_damage);
     prng random{4};
-    for (std::uint64_t index = 15; index < 19; ++index)
+    for (std::uint64_t index = 16; index < 200 && !reported; ++index)
       if (!store->write(random_puts(random, rows), log_index{index}))
         static_cast<void>(store->flush_and_wait());
-    CHECK(eventually([&] { return reported.load(); }));
+    CHECK(reported);
     CHECK(fs::exists(damaged));
   }
 }
