@@ -23,6 +23,10 @@ const built_in_role* find_built_in(std::string_view name) {
   return found == built_in.end() ? nullptr : &*found;
 }
 
+bool has_verb(const access::Grant& grant, access_verb verb) {
+  return std::ranges::find(grant.verbs(), static_cast<std::uint32_t>(verb)) != grant.verbs().end();
+}
+
 bool is_for_any(const access_need& need) {
   return !need.to.empty() && need.to <= need.from;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/access.hpp"
+#include "runtime/access/access.pb.h"
 
 #include <array>
 #include <string>
@@ -20,6 +21,8 @@ struct built_in_role {
 
 /// Null where there is none of this name.
 [[nodiscard]] const built_in_role* find_built_in(std::string_view name);
+
+[[nodiscard]] bool has_verb(const access::Grant& grant, access_verb verb);
 
 /// An empty range asks whether there is any key of the service that he may have so.
 [[nodiscard]] bool is_for_any(const access_need& need);

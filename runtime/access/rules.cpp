@@ -146,7 +146,7 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
       if (role == roles_.end())
         continue;
       for (const auto& g : role->second.grants()) {
-        if (std::ranges::find(g.verbs(), wanted) == g.verbs().end())
+        if (!has_verb(g, need.what))
           continue;
         if (!keys)
           return true;
@@ -181,6 +181,36 @@ std::optional<std::string> access_rules::refuse(const principal_view& who,
     if (node ? need.what != access_verb::observe : !covers(*user, need))
       return std::string{who.name} + " may not " + described(need) + ".";
   return std::nullopt;
+}
+
+std::optional<std::string> access_rules::refuse_in_state(const principal_view& who,
+                                                         std::span<const access_need> needs) const {
+  if (needs.empty() || !refuse(who, needs))
+    return std::nullopt;
+  return std::string{who.name} +
+         " lacks permission for data that this command affects, such as the keys attached to a lease.";
+}
+
+std::vector<access_need> access_rules::readable_ranges(const principal_view& who, service_id service) const {
+  std::vector<access_need> ranges{{access_verb::read, service}};
+  if (!refuse(who, ranges))
+    return ranges;
+  if (!who.name.starts_with(user_prefix) || !still(who))
+    return {};
+  ranges.clear();
+  for (const auto& name : find_user(who.name.substr(user_prefix.size()))->roles())
+    if (const auto role = roles_.find(name); role != roles_.end())
+      for (const auto& grant : role->second.grants())
+        if (has_verb(grant, access_verb::read) && (grant.service() == 0 || grant.service() == service + 1U))
+          ranges.push_back({access_verb::read, service, grant.from(), grant.to()});
+  std::ranges::sort(ranges, {}, &access_need::from);
+  std::vector<access_need> merged;
+  for (auto& range : ranges)
+    if (merged.empty() || (!merged.back().to.empty() && merged.back().to < range.from))
+      merged.push_back(std::move(range));
+    else if (ends_before(merged.back().to, range.to))
+      merged.back().to = std::move(range.to);
+  return merged;
 }
 
 bool access_rules::has_admin() const {

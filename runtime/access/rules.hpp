@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace quorate {
 
@@ -30,6 +31,10 @@ inline constexpr std::uint64_t access_past_kept = 10'000;  ///< changes that can
 inline constexpr std::size_t access_text_bytes_max = 256;  ///< a password's hash, a token's label
 
 }  // namespace limits
+
+/// The feature level from which replicas enforce the rules of access_rules::refuse_escalation,
+/// state-dependent permissions and the idempotency keys of access changes.
+inline constexpr std::uint32_t strict_access_level = 4;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -68,16 +73,28 @@ public:
   /// Why he may not do all of this, in one sentence; nothing: he may, or nobody is judged.
   [[nodiscard]] std::optional<std::string> refuse(const principal_view& who,
                                                   std::span<const access_need> needs) const;
+  /// Like `refuse`, for the result of state_machine::needs_in_state. The sentence does not reveal the keys.
+  [[nodiscard]] std::optional<std::string> refuse_in_state(const principal_view& who,
+                                                           std::span<const access_need> needs) const;
+  /// The key ranges of a service that `who` may read, sorted and free of overlaps.
+  [[nodiscard]] std::vector<access_need> readable_ranges(const principal_view& who, service_id service) const;
+  /// The latest expiry time, in milliseconds since 1970, of a token that `who` may create. There is a limit
+  /// only if `who` authenticated with a token and is not an administrator.
+  [[nodiscard]] std::optional<std::uint64_t> token_expiry_limit(const principal_view& who) const;
+  /// The results of `warning_about` for all roles.
+  [[nodiscard]] std::vector<std::string> warnings() const;
 
   struct result {
     errc code = errc::ok;
     std::string body = {};  ///< one sentence, where it failed; a serialized access::Page to a query
   };
   /// Why he may not change this; nothing: he may.
-  [[nodiscard]] std::optional<result> refuse_change(const principal_view& by, std::string_view change) const;
+  [[nodiscard]] std::optional<result> refuse_change(const principal_view& by, std::string_view change,
+                                                    std::uint32_t level = strict_access_level) const;
   /// Executes a serialized access::Change. `place` is the command's in the log, which no other one has.
   [[nodiscard]] result change(const principal_view& by, std::string_view change, log_index index,
-                              std::uint64_t place, store_batch& writes);
+                              std::uint64_t place, store_batch& writes,
+                              std::uint32_t level = strict_access_level);
   /// Turns judging on or off where a cluster begins, and writes it down.
   void begin(store_batch& writes) const;
 
@@ -90,6 +107,9 @@ private:
 
   [[nodiscard]] bool covers(const access::User& user, const access_need& need) const;
   [[nodiscard]] bool has_admin() const;
+  /// Rejects a change that would give more than it states, or more than the sender's token has.
+  [[nodiscard]] std::optional<result> refuse_escalation(const principal_view& by,
+                                                        const access::Change& change) const;
 
   bool judged_ = false;
   std::uint64_t version_ = 0;
@@ -98,6 +118,10 @@ private:
   std::map<std::string, access::Role, std::less<>> roles_;
   std::map<std::uint64_t, access::Token> tokens_;
 };
+
+/// Returns a warning if the role grants `admin` for a key range or a service. Such a grant applies to the
+/// whole cluster, and only older versions accepted it.
+[[nodiscard]] std::optional<std::string> warning_about(std::string_view name, const access::Role& role);
 
 /// The end of all keys that begin so; empty where that is the end of all.
 [[nodiscard]] std::string end_of_prefix(std::string prefix);

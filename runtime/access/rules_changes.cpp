@@ -288,8 +288,8 @@ bool is_own(const access::Change& asked, const access_rules& rules, std::string_
 
 }  // namespace
 
-std::optional<access_rules::result> access_rules::refuse_change(const principal_view& by,
-                                                                std::string_view change) const {
+std::optional<access_rules::result>
+access_rules::refuse_change(const principal_view& by, std::string_view change, std::uint32_t level) const {
   access::Change asked;
   if (!asked.ParseFromArray(change.data(), static_cast<int>(change.size())))
     return wrong("This change of users cannot be read.");
@@ -299,12 +299,12 @@ std::optional<access_rules::result> access_rules::refuse_change(const principal_
   if (!own)
     if (auto why = refuse(by, needs))
       return result{errc::forbidden, std::move(*why)};
-  return std::nullopt;
+  return level >= strict_access_level ? refuse_escalation(by, asked) : std::nullopt;
 }
 
 access_rules::result access_rules::change(const principal_view& by, std::string_view change, log_index index,
-                                          std::uint64_t place, store_batch& writes) {
-  if (auto wrong = refuse_change(by, change))
+                                          std::uint64_t place, store_batch& writes, std::uint32_t level) {
+  if (auto wrong = refuse_change(by, change, level))
     return std::move(*wrong);
   access::Change asked;
   asked.ParseFromArray(change.data(), static_cast<int>(change.size()));

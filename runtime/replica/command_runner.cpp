@@ -3,10 +3,12 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
+#include "actors/partial_access.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
 #include <exception>
+#include <iterator>
 #include <new>
 #include <stdexcept>
 
@@ -68,6 +70,26 @@ std::optional<std::string> try_commands(state_machine& machine, log_index index,
   return wrong ? wrong : fault_of(answers, commands.size());
 }
 
+/// An empty state that records whether it was read.
+class probe_view final : public store_view {
+public:
+  [[nodiscard]] std::optional<std::string> get(std::string_view) const override {
+    was_read = true;
+    return std::nullopt;
+  }
+  void scan(std::string_view, std::string_view,
+            const std::function<bool(std::string_view, std::string_view)>&) const override {
+    was_read = true;
+  }
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view,
+                                                                        std::string_view) const override {
+    was_read = true;
+    return std::nullopt;
+  }
+
+  mutable bool was_read = false;
+};
+
 }  // namespace
 
 commands_run run_commands(state_machine& machine, log_index index, std::span<const command_view> commands,
@@ -95,6 +117,24 @@ commands_run run_commands(state_machine& machine, log_index index, std::span<con
   return run;
 }
 
+batch_state& batch_runner::run(std::span<const command_view> commands, std::uint32_t level) {
+  const auto pending = commands.subspan(results_.results.size());
+  auto& state = state_ ? *state_ : state_.emplace(below_, level);
+  if (pending.empty())
+    return state;
+  if (results_.results.empty()) {
+    results_ = run_commands(machine_, index_, pending, state);
+    return state;
+  }
+  // In a layer of their own, so that an exception does not undo the earlier commands.
+  batch_state layer{&state, state.level()};
+  auto more = run_commands(machine_, index_, pending, layer);
+  layer.keep(state);
+  std::ranges::move(more.results, std::back_inserter(results_.results));
+  results_.thrown += more.thrown;
+  return state;
+}
+
 machine_answer run_query(const state_machine& machine, std::string_view request, const store_view& view) {
   machine_answer answer;
   if (auto wrong = thrown_by(machine, [&] { answer = machine.query(request, view); }))
@@ -114,6 +154,50 @@ std::vector<access_need> needs_of_query(const state_machine& machine, std::strin
   if (thrown_by(machine, [&] { needs = machine.needs_to_ask(request); }))
     return {{access_verb::read}, {access_verb::admin}};
   return needs;
+}
+
+std::vector<access_need> needs_in_state(const state_machine& machine, const command_view& command,
+                                        const std::function<const store_view*()>& open_state) {
+  const auto needs_in = [&](const store_view& state) {
+    std::vector<access_need> needs;
+    if (thrown_by(machine, [&] { needs = machine.needs_in_state(command, state); }))
+      needs = {{access_verb::write}, {access_verb::admin}};
+    return needs;
+  };
+  probe_view probe;
+  if (auto needs = needs_in(probe); !probe.was_read)
+    return needs;
+  const auto* state = open_state();
+  return state != nullptr ? needs_in(*state) : std::vector<access_need>{};
+}
+
+std::optional<std::vector<access_need>> alternative_needs_of_query(const state_machine& machine,
+                                                                   std::string_view request,
+                                                                   const principal_view& who,
+                                                                   const store_view* state) {
+  const auto* hooks = dynamic_cast<const partial_access*>(&machine);
+  probe_view probe;
+  const store_view& view = state != nullptr ? *state : probe;
+  std::optional<std::vector<access_need>> needs;
+  if (hooks == nullptr ||
+      thrown_by(machine, [&] { needs = hooks->alternative_needs_to_ask(request, who, view); }))
+    return std::nullopt;
+  if (probe.was_read)
+    needs.emplace();
+  return needs;
+}
+
+std::optional<std::string> refuse_query(const access_rules& rules, const state_machine& machine,
+                                        std::string_view request, const principal_view& who,
+                                        const store_view& state) {
+  if (!rules.judged() || rules.is_admin(who))
+    return std::nullopt;
+  auto why = rules.refuse(who, needs_of_query(machine, request));
+  if (!why)
+    return std::nullopt;
+  // The first reason is the one to report: the alternative's could reveal keys from the state.
+  const auto alternative = alternative_needs_of_query(machine, request, who, &state);
+  return alternative && !rules.refuse(who, *alternative) ? std::nullopt : why;
 }
 
 }  // namespace quorate

@@ -2,8 +2,11 @@
 // Runs a state machine so that no command can end a cluster.
 #pragma once
 
+#include "runtime/access/rules.hpp"
 #include "runtime/replica/machine_view.hpp"
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +28,29 @@ struct commands_run {
 [[nodiscard]] commands_run run_commands(state_machine& machine, log_index index,
                                         std::span<const command_view> commands, batch_state& state);
 
+/// Executes the commands of a batch, normally in one call, but in several if a permission depends on the
+/// state in between.
+class batch_runner {
+public:
+  /// `below` is the machine's state before the batch, and outlives the runner.
+  batch_runner(state_machine& machine, log_index index, const store_view* below)
+      : machine_(machine), index_(index), below_(below) {}
+
+  /// Executes those of `commands` that earlier calls have not, and returns the state after them. The feature
+  /// level of the first call holds for the whole batch. \pre `commands` begins with the commands of the
+  /// previous call
+  batch_state& run(std::span<const command_view> commands, std::uint32_t level);
+  /// One result for each command executed so far.
+  [[nodiscard]] commands_run& results() { return results_; }
+
+private:
+  state_machine& machine_;
+  log_index index_;
+  const store_view* below_;
+  std::optional<batch_state> state_;
+  commands_run results_;
+};
+
 /// Runs a query; what it throws is its answer, with the same two exceptions.
 [[nodiscard]] machine_answer run_query(const state_machine& machine, std::string_view request,
                                        const store_view& view);
@@ -33,5 +59,23 @@ struct commands_run {
 [[nodiscard]] std::vector<access_need> needs_of_command(const state_machine& machine,
                                                         const command_view& command);
 [[nodiscard]] std::vector<access_need> needs_of_query(const state_machine& machine, std::string_view request);
+
+/// Returns state_machine::needs_in_state. `open_state` is called only if the machine reads its state for this
+/// command, so other commands do not pay for it. If it returns null, the result is empty.
+[[nodiscard]] std::vector<access_need> needs_in_state(const state_machine& machine,
+                                                      const command_view& command,
+                                                      const std::function<const store_view*()>& open_state);
+
+/// Returns partial_access::alternative_needs_to_ask, or nothing if the machine has no such hook. If `state`
+/// is null and the result depends on it, the list is empty: the query is authorized when it runs.
+[[nodiscard]] std::optional<std::vector<access_need>> alternative_needs_of_query(const state_machine& machine,
+                                                                                 std::string_view request,
+                                                                                 const principal_view& who,
+                                                                                 const store_view* state);
+
+/// Why `who` may not run the query on `state`, in one sentence; nothing if it is allowed.
+[[nodiscard]] std::optional<std::string> refuse_query(const access_rules& rules, const state_machine& machine,
+                                                      std::string_view request, const principal_view& who,
+                                                      const store_view& state);
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include "actors/ensure.hpp"
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
+#include "runtime/access/change_identity.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/store_keys.hpp"
@@ -97,19 +98,41 @@ outcome executor::change_cluster(const command_view& c, log_index index, store_b
 outcome executor::change_access(const command_view& c, log_index index, std::size_t position,
                                 store_batch& writes) {
   // Before they are copied, which takes a while with many users.
-  if (auto wrong = access_->refuse_change(c.who, c.body))
+  if (auto wrong = access_->refuse_change(c.who, c.body, record_.level()))
     return {c.id, wrong->code, payload{std::move(wrong->body)}};
   // Others may be looking at the rules as they are.
   auto next = std::make_shared<access_rules>(*access_);
   auto with_it = writes;
-  auto result =
-      next->change(c.who, c.body, index, index.value * limits::batch_commands_max + position + 1, with_it);
+  auto result = next->change(c.who, c.body, index, index.value * limits::batch_commands_max + position + 1,
+                             with_it, record_.level());
   // Whole or not at all, in the store as in memory: else who starts again would know other rules.
   if (result.code == errc::ok) {
     access_ = std::move(next);
     writes = std::move(with_it);
   }
   return {c.id, result.code, payload{std::move(result.body)}};
+}
+
+outcome executor::change_access_once(const command_view& c, log_index index, std::size_t position,
+                                     store_batch& writes) {
+  const auto identity = identity_of_change(c.body);
+  if (!identity || (access_->judged() && !access_->still(c.who)))
+    return change_access(c, index, position, writes);
+  auto stable = c;
+  stable.key = "access";
+  stable.body = identity->stable_bytes;
+  // Before authorization, which the first execution may have changed: a deleted token has no owner any more.
+  if (const auto known = once_.find(store_, c.idempotency))
+    return known->again(stable);
+  auto result = change_access(c, index, position, writes);
+  if (result.code == errc::forbidden)
+    return result;
+  idempotency_table::record first{idempotency_table::hash_of(stable),
+                                  {result.code, std::string{result.body.view()}, false}};
+  if (result.code == errc::ok && !identity->repeat_error.empty())
+    first.first = {errc::idempotency_mismatch, identity->repeat_error, false};
+  once_.add(c.idempotency, std::move(first), store_, writes);
+  return result;
 }
 
 std::optional<std::string> executor::refuse(const command_view& c) const {
@@ -145,6 +168,11 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   const auto remember = [&](const outcome& o) {
     sessions_.record(o.id, index, {o.code, std::string{o.body.view()}, o.shown_before});
   };
+  const remembered_view remembered{store_, recent_};
+  const machine_view below{remembered};
+  batch_runner runner{machine_, index, &below};
+  const auto strict = [&] { return record_.level() >= strict_access_level; };
+  const std::function<const store_view*()> state_so_far = [&] { return &runner.run(fresh, record_.level()); };
   for (std::size_t i = 0; i < commands->size(); ++i) {
     const auto& c = (*commands)[i];
     auto is_admin = false;
@@ -177,7 +205,12 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     switch (sessions_.check(c, index)) {
     case sessions::verdict::execute:
       if (c.kind == command_kind::access) {
-        results[i] = change_access(c, index, i, writes);
+        const auto once = strict() && !c.idempotency.empty();
+        if (once && keys.contains(c.idempotency)) {
+          again.push_back(i);
+          break;
+        }
+        results[i] = once ? change_access_once(c, index, i, writes) : change_access(c, index, i, writes);
         remember(results[i]);
         break;
       }
@@ -195,11 +228,20 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
           remember(results[i]);
           break;
         }
-        if (!keys.insert(c.idempotency).second) {
+        if (keys.contains(c.idempotency)) {
           again.push_back(i);
           break;
         }
       }
+      if (access_->judged() && !is_admin && strict())
+        if (auto why = access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far))) {
+          results[i].code = errc::forbidden;
+          results[i].body = payload{std::move(*why)};
+          remember(results[i]);
+          break;
+        }
+      if (!c.idempotency.empty())
+        keys.insert(c.idempotency);
       fresh.push_back(c);
       fresh.back().who.is_admin = is_admin;
       if (!access_->judged())
@@ -219,10 +261,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   }
 
   if (!fresh.empty()) {
-    const remembered_view known{store_, recent_};
-    const machine_view below{known};
-    batch_state state{&below, std::max(record_.level(), 1U)};
-    auto run = run_commands(machine_, index, fresh, state);
+    auto& state = runner.run(fresh, std::max(record_.level(), 1U));
+    auto& run = runner.results();
     thrown_ += run.thrown;
     std::size_t shown_bytes = 0;
     for (std::size_t i = 0; i < fresh.size(); ++i) {

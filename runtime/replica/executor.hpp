@@ -63,6 +63,9 @@ private:
   [[nodiscard]] outcome change_cluster(const command_view& c, log_index index, store_batch& writes);
   [[nodiscard]] outcome change_access(const command_view& c, log_index index, std::size_t position,
                                       store_batch& writes);
+  /// The same, but a repeat under an idempotency key gets the first result.
+  [[nodiscard]] outcome change_access_once(const command_view& c, log_index index, std::size_t position,
+                                           store_batch& writes);
   /// Why this command's sender may not have it executed, now that it is its turn; see access_rules.
   [[nodiscard]] std::optional<std::string> refuse(const command_view& c) const;
 

@@ -31,6 +31,13 @@ std::string hash_of(std::string_view secret) {
   return out;
 }
 
+std::string base64_of(std::string_view bytes, int variant) {
+  std::string text(sodium_base64_encoded_len(bytes.size(), variant), '\0');
+  sodium_bin2base64(text.data(), text.size(), bytes_of(bytes), bytes.size(), variant);
+  text.pop_back();  // its zero byte
+  return text;
+}
+
 }  // namespace
 
 std::string hash_password(const secret_text& password) {
@@ -41,6 +48,20 @@ std::string hash_password(const secret_text& password) {
                             crypto_pwhash_ALG_ARGON2ID13) != 0)
     return {};
   return out.data();
+}
+
+std::string hash_password(const secret_text& password, std::string_view salt_seed) {
+  begin();
+  const auto salt = hash_of(salt_seed).substr(0, crypto_pwhash_SALTBYTES);
+  const auto text = password.reveal();
+  std::string tag(secret_bytes, '\0');
+  if (crypto_pwhash(reinterpret_cast<unsigned char*>(tag.data()), tag.size(), text.data(), text.size(),
+                    bytes_of(salt), passes, memory_bytes, crypto_pwhash_ALG_ARGON2ID13) != 0)
+    return {};
+  // The format of crypto_pwhash_str, which takes no salt.
+  constexpr int variant = sodium_base64_VARIANT_ORIGINAL_NO_PADDING;
+  return "$argon2id$v=19$m=" + std::to_string(memory_bytes / 1'024) + ",t=" + std::to_string(passes) +
+         ",p=1$" + base64_of(salt, variant) + "$" + base64_of(tag, variant);
 }
 
 bool password_matches(const std::string& hash, const secret_text& password) {
@@ -54,11 +75,9 @@ bool password_matches(const std::string& hash, const secret_text& password) {
 
 access_token make_token() {
   begin();
-  std::array<unsigned char, secret_bytes> secret{};
+  std::array<char, secret_bytes> secret{};
   randombytes_buf(secret.data(), secret.size());
-  std::string text(sodium_base64_ENCODED_LEN(secret_bytes, base64_kind), '\0');
-  sodium_bin2base64(text.data(), text.size(), secret.data(), secret.size(), base64_kind);
-  text.pop_back();  // its zero byte
+  const auto text = base64_of({secret.data(), secret.size()}, base64_kind);
   access_token out;
   randombytes_buf(&out.number, sizeof out.number);
   out.number = (out.number >> 11) | 1;

@@ -19,6 +19,9 @@ inline constexpr std::size_t password_bytes_max = 1'024;
 /// Argon2id with 19 MiB and 2 passes, some 50 ms of a core: not for an event loop. Empty where there is no memory for it.
 /// Source: OWASP, "Password Storage Cheat Sheet" (2023); RFC 9106.
 [[nodiscard]] std::string hash_password(const secret_text& password);
+/// The same with a salt derived from `salt_seed`, so that a retried request yields the same hash. The seed
+/// must name the user and the request: salts have to be unique, not secret (RFC 9106, section 3.1).
+[[nodiscard]] std::string hash_password(const secret_text& password, std::string_view salt_seed);
 /// Takes as long whether it matches or not, and where the hash is empty, too: nobody learns whether there is such a user.
 [[nodiscard]] bool password_matches(const std::string& hash, const secret_text& password);
 

@@ -3,13 +3,32 @@
 #pragma once
 
 #include "actors/access.hpp"
+#include "actors/command.hpp"
+#include "actors/store.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 
+#include <optional>
+#include <span>
 #include <vector>
 
 namespace quorate::kvs {
 
 [[nodiscard]] std::vector<access_need> needs_of(const msg::Command& command);
 [[nodiscard]] std::vector<access_need> needs_of(const msg::Query& query);
+
+/// A renewal checks the first so many keys of a lease, and its last key, so that its cost has a bound.
+inline constexpr std::size_t renewal_keys_checked_max = 1'024;
+
+/// Renewing or revoking a lease needs write permission for its keys. See state_machine::needs_in_state.
+[[nodiscard]] std::vector<access_need> lease_needs_of(const command_view& command, const store_view& rows);
+
+/// A lease's owner may read it with the permissions that revoke it, and observers may read the store's
+/// status. See partial_access::alternative_needs_to_ask.
+[[nodiscard]] std::optional<std::vector<access_need>>
+alternative_needs_of(std::string_view request, const principal_view& who, const store_view& rows);
+
+/// Reduces each change outside `readable` to its position, by which clients detect gaps. See
+/// partial_access::event_redactor.
+[[nodiscard]] std::string redact_changes(std::string_view row, std::span<const access_need> readable);
 
 }  // namespace quorate::kvs
