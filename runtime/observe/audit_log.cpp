@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/audit_log.hpp"
 
+#include "runtime/access/roles.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <ctime>
 
@@ -16,6 +19,9 @@ namespace {
 
 constexpr std::chrono::minutes alike_for{1};
 constexpr std::size_t kinds_max = 1'024;  // of refusals that are remembered
+// Anybody can cause a rejection, so its line lists only so much.
+constexpr std::size_t rejected_keys_max = 16;
+constexpr std::size_t rejected_action_bytes_max = 512;
 
 std::string time_now() {
   const auto now = std::chrono::system_clock::now();
@@ -34,22 +40,80 @@ bool is_refusal(const audit_entry& entry) {
   return entry.outcome != "ok" && entry.outcome != "begun";
 }
 
+/// Rejections of one kind are counted together.
+std::string rejection_kind(const audit_entry& entry) {
+  // A throttled client chooses the user name, and could make each attempt a kind of its own.
+  const auto principal = entry.outcome == "too_many_attempts" ? std::string{} : entry.principal;
+  return principal + "\n" + entry.address + "\n" + entry.outcome;
+}
+
+audit_entry abridged(const audit_entry& entry) {
+  auto out = entry;
+  out.keys.resize(std::min(out.keys.size(), rejected_keys_max));
+  out.action.resize(std::min(out.action.size(), rejected_action_bytes_max));
+  return out;
+}
+
+/// JSON holds only UTF-8, so other keys go percent-encoded into a field of another name.
+void set_key_field(nlohmann::ordered_json& object, const std::string& name, const std::string& key) {
+  using handler = nlohmann::json::error_handler_t;
+  const nlohmann::json text = key;
+  if (text.dump(-1, ' ', false, handler::ignore) == text.dump(-1, ' ', false, handler::replace)) {
+    object[name] = key;
+    return;
+  }
+  std::string encoded;
+  for (const char c : key) {
+    char escape[4];
+    std::snprintf(escape, sizeof escape, "%%%02X", static_cast<unsigned char>(c));
+    encoded += c > ' ' && c < '\x7f' && c != '%' ? std::string(1, c) : escape;
+  }
+  object[name + "_encoded"] = encoded;
+}
+
+nlohmann::ordered_json audited_keys(const std::vector<access_need>& needs) {
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& need : needs) {
+    if ((need.what != access_verb::read && need.what != access_verb::write) || is_for_any(need))
+      continue;
+    nlohmann::ordered_json item{{"verb", need.what == access_verb::read ? "read" : "write"},
+                                {"service", need.service}};
+    if (need.to == need.from + '\0') {
+      set_key_field(item, "key", need.from);
+    } else {
+      set_key_field(item, "from", need.from);
+      if (!need.to.empty())
+        set_key_field(item, "to", need.to);
+    }
+    list.push_back(std::move(item));
+  }
+  return list;
+}
+
 }  // namespace
 
 audit_log::audit_log(std::string path, std::string node, limits most)
     : path_(std::move(path)), node_(std::move(node)), most_(most) {}
 
 audit_log::~audit_log() {
+  end_periods(std::chrono::steady_clock::time_point::max());
   if (file_ >= 0)
     ::close(file_);
 }
 
 bool audit_log::open() {
-  if (file_ >= 0)
-    return true;
-  file_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
   struct stat about = {};
-  bytes_ = file_ >= 0 && ::fstat(file_, &about) == 0 ? static_cast<std::uint64_t>(about.st_size) : 0;
+  const auto identity = [&] { return decltype(identity_){about.st_dev, about.st_ino}; };
+  // A tool such as logrotate may have moved or truncated the file.
+  if (file_ < 0 || ::lstat(path_.c_str(), &about) != 0 || identity() != identity_) {
+    if (file_ >= 0)
+      ::close(file_);
+    file_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (file_ < 0 || ::fstat(file_, &about) != 0)
+      about = {};
+    identity_ = identity();
+  }
+  bytes_ = static_cast<std::uint64_t>(about.st_size);
   return file_ >= 0;
 }
 
@@ -70,6 +134,10 @@ bool audit_log::append(const audit_entry& entry) {
   line["address"] = entry.address;
   line["action"] = entry.action;
   line["outcome"] = entry.outcome;
+  if (auto keys = audited_keys(entry.keys); !keys.empty())
+    line["keys"] = std::move(keys);
+  if (!entry.reason.empty())
+    line["reason"] = entry.reason;
   if (entry.count > 1)
     line["count"] = entry.count;
   const auto text = line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
@@ -96,19 +164,37 @@ bool audit_log::write(const audit_entry& entry) {
   if (!is_refusal(entry))
     return append(entry);
   const auto now = std::chrono::steady_clock::now();
-  if (alike_.size() >= kinds_max)
-    std::erase_if(alike_, [&](const auto& one) { return one.second.since + alike_for < now; });
-  if (alike_.size() >= kinds_max)
-    alike_.clear();
-  auto& like = alike_[entry.principal + "\n" + entry.address + "\n" + entry.outcome];
-  if (like.since + alike_for < now) {
-    auto left = entry;
-    left.count = like.count > most_.alike_max ? like.count - most_.alike_max : 0;
-    like = {now, 0};
-    if (left.count > 0)
-      static_cast<void>(append(left));
+  const auto kind = rejection_kind(entry);
+  if (const auto known = alike_.find(kind); known != alike_.end() && known->second.since + alike_for < now)
+    end_periods(now - alike_for);
+  else if (known == alike_.end() && alike_.size() >= kinds_max)
+    end_periods(std::chrono::steady_clock::time_point::max());
+  auto& like = alike_.try_emplace(kind, refusals{now}).first->second;
+  if (++like.count <= most_.alike_max)
+    return append(abridged(entry));
+  if (like.count == most_.alike_max + 1)
+    like.suppressed = abridged(entry);
+  return true;
+}
+
+void audit_log::flush(std::chrono::steady_clock::time_point now) {
+  const std::lock_guard lock{mutex_};
+  end_periods(now - alike_for);
+}
+
+void audit_log::end_periods(std::chrono::steady_clock::time_point before) {
+  for (auto one = alike_.begin(); one != alike_.end();) {
+    auto& period = one->second;
+    if (period.since >= before) {
+      ++one;
+      continue;
+    }
+    if (period.count > most_.alike_max) {
+      period.suppressed.count = period.count - most_.alike_max;
+      static_cast<void>(append(period.suppressed));
+    }
+    one = alike_.erase(one);
   }
-  return ++like.count > most_.alike_max || append(entry);
 }
 
 }  // namespace quorate

@@ -14,6 +14,7 @@ namespace quorate {
 
 /// Lines of JSON in `<data-dir>/audit.log`, readable by the node's user alone; ten files of 64 MiB, the oldest goes. Thread-safe.
 /// Of refusals that are alike only so many a minute are written, and then how many there were: who is refused must not fill a disk.
+/// If the file is moved or deleted, the next line starts a new one.
 class audit_log {
 public:
   struct limits {
@@ -30,22 +31,28 @@ public:
 
   /// False where it could not be written: then what needs to be written down must not be done.
   bool write(const audit_entry& entry);
+  /// Writes the counts of suppressed rejections whose minute has ended by `now`. Call it about once a second.
+  void flush(std::chrono::steady_clock::time_point now = std::chrono::steady_clock::now());
 
 private:
   [[nodiscard]] bool append(const audit_entry& entry);
   /// \returns whether there is a file to write to
   [[nodiscard]] bool open();
   void rotate();
+  /// Writes the counts of the periods that began before `before`, and forgets them.
+  void end_periods(std::chrono::steady_clock::time_point before);
 
   const std::string path_;
   const std::string node_;
   const limits most_;
   std::mutex mutex_;
   int file_ = -1;
+  std::pair<std::uint64_t, std::uint64_t> identity_;  ///< device and inode of `file_`
   std::uint64_t bytes_ = 0;
   struct refusals {
     std::chrono::steady_clock::time_point since;
     std::uint64_t count = 0;
+    audit_entry suppressed = {};  ///< the first one that was not written
   };
   std::map<std::string, refusals> alike_;
 };

@@ -46,6 +46,36 @@ TEST_CASE("each line is JSON, for the node's user alone, and of refusals that ar
   CHECK((about.st_mode & 0777) == 0600);
 }
 
+TEST_CASE("throttled logins are counted together whichever user they name, and the count is written") {
+  const testing::temporary_directory place;
+  const auto file = place.path() / "audit.log";
+  audit_log log{file, "n1"};
+  for (int i = 0; i < 100; ++i)
+    CHECK(log.write({"user/u" + std::to_string(i), "password", "10.0.0.2", "login", "too_many_attempts"}));
+  log.flush();
+  CHECK(lines_of(file).size() == 10);
+  log.flush(std::chrono::steady_clock::now() + std::chrono::minutes{2});
+  REQUIRE(lines_of(file).size() == 11);
+  CHECK(lines_of(file).back()["count"] == 90);
+}
+
+TEST_CASE("a file that was moved is replaced, and keys that are not UTF-8 stay distinguishable") {
+  const testing::temporary_directory place;
+  const auto file = place.path() / "audit.log";
+  audit_log log{file, "n1"};
+  REQUIRE(log.write({"", "", "", "first", "ok"}));
+  std::filesystem::rename(file, place.path() / "moved");
+  REQUIRE(log.write(
+      {.action = "second",
+       .outcome = "ok",
+       .keys = {access_need::key(access_verb::write, "a%\xff"), {access_verb::read, 1, "b", "c"}}}));
+  CHECK(lines_of(place.path() / "moved").size() == 1);
+  REQUIRE(lines_of(file).size() == 1);
+  CHECK(lines_of(file)[0]["keys"] ==
+        nlohmann::json::parse(R"([{"verb":"write","service":0,"key_encoded":"a%25%FF"},
+            {"verb":"read","service":1,"from":"b","to":"c"}])"));
+}
+
 TEST_CASE("it keeps so many files, and says when it cannot write") {
   const testing::temporary_directory place;
   const auto file = place.path() / "audit.log";
