@@ -5,7 +5,6 @@
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/console_files.hpp"
-#include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/founded_spec.hpp"
 #include "runtime/log/last_line.hpp"
@@ -16,11 +15,9 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
 #include "runtime/process.hpp"
-#include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "runtime/route_support.hpp"
-#include "runtime/secrets/passwords.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/sockets/refusals.hpp"
@@ -230,7 +227,8 @@ status running_node::start() {
   if (auto* failed = std::get_if<failure>(&made))
     return std::move(*failed);
   const auto& tls = std::get<std::shared_ptr<tls_context>>(made);
-  audit = std::make_shared<audit_log>((disk->path() / "audit.log").string(), self.name);
+  machine = find_machine(spec.machine)->make();
+  start_access_control();
   const auto refused = [this](std::string_view part) {
     const auto all =
         std::make_shared<refusals>([part](const std::string& line) { log(severity::warning, part, line); });
@@ -249,13 +247,8 @@ status running_node::start() {
                                  },
                                  [](const std::string& line) { log(severity::warning, "node", line); }});
   if (tls)
-    t.streams = tls->streams(refused("transport"), [known = rules](std::string_view text) -> std::string {
-      const auto token = read_token(text);
-      const auto all = known->get();
-      const auto who =
-          token && all ? all->owner_of(token->number, token->hash, wall_clock_ms()) : std::nullopt;
-      return who ? who->name + "#" + std::to_string(who->token) : std::string{};
-    });
+    t.streams =
+        tls->streams(refused("transport"), [this](std::string_view text) { return identity_of_token(text); });
   network = std::make_unique<transport>(*system, std::move(t));
 
   http_options options;
@@ -291,8 +284,8 @@ status running_node::start() {
   h.node.state = state.get();
   h.node.saved = journal.get();
   h.node.answers = answers;
-  h.node.rules_changed = [board = rules](shared_rules now) { board->set(std::move(now)); };
-  h.rules = [board = rules] { return board->get(); };
+  h.node.rules_changed = rules_listener();
+  h.access = access;
   h.loop = transport::loop(*system);
   h.alarms = transport::alarms(*system);
   h.links = links;
@@ -337,7 +330,6 @@ status running_node::start() {
 }
 
 edge_backend running_node::backend() {
-  machine = find_machine(spec.machine)->make();
   edge_backend out;
   out.submit = [this](std::vector<client_request> requests) { submit(std::move(requests)); };
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
@@ -361,20 +353,14 @@ edge_backend running_node::backend() {
   out.cluster = [this] { return cluster_page(facts(), node->figures()); };
   out.balance = [this](balancers::chosen_policy chosen) { return node->change_policy(std::move(chosen)); };
   out.warn = [](const std::string& line) { log(severity::warning, "gateway", line); };
-  out.rules = [board = rules] { return board->get(); };
-  out.needs = [machine = machine](const client_request& r) {
-    if (r.kind != request_kind::write)
-      return needs_of_query(*machine, r.body.view());
-    command_view command;
-    command.key = r.key;
-    command.body = r.body.view();
-    return needs_of_command(*machine, command);
+  out.access = access;
+  out.rules = access->setup().rules;
+  out.needs = access->setup().needs;
+  out.audit = access->setup().audit;
+  out.sample = [this](const http_traffic& now) {
+    sample(now);
+    audit->flush();
   };
-  out.audit = [this](const audit_entry& entry) {
-    show(entry);
-    return audit->write(entry);
-  };
-  out.sample = [this](const http_traffic& now) { sample(now); };
   out.report = [this](const request_report& what) { reported(what); };
   out.trace = [known = traces](const std::string& trace) -> std::optional<std::string> {
     const auto spans = known->find(trace);

@@ -2,6 +2,7 @@
 // Everything of a node that runs as a process.
 #pragma once
 
+#include "runtime/auth/access_control.hpp"
 #include "runtime/edges/http/http_gateway.hpp"
 #include "runtime/file_budget.hpp"
 #include "runtime/node/shell/node_host.hpp"
@@ -57,6 +58,7 @@ struct running_node {
   std::unique_ptr<disk_watch> room = {};
   std::shared_ptr<rules_board> rules = std::make_shared<rules_board>();
   std::shared_ptr<audit_log> audit = {};
+  std::shared_ptr<access_control> access = {};  ///< of all client ports
   std::unique_ptr<tls_watch> certificates = {};
   std::shared_ptr<const state_machine> machine = {};  ///< to ask, not to run
   std::shared_ptr<transport_accounts> accounts = std::make_shared<transport_accounts>();
@@ -108,6 +110,14 @@ struct running_node {
   /// The state of this moment as a file, piece by piece (snapshot_file.hpp); empty: there is no cluster yet.
   [[nodiscard]] std::function<bool(std::string&)> snapshot() const;
   [[nodiscard]] page_facts facts() const;
+
+  // Access control (running_access.cpp).
+  /// Opens the audit log and creates `access`. \pre `machine` is set
+  void start_access_control();
+  /// Returns the function through which the replica publishes new rules. It logs warnings about them.
+  [[nodiscard]] std::function<void(shared_rules)> rules_listener() const;
+  /// Returns the identity "user/alice#7" for a valid token on the peer port, or an empty string.
+  [[nodiscard]] std::string identity_of_token(std::string_view text) const;
 
   // What it says about itself (running_figures.cpp).
   [[nodiscard]] static std::shared_ptr<measures_board> make_measures(std::shared_ptr<console_board> console);

@@ -21,6 +21,8 @@
 
 namespace quorate {
 
+class access_control;
+
 /// One of the things that have to be well.
 struct health_check {
   std::string name;
@@ -92,6 +94,9 @@ struct edge_backend {
   bool services = false;
   /// Optional: why this cluster does not support the route with this path pattern.
   std::function<status(std::string_view path)> check_route = {};
+  /// The access control that the node's client ports share. If null, the gateway builds its own from `rules`,
+  /// `needs`, `audit`, `audit_writes` and `audit_reads`.
+  std::shared_ptr<access_control> access = {};
 };
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 #include "runtime/edges/guesses.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -39,20 +40,35 @@ void guesses::make_room(time_point now) {
     known_.erase(std::ranges::min_element(known_, {}, [](const auto& one) { return one.second.last; }));
 }
 
-duration guesses::begin(std::string_view user, std::string_view network, time_point now) {
-  const auto own = key_of(user, network);
-  const auto all = key_of({}, network);
-  if (const auto wait = std::max(left(own, now), left(all, now)); wait > duration{0})
-    return wait;
+duration guesses::wait(std::string_view user, std::string_view network, time_point now) const {
+  return std::max(left(key_of(user, network), now), left(key_of({}, network), now));
+}
+
+void guesses::failed(std::string_view user, std::string_view network, std::string_view fingerprint,
+                     time_point now) {
   make_room(now);
-  if (!user.empty())
+  if (!user.empty()) {
+    const auto own = key_of(user, network);
     count(own, free_per_user, now);
-  count(all, free_per_network, now);
-  return duration{0};
+    if (std::exchange(known_[own].fingerprint, fingerprint) == fingerprint && !fingerprint.empty())
+      return;
+  }
+  count(key_of({}, network), free_per_network, now);
+}
+
+void guesses::reset(std::string_view user, std::string_view network) {
+  known_.erase(key_of(user, network));
+}
+
+duration guesses::begin(std::string_view user, std::string_view network, time_point now) {
+  const auto remaining = wait(user, network, now);
+  if (remaining == duration{0})
+    failed(user, network, {}, now);
+  return remaining;
 }
 
 void guesses::succeeded(std::string_view user, std::string_view network) {
-  known_.erase(key_of(user, network));
+  reset(user, network);
   // Who knows one password may still guess others'.
   const auto all = known_.find(key_of({}, network));
   if (all == known_.end())
@@ -85,24 +101,34 @@ std::string network_of(std::string_view address) {
 }
 
 bool user_rates::take(std::string_view user, const limits& most, std::size_t bytes, time_point now) {
+  return charge(user, most, bytes, now) == duration{0};
+}
+
+duration user_rates::charge(std::string_view user, const limits& most, std::size_t bytes, time_point now) {
   if (most.requests == 0 && most.bytes == 0)
-    return true;
+    return duration{0};
   auto found = buckets_.find(user);
   const auto r = static_cast<double>(most.requests);
   const auto b = static_cast<double>(most.bytes);
   if (found == buckets_.end())
     found = buckets_.emplace(user, bucket{r, b, now}).first;
   auto& own = found->second;
+  // Threads read the clock before they get here, so `now` may step back.
+  now = std::max(now, own.filled);
   const auto passed = std::chrono::duration<double>(now - own.filled).count();
   own.filled = now;
   own.requests = std::min(r, own.requests + passed * r);
   own.bytes = std::min(b, own.bytes + passed * b);
   // A body that is longer than a second's worth has to wait for its debt to be paid, not for ever.
-  if ((most.requests > 0 && own.requests < 1) || (most.bytes > 0 && own.bytes <= 0))
-    return false;
-  own.requests -= 1;
-  own.bytes -= static_cast<double>(bytes);
-  return true;
+  if ((most.requests > 0 && own.requests < 1) || (most.bytes > 0 && own.bytes <= 0)) {
+    const auto seconds =
+        std::max(most.requests > 0 ? (1 - own.requests) / r : 0.0, most.bytes > 0 ? -own.bytes / b : 0.0);
+    return std::max(std::chrono::ceil<duration>(std::chrono::duration<double>{seconds}), duration{1});
+  }
+  // Without a limit there is no debt, which a limit set later would inherit.
+  own.requests -= most.requests > 0 ? 1 : 0;
+  own.bytes -= most.bytes > 0 ? static_cast<double>(bytes) : 0;
+  return duration{0};
 }
 
 }  // namespace quorate

@@ -27,11 +27,22 @@ public:
   /// That attempt was right.
   void succeeded(std::string_view user, std::string_view network);
 
+  // A caller that checks one password at a time uses these three instead, so that only real failures count.
+
+  /// The time until the next attempt is allowed; 0 if it is allowed now.
+  [[nodiscard]] duration wait(std::string_view user, std::string_view network, time_point now) const;
+  /// Counts a wrong password. If `fingerprint` repeats the user's previous one, the attempt counts against
+  /// that user only: a program with an outdated password must not lock out the other users of its network.
+  void failed(std::string_view user, std::string_view network, std::string_view fingerprint, time_point now);
+  /// Forgets the user's failures after a correct password.
+  void reset(std::string_view user, std::string_view network);
+
 private:
   struct attempts {
     std::uint32_t failed = 0;
     time_point until{};  ///< afterwards the next one may come
     time_point last{};
+    std::string fingerprint = {};  ///< of the last wrong password
   };
   [[nodiscard]] duration left(const std::string& key, time_point now) const;
   void count(const std::string& key, std::uint32_t free, time_point now);
@@ -52,6 +63,8 @@ public:
   };
   /// False where it is too much now. What was not used can be had later, up to a second's worth.
   [[nodiscard]] bool take(std::string_view user, const limits& most, std::size_t bytes, time_point now);
+  /// Like `take`, but returns the time until the user may send again, or 0 if the request was admitted.
+  [[nodiscard]] duration charge(std::string_view user, const limits& most, std::size_t bytes, time_point now);
 
 private:
   struct bucket {

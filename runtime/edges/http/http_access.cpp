@@ -2,29 +2,10 @@
 #include "runtime/edges/http/http_access.hpp"
 
 #include <algorithm>
-#include <array>
 
 namespace quorate {
 
-std::uint64_t wall_clock_ms() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-}
-
 namespace {
-
-http_answer unknown_caller(http_error error, std::string_view message) {
-  auto answer = error_answer(error, message);
-  answer.fields.add("WWW-Authenticate", "Basic realm=\"quorate\", Bearer");
-  return answer;
-}
-
-http_answer wait_for(duration time) {
-  const auto seconds = std::chrono::ceil<std::chrono::seconds>(time).count();
-  return error_answer(http_error::too_many_attempts,
-                      "Too many failed authentication attempts from this address: try again in " +
-                          std::to_string(seconds) + " s.");
-}
 
 /// What stands behind "Bearer " or "Basic "; schemes are told apart without regard to case.
 std::optional<std::string_view> behind(std::string_view scheme, std::string_view field) {
@@ -36,126 +17,146 @@ std::optional<std::string_view> behind(std::string_view scheme, std::string_view
   return field;
 }
 
+http_error http_error_of(denial_reason reason) {
+  switch (reason) {
+  case denial_reason::malformed:
+    return http_error::malformed_request;
+  case denial_reason::no_credentials:
+  case denial_reason::invalid_token:
+    return http_error::unauthenticated;
+  case denial_reason::wrong_credentials:
+    return http_error::wrong_credentials;
+  case denial_reason::too_many_attempts:
+    return http_error::too_many_attempts;
+  case denial_reason::invalid_change:
+    return http_error::invalid_command;
+  case denial_reason::rate_limited:
+    return http_error::rate_limited;
+  case denial_reason::audit_failed:
+    return http_error::audit_failed;
+  case denial_reason::forbidden:
+    break;
+  }
+  return http_error::forbidden;
+}
+
 }  // namespace
 
-http_answer http_access::wrong_credentials() {
-  return unknown_caller(http_error::wrong_credentials, "Invalid user name or password.");
-}
-
-http_access::finding http_access::by_token(const access_rules& rules, std::string_view text,
-                                           const http_caller& caller, bool sure, time_point now) {
-  if (const auto given = read_token(text))
-    if (auto who = rules.owner_of(given->number, given->hash, wall_clock_ms()))
-      return {.who = std::move(*who), .via = "token"};
-  if (!sure)
-    return {.unsure = true};
-  if (const auto wait = guesses_.begin({}, network_of(caller.address), now); wait > duration{0})
-    return {.answer = wait_for(wait)};
-  return {.answer =
-              unknown_caller(http_error::unauthenticated, "This token is unknown, revoked or expired.")};
-}
-
-http_access::finding http_access::by_password(const access_rules& rules, std::string_view encoded,
-                                              const http_caller& caller, bool sure, time_point now) {
-  const auto both = decode_secret(encoded);
+client_credentials credentials_of(const request_fields& fields, std::string_view certificate) {
+  client_credentials given{.certificate = certificate};
+  if (fields.authorization.empty())
+    return given;
+  given.token = behind("Bearer ", fields.authorization);
+  if (given.token)
+    return given;
+  const auto encoded = behind("Basic ", fields.authorization);
+  const auto both = encoded ? decode_secret(*encoded) : std::nullopt;
   const auto colon = both ? both->reveal().find(':') : std::string_view::npos;
-  if (colon == std::string_view::npos)
-    return {.answer = error_answer(
-                http_error::malformed_request,
-                "Basic credentials in the Authorization header must be user:password in base64.")};
-  auto check = std::make_shared<password_check>();
-  check->user = both->reveal().substr(0, colon);
-  check->network = network_of(caller.address);
-  // For each network by itself: else who may not guess from there any more would learn from the memory which guess is right.
-  check->key = hasher_(check->network + "\n" + std::string{both->reveal()});
-  const auto* user = rules.find_user(check->user);
-  if (const auto known = passwords_.find(check->key);
-      known != passwords_.end() && known->second.until > now && known->second.user == check->user &&
-      user != nullptr && user->generation() == known->second.generation)
-    if (auto who = rules.recognize(std::string{user_prefix} + check->user))
-      return {.who = std::move(*who), .via = "password"};
-  if (!sure)
-    return {.unsure = true};
-  if (const auto wait = guesses_.begin(check->user, check->network, now); wait > duration{0})
-    return {.answer = wait_for(wait)};
-  if (user != nullptr && !user->disabled()) {
-    check->hash = user->password();
-    check->generation = user->generation();
+  if (!encoded) {
+    given.malformed = "The Authorization header must use the Bearer or Basic scheme.";
+  } else if (colon == std::string_view::npos) {
+    given.malformed = "Basic credentials in the Authorization header must be user:password in base64.";
+  } else {
+    given.user = both->reveal().substr(0, colon);
+    given.password = secret_text{std::string{both->reveal().substr(colon + 1)}};
   }
-  check->password = secret_text{std::string{both->reveal().substr(colon + 1)}};
-  return {.check = std::move(check)};
+  return given;
+}
+
+required_right right_of(page_right right) {
+  switch (right) {
+  case page_right::content:
+    return required_right::data;
+  case page_right::anybody:
+    return required_right::none;
+  case page_right::known:
+    return required_right::user;
+  case page_right::observe:
+    return required_right::observe;
+  case page_right::joining:
+    return required_right::admin_or_node;
+  case page_right::admin:
+    break;
+  }
+  return required_right::admin;
+}
+
+audit_class audit_class_of(const http_page& page, std::string_view method) {
+  if (page.right == page_right::content)
+    return page.kind == page_class::write ? audit_class::write : audit_class::read;
+  const auto reads = method == "GET" || method == "HEAD";
+  return page.right == page_right::admin || !reads ? audit_class::always : audit_class::never;
+}
+
+bool offers_basic(const request_fields& fields) {
+  return fields.fetch_site.empty() || fields.fetch_site == "none";
+}
+
+http_answer answer_of(const denial& why, bool offer_basic) {
+  auto answer = error_answer(http_error_of(why.reason), why.message);
+  if (answer.status == 401) {
+    // One challenge per field: Chromium ignores a field with two.
+    if (offer_basic)
+      answer.fields.add("WWW-Authenticate", R"(Basic realm="quorate")");
+    answer.fields.add("WWW-Authenticate", why.reason == denial_reason::invalid_token
+                                              ? R"(Bearer realm="quorate", error="invalid_token")"
+                                              : R"(Bearer realm="quorate")");
+  }
+  if (why.retry_after > duration{0}) {
+    answer.retry = false;
+    answer.fields.add("Retry-After",
+                      std::to_string(std::chrono::ceil<std::chrono::seconds>(why.retry_after).count()));
+  }
+  return answer;
+}
+
+// --- the interface of release 4716c50 ------------------------------------------------------------
+
+http_access::finding http_access::recognize(const access_rules& rules, const request_fields& fields,
+                                            const http_caller& caller, bool sure, time_point now) {
+  auto found = control_->identities().authenticate(rules, credentials_of(fields, caller.certificate),
+                                                   caller.address, sure, now);
+  if (found.denied)
+    return {.answer = answer_of(*found.denied)};
+  if (auto wait = found.check ? may_guess(found.check->user, caller.address, now) : std::nullopt)
+    return {.answer = std::move(wait)};
+  return {std::move(found.who), found.via, {}, std::move(found.check), found.needs_current_rules};
 }
 
 std::optional<http_answer> http_access::may_guess(std::string_view user, std::string_view address,
                                                   time_point now) {
-  const auto wait = guesses_.begin(user, network_of(address), now);
-  return wait > duration{0} ? std::optional{wait_for(wait)} : std::nullopt;
+  const auto why = control_->identities().begin_attempt(user, network_of(address), now);
+  return why ? std::optional{answer_of(*why)} : std::nullopt;
+}
+
+void http_access::guessed(std::string_view user, std::string_view address) {
+  control_->identities().attempt_succeeded(user, network_of(address));
 }
 
 void http_access::accept(const password_check& check, time_point now) {
-  guesses_.succeeded(check.user, check.network);
-  if (passwords_.size() >= remembered_max)
-    passwords_.erase(
-        std::ranges::min_element(passwords_, {}, [](const auto& one) { return one.second.until; }));
-  passwords_[check.key] = {check.user, check.generation, now + remembered_for};
-}
-
-http_access::finding http_access::recognize(const access_rules& rules, const request_fields& fields,
-                                            const http_caller& caller, bool sure, time_point now) {
-  finding found;
-  if (!fields.authorization.empty()) {
-    if (const auto token = behind("Bearer ", fields.authorization))
-      found = by_token(rules, *token, caller, sure, now);
-    else if (const auto encoded = behind("Basic ", fields.authorization))
-      found = by_password(rules, *encoded, caller, sure, now);
-    else
-      found.answer = error_answer(http_error::malformed_request,
-                                  "The Authorization header must use the Bearer or Basic scheme.");
-    // A node's or a program's own certificate may carry others' requests only where it is theirs.
-    if (!found.who.name.empty() && !caller.certificate.empty() && caller.certificate != found.who.name)
-      return {.answer = error_answer(http_error::malformed_request,
-                                     "The certificate is for " + std::string{caller.certificate} +
-                                         ", but the Authorization header is for " + found.who.name + ".")};
-    return found;
-  }
-  if (caller.certificate.empty())
-    return found;
-  if (auto who = rules.recognize(caller.certificate))
-    return {.who = std::move(*who), .via = "certificate"};
-  if (!sure)
-    return {.unsure = true};
-  return {.answer = error_answer(http_error::forbidden, "The identity " + std::string{caller.certificate} +
-                                                            " is unknown to this cluster or disabled.")};
+  control_->identities().attempt_succeeded(check.user, check.network);
+  control_->identities().remember(check, now);
 }
 
 std::optional<http_answer> http_access::refuse(const access_rules& rules, const finding& found,
                                                page_right right) const {
-  if (right == page_right::anybody)
-    return std::nullopt;
-  if (found.answer)
+  if (found.answer && right != page_right::anybody)
     return found.answer;
-  if (found.who.name.empty())
-    return unknown_caller(http_error::unauthenticated,
-                          "Authentication required: send a client certificate, token or password.");
-  if (right == page_right::joining && found.who.name.starts_with(node_prefix))
+  access_control control{{.rules = [&] { return shared_rules{shared_rules{}, &rules}; }}};
+  request_guard guard{control, {}, true};
+  if (guard.authenticate({.certificate = found.who.name, .connection_token = found.who.token}) &&
+      guard.admit(right_of(right)))
     return std::nullopt;
-  if (right == page_right::observe || right == page_right::admin || right == page_right::joining) {
-    const std::array needs{
-        access_need{right == page_right::observe ? access_verb::observe : access_verb::admin}};
-    if (const auto why = rules.refuse(found.who, needs))
-      return error_answer(errc::forbidden, *why);
-  }
-  return std::nullopt;
+  return answer_of(guard.denied());
 }
 
 bool http_access::too_fast(const access_rules& rules, const principal& who, std::size_t bytes,
                            time_point now) {
-  if (!who.name.starts_with(user_prefix))
-    return false;
-  const auto name = std::string_view{who.name}.substr(user_prefix.size());
-  const auto* known = rules.find_user(name);
-  return known != nullptr &&
-         !rates_.take(name, {known->requests_per_second(), known->bytes_per_second()}, bytes, now);
+  return control_->charge(rules, who, bytes, now).has_value();
+}
+
+http_answer http_access::wrong_credentials() {
+  return answer_of(authenticator::wrong_password());
 }
 
 }  // namespace quorate

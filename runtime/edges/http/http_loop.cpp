@@ -60,7 +60,7 @@ http_answer verdict_answer(admission_verdict verdict, const http_options& option
 }  // namespace
 
 http_loop::http_loop(http_options options, edge_backend backend)
-    : options_(completed(std::move(options))), backend_(std::move(backend)), routes_(options_.pages),
+    : options_(completed(std::move(options))), backend_(std::move(backend)), routes_(options_, backend_),
       admission_(options_.edge, {options_.requests_in_flight_max, options_.request_bytes_max},
                  options_.answers) {
   date_.refresh();
@@ -215,8 +215,7 @@ void http_loop::report(const http_page* page, request_report what, http_answer& 
     return;
   what.page = page == nullptr ? "none" : name_of(*page);
   // Else anybody who reaches the port could fill the room that there is for traces.
-  if (const auto rules = backend_.rules ? backend_.rules() : nullptr;
-      rules && rules->judged() && what.who.empty())
+  if (const auto rules = routes_.control().rules(); rules && rules->judged() && what.who.empty())
     what.trace.clear();
   if (!what.trace.empty())
     // A trace that began here has no parent, and the field needs one.
@@ -246,8 +245,8 @@ http_traffic http_loop::traffic(bool sample) {
   out.commands = commands_;
   out.writes = writes_;
   out.refused = refused_answers_;
-  out.unknown_callers = unknown_callers_;
-  out.forbidden = forbidden_;
+  out.unknown_callers = routes_.control().authentication_failures();
+  out.forbidden = routes_.control().permission_denials();
   out.gaps = gaps_.all();
   out.open_gap = gaps_.open(now_here());
   out.recent_gap = gaps_.recent(now_here());
@@ -314,11 +313,11 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
     to.command = call.request.body;
   to.who = call.request.who;
   to.answer = std::move(call.answer);
-  to.audited = std::move(call.audited);
+  to.audited = call.audited;
   const auto verdict = admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)
-    return verdict_answer(verdict, options_);
+    return audited(call.audited, verdict_answer(verdict, options_));
   return std::nullopt;
 }
 
@@ -345,8 +344,10 @@ void http_loop::deliver(std::vector<client_reply> replies) {
       writes_.add(now - to->handed);
       ++(says_nothing_of_a_write(reply.code) ? failed : acknowledged);
     }
-    if (to->connection->closed())
+    if (to->connection->closed()) {
+      audit_reply(reply, *to, to_string(reply.code));
       continue;
+    }
     if (to->makes_sure) {
       to->connection->go_on();
       touched.push_back(std::move(to->connection));
@@ -378,7 +379,7 @@ bool http_loop::ask_again(payload body, const asker& to) {
   query.body = std::move(body);
   query.timeout = options_.answer_timeout;
   query.who = to.who;
-  return admit(std::move(query), {to.connection, to.slot, to.page, {}, true, to.who}) ==
+  return admit(std::move(query), {to.connection, to.slot, to.page, {}, true, to.who, {}, to.audited}) ==
          admission_verdict::admitted;
 }
 
@@ -391,13 +392,8 @@ void http_loop::deliver_one(client_reply reply, const asker& to) {
   };
   auto answer = to.answer && reply.code == errc::ok ? to.answer(reply.body.view())
                                                     : answer_of(*to.page, reply, options_.node);
-  if (to.audited || reply.code == errc::forbidden) {
-    audit_entry end{to.who.name, "", to.connection->address(), std::string{to.page->path}};
-    if (to.audited)
-      end = *to.audited;
-    end.outcome = error_code_of(answer);
-    static_cast<void>(write_down(end));
-  }
+  if (to.audited || reply.code == errc::forbidden)
+    audit_reply(reply, to, error_code_of(answer));
   if (to.again && reply.code != errc::ok &&
       (reply.code != errc::unknown_outcome || reply.body.view().empty()))
     answer = not_shown({});
@@ -505,10 +501,9 @@ void http_loop::keep_streams_open(http_connection::clock::time_point now) {
   for (const auto& connection : silent)
     connection->resume();
   // Replicas have no clock: when a token ends is for edges to see.
-  const auto rules = backend_.rules ? backend_.rules() : nullptr;
   std::vector<feed_part> over;
   for (const auto& [id, s] : streams_)
-    if (rules && s.who.token != 0 && rules->is_over(s.who, wall_clock_ms()))
+    if (routes_.control().has_expired(s.who))
       over.push_back({id, {}, errc::forbidden, payload{"The token of this stream has expired."}});
   for (const auto& part : over)
     backend_.credit({part.id, 0, true});

@@ -8,6 +8,7 @@
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/http_connection.hpp"
 #include "runtime/edges/http/http_date.hpp"
+#include "runtime/edges/http/http_guarded_routes.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/http_routes.hpp"
 #include "runtime/edges/http/side_worker.hpp"
@@ -65,7 +66,7 @@ public:
   struct held_request {};
   using parsed_request = std::variant<http_call, http_answer, held_request>;
   /// What a request asks for, or the answer where that can be given at once. `certificate`: whom the connection's is for;
-  /// `sure`: see http_access::recognize.
+  /// `sure`: the node has caught up since the request arrived.
   [[nodiscard]] parsed_request parse(const std::shared_ptr<http_connection>& from, http_request request,
                                      std::string_view certificate, bool sure);
   /// Hands on a request, or returns the answer where it is not let in.
@@ -127,17 +128,15 @@ private:
     principal who = {};
   };
 
-  /// False where this node cannot find out now whether it is up to date.
-  [[nodiscard]] bool make_sure(const std::shared_ptr<http_connection>& from);
-  [[nodiscard]] parsed_request look_at(const std::shared_ptr<http_connection>& from,
-                                       const std::shared_ptr<password_check>& check,
-                                       const std::string& action);
-  /// Why he may not have what he wants of the state machine; nothing: he may.
-  [[nodiscard]] std::optional<std::string> judge(const access_rules& rules, http_call& call) const;
+  [[nodiscard]] parsed_request verify_password(const std::shared_ptr<http_connection>& from,
+                                               guarded_routes::verify_password pending);
   [[nodiscard]] std::optional<http_answer> do_beside(const std::shared_ptr<http_connection>& from,
                                                      std::uint64_t slot, http_call call);
-  /// \returns false where it had to be written down, and was not
-  bool write_down(const audit_entry& entry);
+  /// Returns `answer`, after recording it as the outcome of `begun` unless that is null.
+  [[nodiscard]] std::optional<http_answer> audited(const std::shared_ptr<audit_entry>& begun,
+                                                   http_answer answer);
+  /// Records the node's reply if the request is audited or a replica has denied it.
+  void audit_reply(const client_reply& reply, const asker& to, std::string_view outcome);
   /// Into the next batch for the node.
   [[nodiscard]] admission_verdict admit(client_request request, asker from);
 
@@ -166,8 +165,7 @@ private:
 
   http_options options_;
   edge_backend backend_;
-  http_routes routes_;
-  http_access access_;
+  guarded_routes routes_;
   request_admission<asker> admission_;
   std::array<char, 64 * 1024> read_buffer_;
 
@@ -199,8 +197,6 @@ private:
   std::uint64_t refused_answers_ = 0;
   std::uint64_t received_bytes_ = 0;
   std::uint64_t sent_bytes_ = 0;
-  std::uint64_t unknown_callers_ = 0;
-  std::uint64_t forbidden_ = 0;
   write_gaps gaps_;
   prng chances_{std::random_device{}()};  ///< which requests are traced
   time_counts lag_;
@@ -214,6 +210,8 @@ private:
   std::atomic<std::uint64_t> refused_{0};
 
   side_worker beside_;  ///< the first to go: it posts to the loop
+  side_worker
+      verifier_;  ///< likewise; a thread of its own, so that setting passwords cannot crowd out logins
 };
 
 }  // namespace quorate

@@ -6,6 +6,7 @@
 #include "runtime/edges/http/http_answer.hpp"
 #include "runtime/edges/http/http_query.hpp"
 #include "runtime/messages/feed_messages.hpp"
+#include "runtime/secrets/secret_text.hpp"
 
 #include <functional>
 #include <optional>
@@ -70,6 +71,12 @@ struct own_request {
 struct slow_page {
   std::function<std::variant<own_request, http_answer>()> work;
   std::string guesses_for = {};  ///< it looks at a password of this user: only so many may be tried
+  /// If set, the gateway verifies that this is the password of `guesses_for`, and the request is made as that
+  /// user.
+  std::optional<secret_text> password = {};
+  /// The request as far as it is known. It is authorized before `work` runs, and sent unchanged if there is
+  /// no `work`.
+  std::optional<own_request> draft = {};
 };
 
 /// A request for the node, or the answer where that can be given at once; or what a stream is to have.

@@ -5,6 +5,7 @@
 #include "actors/shell/io_bound.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/restricted_mode.hpp"
+#include "runtime/edges/shell/client_responses.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/stored_texts.hpp"
 
@@ -16,6 +17,8 @@
 
 namespace quorate {
 
+using namespace client_responses;
+
 namespace {
 
 // A client has one session at a time; old ones of which outcomes may still come are few.
@@ -23,22 +26,23 @@ constexpr std::size_t sessions_per_client_max = 16;
 constexpr std::size_t queries_max = 4'096;  // under way, of all clients
 constexpr std::uint64_t timeout_ms_max = 60'000;
 constexpr std::size_t answer_bytes_max = std::size_t{64} << 20;         // below what a frame may have
-constexpr std::size_t message_bytes_max = std::size_t{1} << 20;         // of several answers
 constexpr std::uint64_t unfetched_bytes_max = std::uint64_t{32} << 20;  // of answers on their way to a client
 constexpr std::size_t refusals_max = 64;                                // remembered
-constexpr std::size_t streams_max = 10'000;                             // of one client
-constexpr std::uint64_t stream_credits_max = std::uint64_t{1} << 20;    // at the beginning
-/// Given back at once: a page, and a row that may be much longer.
-constexpr std::uint64_t more_credits_max = std::uint64_t{64} << 20;
 
-template <class... Content>
-void enqueue(client_service_actor::pointer self, const caf::strong_actor_ptr& to, Content&&... content) {
-  to->enqueue(self->ctrl(), caf::make_message_id(), caf::make_message(std::forward<Content>(content)...),
-              self->context());
+/// Replicas authorize a command at its position in the log, so this checks only what they do not.
+bool admit_command(request_guard& guard, const command& c) {
+  if (c.kind != command_kind::machine)
+    return guard.admit(required_right::user) && guard.charge(0);
+  return guard.admit(required_right::data, audit_class::write) &&
+         guard.charge(c.key.size() + c.body.size()) && guard.authorize_in_state(c.key, c.body.view());
 }
 
-payload restricted_rejection() {
-  return payload{std::string{restricted_mode::rejection}};
+bool begin_audit_of(request_guard& guard, const command& c) {
+  client_request request;
+  request.key = c.key;
+  request.body = c.body;
+  guard.name_keys(request);
+  return guard.begin_audit();
 }
 
 /// Why a command cannot be one of a client's; ok where it can.
@@ -64,7 +68,10 @@ errc fault_of(const command& c) {
 }  // namespace
 
 client_service::client_service(client_service_actor::pointer self, client_service_setup setup)
-    : self_(self), setup_(std::move(setup)) {}
+    : self_(self), setup_(std::move(setup)) {
+  if (!setup_.access)
+    setup_.access = std::make_shared<access_control>(access_control_setup{setup_.rules});
+}
 
 client_service_actor::behavior_type client_service::make_behavior() {
   self_->set_down_handler([this](caf::down_msg& msg) { lost(msg.source); });
@@ -82,20 +89,11 @@ client_service_actor::behavior_type client_service::make_behavior() {
   };
 }
 
-std::optional<principal> client_service::who_is(const client& c) const {
-  principal who{c.principal, 0, c.shown_token};
-  if (const auto rules = setup_.rules ? setup_.rules() : nullptr; rules && rules->judged()) {
-    auto known = rules->recognize(who.name, who.token);
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    if (rules->is_over(who, static_cast<std::uint64_t>(
-                                std::chrono::duration_cast<std::chrono::milliseconds>(now).count())))
-      return std::nullopt;
-    if (!known)
-      return std::nullopt;
-    who = std::move(*known);
-  }
-  who.direct = true;
-  return who;
+request_guard client_service::guard_for(const client& c, std::string_view operation) const {
+  request_guard guard{*setup_.access, {c.address, operation}, true};
+  // Without a password there is nothing to wait for; `admit` reports a failure.
+  static_cast<void>(guard.authenticate({.certificate = c.principal, .connection_token = c.shown_token}));
+  return guard;
 }
 
 void client_service::on(client_hello& msg) {
@@ -109,6 +107,7 @@ void client_service::on(client_hello& msg) {
                     asks.shown_token);
     asks.principal.resize(mark);
   }
+  asks.address = msg.address;
   std::string why;
   const auto version = client_versions.negotiate(version_range::of(msg));
   if (!version)
@@ -118,7 +117,7 @@ void client_service::on(client_hello& msg) {
     why = "this node belongs to cluster \"" + setup_.cluster + "\"";
   else if (known == clients_.end() && clients_.size() >= limits::clients_max)
     why = "this node has reached its client limit";
-  else if (!who_is(asks))
+  else if (!guard_for(asks, "connect").admit(required_right::user))
     why = asks.principal.empty()
               ? "access control is enabled: the client needs a user certificate"
               : "the identity " + asks.principal + " is unknown to this cluster or disabled";
@@ -140,6 +139,7 @@ void client_service::on(client_hello& msg) {
   c.restricted = setup_.restricted && msg.remote;
   c.principal = std::move(asks.principal);
   c.shown_token = asks.shown_token;
+  c.address = std::move(asks.address);
   enqueue(self_, msg.answerer,
           client_welcome{msg.attempt, setup_.own.node, setup_.own.boot,
                          caf::actor_cast<caf::strong_actor_ptr>(self_), *version});
@@ -165,17 +165,23 @@ void client_service::on(client_commands& msg) {
   client_submission good;
   good.commands.reserve(msg.list.size());
   std::vector<outcome> bad;
-  const auto who = who_is(c);
+  auto guard = guard_for(c, "command");
+  const auto who = sender_of(guard);
   for (auto& one : msg.list) {
     if (c.restricted && one.kind == command_kind::machine &&
         !restricted_mode::allows_command(setup_.machine, one.body.view())) {
+      guard.forbid(restricted_mode::rejection);
       bad.push_back({one.id, errc::forbidden, restricted_rejection()});
       continue;
     }
+    if (!admit_command(guard, one)) {
+      bad.push_back({one.id, code_of(guard.denied()), payload{guard.denied().message}});
+      continue;
+    }
     // Everybody has idempotency keys of his own, as over HTTP.
-    if (who && !one.idempotency.empty())
-      one.idempotency.insert(0, who->name + (one.idempotency.starts_with('\n') ? "" : "\n"));
-    auto code = !who ? errc::forbidden : replica ? fault_of(one) : errc::not_founded;
+    if (!one.idempotency.empty())
+      one.idempotency.insert(0, who.name + (one.idempotency.starts_with('\n') ? "" : "\n"));
+    auto code = replica ? fault_of(one) : errc::not_founded;
     // A client asks others, and again, until its deadline: nobody has to wait here.
     if (code == errc::ok)
       code = may_.verdict(command_class::growing, false);
@@ -186,14 +192,24 @@ void client_service::on(client_commands& msg) {
         by_opening_[*c.openings.insert(one.id.number.value).first] = msg.client;
     } else if (code == errc::ok && !c.sessions.contains(one.id.session)) {
       if (c.sessions.size() >= sessions_per_client_max) {
+        abandon_audits(c, *c.sessions.begin(), UINT64_MAX);
         by_session_.erase({*c.sessions.begin(), c.principal});
         c.sessions.erase(c.sessions.begin());
       }
       c.sessions.insert(one.id.session);
       by_session_[{one.id.session, c.principal}] = msg.client;
     }
+    // A resubmitted command has its line already.
+    if (code == errc::ok && guard.is_audited() && !c.audited.contains(one.id)) {
+      abandon_audits(c, one.id.session, one.done_below);
+      if (!begin_audit_of(guard, one)) {
+        bad.push_back({one.id, code_of(guard.denied()), payload{guard.denied().message}});
+        continue;
+      }
+      c.audited.emplace(one.id, guard.begun());
+    }
     if (code == errc::ok)
-      one.who = *who, good.commands.push_back(std::move(one));
+      one.who = who, good.commands.push_back(std::move(one));
     else
       bad.push_back({one.id, code, {}});
   }
@@ -236,8 +252,29 @@ void client_service::on(const client_outcomes& msg) {
       list->push_back(one);
   }
   for (auto& [number, outcomes] : lists)
-    if (const auto c = clients_.find(number); c != clients_.end())
+    if (const auto c = clients_.find(number); c != clients_.end()) {
+      audit(c->second, outcomes);
       answer(c->second, std::move(outcomes));
+    }
+}
+
+void client_service::audit(client& of, const std::vector<outcome>& outcomes) const {
+  for (const auto& one : outcomes) {
+    if (const auto begun = of.audited.find(one.id); begun != of.audited.end()) {
+      setup_.access->record_outcome(std::move(*begun->second), to_string(one.code), one.body.view());
+      of.audited.erase(begun);
+    } else if (one.code == errc::forbidden) {
+      setup_.access->record_outcome(guard_for(of, "command").entry(), to_string(one.code), one.body.view());
+    }
+  }
+}
+
+void client_service::abandon_audits(client& of, session_id session, std::uint64_t number) const {
+  const auto first = of.audited.lower_bound({session, sequence{0}});
+  const auto last = of.audited.lower_bound({session, sequence{number}});
+  for (auto one = first; one != last; ++one)
+    setup_.access->record_outcome(std::move(*one->second), to_string(errc::unknown_outcome));
+  of.audited.erase(first, last);
 }
 
 void client_service::on(client_queries& msg) {
@@ -248,14 +285,19 @@ void client_service::on(client_queries& msg) {
   const auto has_much_to_take = unfetched(known->second) > unfetched_bytes_max;
   client_requests requests;
   client_answers refused;
-  const auto who = who_is(known->second);
+  auto guard = guard_for(known->second, "query");
+  const auto who = sender_of(guard);
   for (auto& q : msg.list) {
     if (known->second.restricted) {
+      guard.forbid(restricted_mode::rejection);
       refused.list.push_back({q.id, errc::forbidden, restricted_rejection()});
       continue;
     }
-    const auto code = !who                                                 ? errc::forbidden
-                      : !edge                                              ? errc::not_founded
+    if (!guard.admit(required_right::data, audit_class::read) || !guard.charge(q.request.size())) {
+      refused.list.push_back({q.id, code_of(guard.denied()), payload{guard.denied().message}});
+      continue;
+    }
+    const auto code = !edge                                                ? errc::not_founded
                       : has_much_to_take || queries_.size() >= queries_max ? errc::overloaded
                       : q.request.size() > limits::command_bytes_max       ? errc::too_large
                                                                            : errc::ok;
@@ -267,9 +309,15 @@ void client_service::on(client_queries& msg) {
     r.id = request_token(external_clients, ++query_count_);
     r.kind = q.linearizable ? request_kind::read : request_kind::read_local;
     r.body = std::move(q.request);
-    r.who = *who;
+    r.who = who;
     r.timeout = std::chrono::milliseconds{std::min<std::uint64_t>(q.timeout_ms, timeout_ms_max)};
-    queries_[r.id] = asked{msg.client, q.id};
+    if (guard.is_audited())
+      guard.name_keys(r);
+    if (!guard.begin_audit()) {
+      refused.list.push_back({q.id, code_of(guard.denied()), payload{guard.denied().message}});
+      continue;
+    }
+    queries_[r.id] = asked{msg.client, q.id, guard.begun()};
     requests.list.push_back(std::move(r));
   }
   if (!refused.list.empty())
@@ -293,9 +341,23 @@ void client_service::on(client_replies& msg) {
       enqueue(self_, c->second.answerer, std::move(one.answers));
   };
   for (auto& r : msg.list) {
+    // The node has caught up for a stream.
+    if (const auto waiting = streams_.find(r.id); waiting != streams_.end()) {
+      auto guard = guard_for(clients_.at(waiting->second.client), "watch");
+      if (r.code == errc::ok)
+        open_stream(r.id, guard);
+      else
+        end_stream(r.id, r.code, std::string{r.body.view()});
+      continue;
+    }
     const auto found = queries_.find(r.id);
     if (found == queries_.end())
       continue;
+    if (found->second.audited)
+      setup_.access->record_outcome(*found->second.audited, to_string(r.code), r.body.view());
+    else if (const auto c = clients_.find(found->second.client);
+             r.code == errc::forbidden && c != clients_.end())
+      setup_.access->record_outcome(guard_for(c->second, "query").entry(), to_string(r.code), r.body.view());
     if (r.body.size() > answer_bytes_max) {
       r.code = errc::too_large;
       r.body = payload{"the response has " + std::to_string(r.body.size()) + " bytes; the limit is " +
@@ -323,99 +385,6 @@ void client_service::on(client_withdraw& msg) {
     enqueue(self_, replica, setup_.own, client_withdrawal{std::move(msg.ids), known->second.principal});
 }
 
-// --- event streams -------------------------------------------------------------------------------
-
-void client_service::on(client_follow& msg) {
-  const auto known = clients_.find(msg.client);
-  if (known == clients_.end())
-    return;
-  auto& c = known->second;
-  const auto feed = setup_.links->own().find(lasting_role(role_kind::feed));
-  const auto open = c.streams.find(msg.id);
-  if (msg.what != client_follow::step::begin) {
-    if (open == c.streams.end())
-      return;
-    const auto over = !who_is(c);
-    const auto stop = over || msg.what == client_follow::step::stop;
-    if (over)
-      enqueue(self_, c.answerer,
-              client_rows{{{msg.id,
-                            {},
-                            errc::forbidden,
-                            payload{"The user or token is no longer valid; authenticate again."}}}});
-    if (feed)
-      enqueue(
-          self_, feed, setup_.own,
-          feed_credit{open->second, static_cast<std::size_t>(std::min(msg.credits, more_credits_max)), stop});
-    if (stop) {
-      streams_.erase(open->second);
-      c.streams.erase(open);
-    }
-    return;
-  }
-  if (c.restricted) {
-    // Clients retry a `forbidden` stream without end, in case this node's access rules are stale.
-    enqueue(self_, c.answerer, client_rows{{{msg.id, {}, errc::invalid_command, restricted_rejection()}}});
-    return;
-  }
-  const auto who = who_is(c);
-  if (!feed || !who || open != c.streams.end() || c.streams.size() >= streams_max) {
-    const auto code = !who ? errc::forbidden : feed ? errc::overloaded : errc::not_founded;
-    enqueue(self_, c.answerer, client_rows{{{msg.id, {}, code, payload{std::string{to_string(code)}}}}});
-    return;
-  }
-  const auto id = request_token(external_clients, ++query_count_);
-  c.streams.emplace(msg.id, id);
-  streams_.emplace(id, asked{msg.client, msg.id});
-  enqueue(self_, feed, setup_.own,
-          feed_subscribe{id,
-                         msg.from,
-                         static_cast<std::size_t>(std::min(msg.credits, stream_credits_max)),
-                         msg.service,
-                         msg.only_new,
-                         *who,
-                         {{access_verb::read, msg.service}}});
-}
-
-void client_service::stop_streams(client& of) {
-  const auto feed = setup_.links->own().find(lasting_role(role_kind::feed));
-  for (const auto& [own, stream] : std::exchange(of.streams, {})) {
-    streams_.erase(stream);
-    if (feed)
-      enqueue(self_, feed, setup_.own, feed_credit{stream, 0, true});
-  }
-}
-
-void client_service::on(feed_parts& msg) {
-  struct part {
-    client_rows rows;
-    std::size_t bytes = 0;
-  };
-  std::map<std::uint64_t, part> lists;
-  for (auto& p : msg.list) {
-    const auto found = streams_.find(p.id);
-    if (found == streams_.end())
-      continue;
-    const auto to = found->second;
-    const auto c = clients_.find(to.client);
-    p.id = to.id;
-    translate_error(p.code, p.why);
-    if (p.code != errc::ok) {
-      streams_.erase(found);
-      c->second.streams.erase(to.id);
-    }
-    auto& list = lists[to.client];
-    for (const auto& row : p.rows)
-      list.bytes += row.bytes.size();
-    list.rows.list.push_back(std::move(p));
-    if (list.bytes > message_bytes_max)
-      enqueue(self_, c->second.answerer, std::exchange(list, {}).rows);
-  }
-  for (auto& [number, list] : lists)
-    if (!list.rows.list.empty())
-      enqueue(self_, clients_.at(number).answerer, std::move(list.rows));
-}
-
 void client_service::answer(const client& to, std::vector<outcome> list) {
   for (auto& one : list) {
     translate_error(one.code, one.body);
@@ -435,8 +404,10 @@ void client_service::lost(const caf::actor_addr& source) {
 
 void client_service::forget(std::uint64_t number) {
   const auto c = clients_.find(number);
-  for (const auto session : c->second.sessions)
+  for (const auto session : c->second.sessions) {
+    abandon_audits(c->second, session, UINT64_MAX);
     by_session_.erase({session, c->second.principal});
+  }
   for (const auto opening : c->second.openings)
     by_opening_.erase(opening);
   stop_streams(c->second);

@@ -4,6 +4,7 @@
 
 #include "actors/shell/links.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/auth/request_guard.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 
@@ -27,6 +28,8 @@ struct client_service_setup {
   std::shared_ptr<outcome_counts> counts = std::make_shared<outcome_counts>();
   bool restricted = false;   ///< see restricted_mode.hpp
   std::string machine = {};  ///< the name of the state machine
+  /// The access control that the node's client ports share. If null, the service builds its own from `rules`.
+  std::shared_ptr<access_control> access = {};
 };
 
 /// Passes commands of clients on to the replica, and outcomes back to the client whose session they belong
@@ -51,6 +54,16 @@ private:
     std::string principal = {};           ///< as byte_stream says it, without the token's number
     std::uint64_t shown_token = 0;        ///< see principal::token
     bool restricted = false;
+    std::string address = {};
+    std::map<command_id, std::shared_ptr<audit_entry>> audited =
+        {};  ///< commands whose outcome is still to be recorded
+  };
+  struct stream {
+    std::uint64_t client;
+    client_follow request;
+    std::vector<access_need> ranges = {};  ///< the keys that it shows; empty until it is authorized
+    partial_access::event_redactor redact = nullptr;
+    bool delivering = false;  ///< the feed has accepted it
   };
 
   void on(client_hello& msg);
@@ -64,8 +77,18 @@ private:
   void on(feed_parts& msg);
   /// Bytes of long answers that are on their way to it.
   [[nodiscard]] static std::uint64_t unfetched(const client& of);
-  /// Who he is now; nothing where he is nobody any more.
-  [[nodiscard]] std::optional<principal> who_is(const client& c) const;
+  /// Authenticates the client anew, since its user or token may have been revoked.
+  [[nodiscard]] request_guard guard_for(const client& c, std::string_view operation) const;
+  /// Records the outcomes of audited commands, and every denial by a replica.
+  void audit(client& of, const std::vector<outcome>& outcomes) const;
+  /// Records the outcome of the session's audited commands below `number` as unknown: the client no longer
+  /// waits for them.
+  void abandon_audits(client& of, session_id session, std::uint64_t number) const;
+  /// Authorizes a stream and subscribes it to the feed, or ends it.
+  void open_stream(token id, request_guard& guard);
+  void end_stream(token id, errc code, std::string why);
+  /// Applies the client's permissions to a part that the feed has sent.
+  void restrict_part(stream& to, const client& of, feed_part& part);
   void lost(const caf::actor_addr& source);
   void forget(std::uint64_t number);
   void stop_streams(client& of);
@@ -80,10 +103,11 @@ private:
   struct asked {
     std::uint64_t client;
     token id;  ///< the client's own
+    std::shared_ptr<audit_entry> audited = {};
   };
-  std::map<token, asked> queries_;  ///< with the edge, which answers each by its deadline
-  std::map<token, asked> streams_;  ///< with the feed, until one of the two ends them
-  std::uint64_t query_count_ = 0;   ///< streams, too
+  std::map<token, asked> queries_;   ///< with the edge, which answers each by its deadline
+  std::map<token, stream> streams_;  ///< with the feed, until one of the two ends them
+  std::uint64_t query_count_ = 0;    ///< streams, too
   admission may_;
   client_members members_;
   std::set<std::string> refusals_;  ///< said once each

@@ -208,6 +208,8 @@ ordered_json role_json(const access::Page::NamedRole& one) {
     }
     out["grants"].push_back(std::move(grant));
   }
+  if (const auto warning = warning_about(one.name(), one.role()))
+    out["warning"] = *warning;
   return out;
 }
 
@@ -236,14 +238,26 @@ http_answer list_answer(std::string_view body, std::string_view name,
   return answer_with(out);
 }
 
-/// A token that whoever has asked sees once: nobody else ever does.
-own_request token_request(access::Token wanted, std::uint64_t seconds) {
+std::vector<std::string> warnings_of(const access::Page& page) {
+  std::vector<std::string> all;
+  for (const auto& one : page.roles())
+    if (auto warning = warning_about(one.name(), one.role()))
+      all.push_back(std::move(*warning));
+  return all;
+}
+
+/// A token that whoever has asked sees once: nobody else ever does. It expires after `seconds`, but not after
+/// `latest_ms`.
+own_request token_request(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms = UINT64_MAX) {
+  const auto now = wall_clock_ms();
+  const auto expires_ms = std::min(now + seconds * 1'000, latest_ms);
+  seconds = (std::max(expires_ms, now) - now) / 1'000;
   auto made = make_token();
   wanted.set_number(made.number);
   wanted.set_hash(made.hash);
-  wanted.set_expires_ms(wall_clock_ms() + seconds * 1'000);
+  wanted.set_expires_ms(expires_ms);
   access::Change change;
-  change.set_made_ms(wall_clock_ms());
+  change.set_made_ms(now);
   *change.mutable_add_token() = std::move(wanted);
   return {request_for(change), [made = std::move(made), seconds](std::string_view) {
             http_answer answer;
@@ -252,6 +266,16 @@ own_request token_request(access::Token wanted, std::uint64_t seconds) {
                           std::to_string(seconds) + "}";
             return answer;
           }};
+}
+
+/// Completes `change`, which sets a user, with the hash of `password`.
+std::variant<own_request, http_answer> with_password(access::Change change, const secret_text& password,
+                                                     const std::string& salt_seed) {
+  auto hash = salt_seed.empty() ? hash_password(password) : hash_password(password, salt_seed);
+  if (hash.empty())
+    return error_answer(http_error::overloaded, "Not enough memory to hash the password; not executed.");
+  change.mutable_set_user()->set_password(std::move(hash));
+  return own_request{request_for(change), {}};
 }
 
 }  // namespace
@@ -282,6 +306,14 @@ http_answer mode_answer(std::string_view body, std::string_view) {
     return unreadable_answer();
   return {.body = page->judged() ? R"({"status":"success","mode":"users"})"
                                  : R"({"status":"success","mode":"open"})"};
+}
+
+http_answer access_answer(std::string_view body, std::string_view) {
+  const auto page = read_page(body);
+  if (!page)
+    return unreadable_answer();
+  return answer_with(
+      {{"status", "success"}, {"mode", page->judged() ? "users" : "open"}, {"warnings", warnings_of(*page)}});
 }
 
 page_result put_mode(const page_request& asked, const edge_backend&) {
@@ -315,6 +347,7 @@ page_result put_user(const page_request& asked, const edge_backend&) {
   auto& user = *change.mutable_set_user();
   user.set_name(std::string{asked.name});
   secret_text password;
+  slow_page page;
   if (auto found =
           read_object(asked.body.empty() ? "{}" : asked.body, R"({"password":"…","roles":["writer"]})",
                       [&](const std::string& name, const json& v, problem& f) {
@@ -322,6 +355,10 @@ page_result put_user(const page_request& asked, const edge_backend&) {
                           user.set_password("");
                         else if (name == "password")
                           f = read_password(v, password);
+                        else if (name == "old_password" && v.is_string())
+                          page.password = secret_text{v.get<std::string>()};
+                        else if (name == "old_password")
+                          f = must_be(name, "a string");
                         else if (name == "roles") {
                           user.set_set_roles(true);
                           f = read_names(name, v, [&](std::string role) { user.add_roles(std::move(role)); });
@@ -338,14 +375,21 @@ page_result put_user(const page_request& asked, const edge_backend&) {
                         return true;
                       }))
     return std::move(*found);
-  if (password.empty())
-    return request_for(change);
-  return slow_page{[change, password]() mutable -> std::variant<own_request, http_answer> {
-    change.mutable_set_user()->set_password(hash_password(password));
-    if (change.set_user().password().empty())
-      return error_answer(http_error::overloaded, "Not enough memory to hash the password; not executed.");
-    return own_request{request_for(change), [](std::string_view) { return access_done({}, {}); }};
-  }};
+  if (page.password) {
+    if (!asked.who.name.empty() && asked.who.name != std::string{user_prefix} + user.name())
+      return must_be("old_password", "omitted unless you change your own password");
+    page.guesses_for = user.name();
+  }
+  if (!password.empty()) {
+    user.set_password("pending");
+    // A retry under an idempotency key has to be the same command, including the salt.
+    std::string salt_seed;
+    if (const auto key = asked.fields.idempotency_key; !key.empty())
+      salt_seed = (asked.who.name + "\n" + user.name() + "\n").append(key);
+    page.work = [change, password, salt_seed] { return with_password(change, password, salt_seed); };
+  }
+  page.draft = own_request{request_for(change), {}};
+  return page;
 }
 
 page_result delete_user(const page_request& asked, const edge_backend&) {
@@ -388,11 +432,11 @@ http_answer tokens_answer(std::string_view body, std::string_view) {
   return list_answer(body, "tokens", &access::Page::tokens, token_json);
 }
 
-page_result post_token(const page_request& asked, const edge_backend&) {
+page_result post_token(const page_request& asked, const edge_backend& node) {
   access::Token token;
   if (asked.who.name.starts_with(user_prefix))
     token.set_user(asked.who.name.substr(user_prefix.size()));
-  auto seconds = 30 * day_seconds;
+  std::optional<std::uint64_t> seconds;
   if (auto found = read_object(asked.body.empty() ? "{}" : asked.body,
                                R"({"user":"alice","label":"backup","expires_in_s":86400})",
                                [&](const std::string& name, const json& v, problem& f) {
@@ -409,11 +453,14 @@ page_result post_token(const page_request& asked, const edge_backend&) {
                                  return true;
                                }))
     return std::move(*found);
-  if (seconds == 0 || seconds > token_seconds_max)
+  if (seconds && (*seconds == 0 || *seconds > token_seconds_max))
     return must_be("expires_in_s", "from 1 to " + std::to_string(token_seconds_max));
   if (token.user().empty())
     return error_answer(http_error::missing_field, "The field \"user\" is missing.");
-  return token_request(std::move(token), seconds);
+  // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
+  const auto rules = node.rules && !seconds ? node.rules() : nullptr;
+  const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
+  return token_request(std::move(token), seconds.value_or(30 * day_seconds), limit.value_or(UINT64_MAX));
 }
 
 page_result delete_token(const page_request& asked, const edge_backend&) {
@@ -447,23 +494,12 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
     return error_answer(http_error::missing_field, std::string{"The field \""} +
                                                        (user.empty() ? "user" : "password") +
                                                        "\" is missing.");
-  const auto rules = node.rules ? node.rules() : nullptr;
-  if (!rules)
+  if (!node.rules || !node.rules())
     return error_answer(errc::not_founded, {});
-  const auto work = [rules, user, password]() -> std::variant<own_request, http_answer> {
-    const auto* known = rules->find_user(user);
-    const auto who = rules->recognize(std::string{user_prefix} + user);
-    const auto good = password_matches(who && known != nullptr ? known->password() : std::string{}, password);
-    if (!good || !who)
-      return error_answer(http_error::wrong_credentials, "Invalid user name or password.");
-    access::Token token;
-    token.set_user(user);
-    token.set_login(true);
-    auto out = token_request(std::move(token), login_seconds);
-    out.request.who = *who;
-    return out;
-  };
-  return slow_page{work, user};
+  access::Token token;
+  token.set_user(user);
+  token.set_login(true);
+  return slow_page{{}, user, password, token_request(std::move(token), login_seconds)};
 }
 
 page_result get_changes(const page_request& asked, const edge_backend&) {

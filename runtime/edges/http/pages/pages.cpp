@@ -40,7 +40,7 @@ constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
 constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 
-constexpr std::array<http_page, 56> table{{
+constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
     {{get}, "/log", read, log_parameters, get_log, log_answer},
     {{get}, "/log/watch", stream, watch_parameters, watch_log, nullptr, log_events},
@@ -154,6 +154,15 @@ constexpr std::array<http_page, 56> table{{
     {{get}, "/leases/{name}", read, lease_parameters, get_leases, one_lease_answer},
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
+    {{get},
+     "/access",
+     read,
+     access_parameters,
+     get_users,
+     access_answer,
+     nullptr,
+     nullptr,
+     page_right::known},
     {{get}, "/access/me", at_once, {}, get_me, nullptr, nullptr, nullptr, page_right::known},
     {{get},
      "/access/mode",
@@ -273,7 +282,7 @@ constexpr std::array<http_page, 56> table{{
      nullptr,
      page_right::admin},
     {{get}, "/openapi.json", at_once, {}, get_openapi, nullptr, nullptr, nullptr, page_right::known},
-}};
+});
 
 std::vector<http_page>& all_pages() {
   static std::vector<http_page> pages{table.begin(), table.end()};

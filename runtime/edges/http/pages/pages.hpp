@@ -81,6 +81,7 @@ handler put_protocol;
 handler put_level;
 answerer change_answer;
 handler get_welcome;
+answerer access_answer;
 handler get_me;
 handler get_mode;
 answerer mode_answer;

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/auth/access_control.hpp"
+
+#include "runtime/messages/stored_texts.hpp"
+
+namespace quorate {
+
+std::optional<denial> access_control::charge(const access_rules& rules, const principal& who,
+                                             std::size_t bytes, time_point now) {
+  if (!who.name.starts_with(user_prefix))
+    return std::nullopt;
+  const auto name = std::string_view{who.name}.substr(user_prefix.size());
+  const auto* user = rules.find_user(name);
+  if (user == nullptr || (user->requests_per_second() == 0 && user->bytes_per_second() == 0))
+    return std::nullopt;
+  const std::lock_guard lock{rates_mutex_};
+  const auto wait = rates_.charge(name, {user->requests_per_second(), user->bytes_per_second()}, bytes, now);
+  if (wait == duration{0})
+    return std::nullopt;
+  return denial{denial_reason::rate_limited, who.name + " exceeded the rate limit; not executed.", wait};
+}
+
+bool access_control::has_expired(const principal& who) const {
+  const auto current = who.token == 0 ? nullptr : rules();
+  return current && current->is_over(who, wall_clock_ms());
+}
+
+bool access_control::record(const audit_entry& entry) {
+  if (entry.outcome == "unauthenticated" || entry.outcome == "wrong_credentials" ||
+      entry.outcome == "too_many_attempts")
+    ++authentication_failures_;
+  else if (entry.outcome == "forbidden")
+    ++permission_denials_;
+  return !setup_.audit || setup_.audit(entry);
+}
+
+void access_control::record_outcome(audit_entry entry, std::string_view outcome, std::string_view message) {
+  entry.outcome = outcome;
+  if (outcome == "forbidden")
+    entry.reason = display_text(errc::forbidden, message);
+  record(entry);
+}
+
+}  // namespace quorate

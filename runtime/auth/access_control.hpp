@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A node's authentication, authorization, rate limits and audit, shared by all its client ports.
+#pragma once
+
+#include "actors/partial_access.hpp"
+#include "actors/traffic.hpp"
+#include "runtime/auth/authenticator.hpp"
+#include "runtime/messages/audit_entry.hpp"
+
+#include <atomic>
+#include <functional>
+
+namespace quorate {
+
+/// What access control needs from its node. Every function is optional, thread-safe and quick.
+struct access_control_setup {
+  /// The node's newest rules. Without them everything is allowed.
+  std::function<shared_rules()> rules = {};
+  /// See state_machine::needs and needs_to_ask.
+  std::function<std::vector<access_need>(const client_request&)> needs = {};
+  /// Writes a line of the audit log, and returns false if that failed.
+  std::function<bool(const audit_entry&)> audit = {};
+  bool audit_writes = false;
+  bool audit_reads = false;
+  /// The part of state_machine::needs_in_state that replicas do not enforce at the cluster's feature level.
+  std::function<std::vector<access_need>(const command_view&)> needs_in_state = {};
+  /// See partial_access. An empty list leaves the decision to the replica that runs the query.
+  std::function<std::optional<std::vector<access_need>>(const client_request&, const principal&)>
+      alternative_needs = {};
+  std::function<partial_access::event_redactor(service_id)> redactor = {};
+};
+
+/// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
+/// through a `request_guard`. It knows no wire protocol. Thread-safe.
+class access_control {
+public:
+  explicit access_control(access_control_setup setup = {}) : setup_(std::move(setup)) {}
+
+  [[nodiscard]] const access_control_setup& setup() const { return setup_; }
+  /// Null before there is a cluster.
+  [[nodiscard]] shared_rules rules() const { return setup_.rules ? setup_.rules() : nullptr; }
+  [[nodiscard]] authenticator& identities() { return identities_; }
+
+  /// Counts a request against the rate limits of `who`, which `rules` define. Takes no lock for a user
+  /// without limits.
+  [[nodiscard]] std::optional<denial> charge(const access_rules& rules, const principal& who,
+                                             std::size_t bytes, time_point now);
+  /// Whether the token with which a long-lived request was authenticated has expired or is revoked.
+  [[nodiscard]] bool has_expired(const principal& who) const;
+
+  /// Writes an entry to the audit log and counts it for the metrics. Returns false if it could not be
+  /// written.
+  bool record(const audit_entry& entry);
+  /// Records `entry` with this outcome: "ok" or an error code. `message` is kept only for "forbidden", since
+  /// other messages may contain values.
+  void record_outcome(audit_entry entry, std::string_view outcome, std::string_view message = {});
+
+  /// For a failure in a handshake, which the transport records in the audit log itself.
+  void count_authentication_failure() { ++authentication_failures_; }
+  [[nodiscard]] std::uint64_t authentication_failures() const { return authentication_failures_; }
+  [[nodiscard]] std::uint64_t permission_denials() const { return permission_denials_; }
+
+  /// The monotonic clock of throttles and rate limits.
+  [[nodiscard]] static time_point now() { return std::chrono::steady_clock::now().time_since_epoch(); }
+
+private:
+  const access_control_setup setup_;
+  authenticator identities_;
+  std::mutex rates_mutex_;
+  user_rates rates_;
+  std::atomic<std::uint64_t> authentication_failures_{0};
+  std::atomic<std::uint64_t> permission_denials_{0};
+};
+
+}  // namespace quorate

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/auth/request_guard.hpp"
+
+#include "runtime/messages/local_messages.hpp"
+#include "runtime/messages/stored_texts.hpp"
+
+#include <array>
+
+namespace quorate {
+
+request_guard::request_guard(access_control& control, source from, bool current)
+    : control_(control), from_(from), current_(current), rules_(control.rules()),
+      enforced_(rules_ && rules_->judged()) {}
+
+// --- authentication ------------------------------------------------------------------------------
+
+bool request_guard::authenticate(const client_credentials& given) {
+  if (enforced_)
+    return identify(given);
+  identity_.who = {std::string{given.certificate}, 0, given.connection_token};
+  if (!given.certificate.empty())
+    identity_.via = given.connection_token != 0 ? "token" : "certificate";
+  return true;
+}
+
+bool request_guard::identify(const client_credentials& given) {
+  identity_ =
+      control_.identities().authenticate(*rules_, given, from_.address, current_, access_control::now());
+  if (identity_.needs_current_rules)
+    return stop(step::catch_up);
+  return !identity_.check || stop(step::verify_password);
+}
+
+bool request_guard::authenticate_as(std::string_view user, const secret_text& password) {
+  if (!rules_)
+    return reject(authenticator::wrong_password());
+  // Even a cached password may have just been changed at another node.
+  if (!current_)
+    return stop(step::catch_up);
+  return identify({.user = std::string{user}, .password = password}) &&
+         (!identity_.denied || reject(*identity_.denied));
+}
+
+bool request_guard::count_attempt(std::string_view user) {
+  if (enforced_ && !current_)
+    return stop(step::catch_up);
+  auto why = control_.identities().begin_attempt(user, network_of(from_.address), access_control::now());
+  return !why || reject(std::move(*why));
+}
+
+// --- authorization -------------------------------------------------------------------------------
+
+bool request_guard::admit(required_right right, audit_class audited) {
+  const auto& setup = control_.setup();
+  right_ = right;
+  audited_ =
+      setup.audit && (audited == audit_class::always || (audited == audit_class::read && setup.audit_reads) ||
+                      (audited == audit_class::write && setup.audit_writes));
+  needs_.clear();
+  begun_.reset();
+  next_ = step::proceed;
+  if (!enforced_ || right == required_right::none)
+    return true;
+  if (identity_.denied)
+    return reject(*identity_.denied);
+  if (who().name.empty())
+    return reject({denial_reason::no_credentials,
+                   "Authentication required: send a client certificate, token or password."});
+  if (right == required_right::user || right == required_right::data)
+    return true;
+  // Some administrative operations never reach the log, so a revocation at another node has to be known here.
+  if (right != required_right::observe && !current_)
+    return stop(step::catch_up);
+  if (right == required_right::admin_or_node && who().name.starts_with(node_prefix))
+    return true;
+  const std::array needs{
+      access_need{right == required_right::observe ? access_verb::observe : access_verb::admin}};
+  const auto why = rules_->refuse(who(), needs);
+  return !why || reject_if_current(denial_reason::forbidden, *why);
+}
+
+bool request_guard::charge(std::size_t bytes) {
+  if (!enforced_ || right_ == required_right::none)
+    return true;
+  auto why = control_.charge(*rules_, who(), bytes, access_control::now());
+  return !why || reject(std::move(*why));
+}
+
+bool request_guard::authorize(const client_request& request) {
+  if (request.change) {
+    const auto is_node = right_ == required_right::admin_or_node && who().name.starts_with(node_prefix);
+    return !is_node || who().name == std::string{node_prefix} + request.change->node.name ||
+           forbid(who().name + " may only add itself.");
+  }
+  if (request.about_users)
+    return request.kind != request_kind::write || authorize_change(request);
+  const auto checked = enforced_ && !rules_->is_admin(who());
+  if (right_ != required_right::data || !(checked || audited_))
+    return true;
+  name_keys(request);
+  if (!checked)
+    return true;
+  const auto why = rules_->refuse(who(), needs_);
+  if (!why)
+    return request.kind != request_kind::write || authorize_in_state(request.key, request.body.view());
+  if (const auto& alternative_of = control_.setup().alternative_needs;
+      alternative_of && request.kind != request_kind::write)
+    if (const auto alternative = alternative_of(request, who());
+        alternative && !rules_->refuse(who(), *alternative))
+      return true;
+  return reject_if_current(denial_reason::forbidden, *why);
+}
+
+bool request_guard::authorize_in_state(std::string_view key, std::string_view body) {
+  const auto& needs_of = control_.setup().needs_in_state;
+  if (!enforced_ || !needs_of)
+    return true;
+  command_view command;
+  command.key = key;
+  command.body = body;
+  command.who = who();
+  const auto why = rules_->refuse_in_state(who(), needs_of(command));
+  return !why || reject_if_current(denial_reason::forbidden, *why);
+}
+
+bool request_guard::authorize_change(const client_request& request) {
+  // The newest rules apply here at every feature level; replicas follow the cluster's.
+  const auto why = rules_ ? rules_->refuse_change(who(), request.body.view()) : std::nullopt;
+  if (!why)
+    return true;
+  // A retried deletion finds no token, and so no owner. The replicas know its first result.
+  access::Change change;
+  if (!request.idempotency.empty() && change.ParseFromString(std::string{request.body.view()}) &&
+      change.has_delete_token())
+    return true;
+  return reject_if_current(
+      why->code == errc::forbidden ? denial_reason::forbidden : denial_reason::invalid_change, why->body);
+}
+
+bool request_guard::authorize(std::vector<access_need> needs) {
+  needs_ = std::move(needs);
+  const auto why = enforced_ ? rules_->refuse(who(), needs_) : std::nullopt;
+  return !why || reject_if_current(denial_reason::forbidden, *why);
+}
+
+bool request_guard::may_read_all(service_id service) const {
+  const std::array all{access_need{access_verb::read, service}};
+  return !enforced_ || !rules_->refuse(who(), all);
+}
+
+std::vector<access_need> request_guard::stream_ranges(service_id service) const {
+  if (const auto& redactor = control_.setup().redactor; enforced_ && redactor && redactor(service) != nullptr)
+    if (auto ranges = rules_->readable_ranges(who(), service); !ranges.empty())
+      return ranges;
+  return {{access_verb::read, service}};
+}
+
+client_request request_guard::catch_up_query(duration timeout) {
+  access::Query nothing;
+  nothing.set_what(access::Query::NOTHING);
+  client_request query;
+  query.kind = request_kind::read;
+  query.about_users = true;
+  query.body = payload{nothing.SerializeAsString()};
+  query.timeout = std::min<duration>(timeout, std::chrono::seconds{1});
+  return query;
+}
+
+// --- audit ---------------------------------------------------------------------------------------
+
+void request_guard::name_keys(const client_request& request) {
+  if (control_.setup().needs)
+    needs_ = control_.setup().needs(request);
+}
+
+audit_entry request_guard::entry() const {
+  std::string action{from_.operation};
+  if (!from_.object.empty())
+    action.append(" ").append(from_.object);
+  return {.principal = who().name.empty() ? identity_.claimed : who().name,
+          .via = std::string{identity_.via},
+          .address = std::string{from_.address},
+          .action = std::move(action),
+          .keys = needs_};
+}
+
+bool request_guard::begin_audit() {
+  if (!audited_ || begun_)
+    return true;
+  auto line = std::make_shared<audit_entry>(entry());
+  line->outcome = "begun";
+  if (!control_.record(*line))
+    return reject({denial_reason::audit_failed,
+                   "The request could not be recorded in the node's audit log; not executed."});
+  begun_ = std::move(line);
+  return true;
+}
+
+// --- rejection -----------------------------------------------------------------------------------
+
+bool request_guard::stop(step next) {
+  next_ = next;
+  return false;
+}
+
+bool request_guard::reject(denial why) {
+  control_.record_outcome(entry(), outcome_of(why.reason), why.message);
+  denied_ = std::move(why);
+  return stop(step::reject);
+}
+
+bool request_guard::reject_if_current(denial_reason reason, std::string_view message) {
+  if (!current_ && !begun_)
+    return stop(step::catch_up);
+  const auto code = reason == denial_reason::forbidden ? errc::forbidden : errc::invalid_command;
+  return reject({reason, display_text(code, message)});
+}
+
+bool request_guard::forbid(std::string_view message) {
+  return reject({denial_reason::forbidden, std::string{message}});
+}
+
+}  // namespace quorate

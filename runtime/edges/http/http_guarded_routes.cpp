@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/http/http_guarded_routes.hpp"
+
+#include "runtime/access/restricted_mode.hpp"
+#include "runtime/edges/http/http_access.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+std::shared_ptr<access_control> access_control_of(const edge_backend& backend) {
+  if (backend.access)
+    return backend.access;
+  return std::make_shared<access_control>(access_control_setup{backend.rules, backend.needs, backend.audit,
+                                                               backend.audit_writes, backend.audit_reads});
+}
+
+access_need need_of(const stream_wish& stream) {
+  auto need = stream.key ? access_need::key(access_verb::read, *stream.key)
+                         : access_need{access_verb::read, 0, stream.prefix, end_of_prefix(stream.prefix)};
+  need.service = stream.service;
+  return need;
+}
+
+bool authorize_slow_page(request_guard& guard, http_call& call) {
+  auto& slow = *call.slow;
+  if (slow.password) {
+    if (!guard.authenticate_as(slow.guesses_for, *slow.password))
+      return false;
+    call.request.who = guard.who();
+    slow.guesses_for.clear();
+  }
+  if (!slow.guesses_for.empty() && !guard.count_attempt(slow.guesses_for))
+    return false;
+  if (!slow.draft)
+    return true;
+  adopt(call, std::move(*slow.draft));
+  if (!slow.work)
+    call.slow.reset();
+  return guard.authorize(call.request);
+}
+
+bool authorize_call(request_guard& guard, http_call& call) {
+  if (call.slow)
+    return authorize_slow_page(guard, call);
+  // An endpoint for writes may turn a request into a query, which is audited as a read.
+  if (call.page->right == page_right::content && call.page->kind == page_class::write &&
+      call.request.kind != request_kind::write && !guard.admit(required_right::data, audit_class::read))
+    return false;
+  if (!call.stream)
+    return guard.authorize(call.request);
+  call.request.who = guard.who();
+  if (call.page->right != page_right::content)
+    return true;
+  call.stream->needs.push_back(need_of(*call.stream));
+  return guard.authorize(call.stream->needs);
+}
+
+}  // namespace
+
+guarded_routes::guarded_routes(const http_options& options, const edge_backend& backend)
+    : options_(options), backend_(backend), routes_(options.pages), control_(access_control_of(backend)) {}
+
+bool guarded_routes::admit(request_guard& guard, const http_page& page, const http_request& request,
+                           std::string_view address) const {
+  if (options_.restricted && !is_loopback(address) && !restricted_mode::allows_route(page.path))
+    return guard.forbid(restricted_mode::rejection);
+  if (page.path == options_.open_page)
+    return true;
+  // A browser presents its user's certificate and password whichever site causes the request.
+  const auto site = request.fields.fetch_site;
+  if ((site == "cross-site" || site == "same-site") && request.method != "GET" && request.method != "HEAD")
+    return guard.forbid("Cross-site request rejected; not executed.");
+  if (!guard.admit(right_of(page.right), audit_class_of(page, request.method)) ||
+      !guard.charge(request.body.size()))
+    return false;
+  // These handlers may act at once. For the others the audit waits until the request is authorized and its
+  // keys are known.
+  return (page.kind != page_class::at_once && page.right != page_right::admin) || guard.begin_audit();
+}
+
+guarded_routes::resolution guarded_routes::resolve(http_request& request, std::string_view certificate,
+                                                   std::string_view address, bool current) const {
+  request_guard guard{
+      *control_, {address, request.method, request.target.substr(0, request.target.find('?'))}, current};
+  const http_page* page = nullptr;
+  if (guard.authenticate(guard.enforced() ? credentials_of(request.fields, certificate)
+                                          : client_credentials{.certificate = certificate})) {
+    request.who = guard.who();
+    const auto check_page = [&](const http_page& found) -> std::optional<http_answer> {
+      page = &found;
+      if (admit(guard, found, request, address))
+        return std::nullopt;
+      return http_answer{};  // replaced below
+    };
+    auto routed = routes_.find(request, backend_, options_.answer_timeout, std::cref(check_page));
+    if (auto* call = std::get_if<http_call>(&routed)) {
+      if (authorize_call(guard, *call) && guard.begin_audit()) {
+        call->audited = guard.begun();
+        return {std::move(*call), page};
+      }
+    } else if (guard.next() == request_guard::step::proceed) {
+      auto& answer = std::get<http_answer>(routed);
+      if (guard.is_audited() || answer.status == 403)
+        control_->record_outcome(guard.entry(), error_code_of(answer));
+      return {std::move(answer), page};
+    }
+  }
+  if (guard.next() == request_guard::step::catch_up)
+    return {catch_up{}, page};
+  if (guard.next() == request_guard::step::verify_password)
+    return {verify_password{guard.pending_password(), guard.entry(), offers_basic(request.fields),
+                            page != nullptr && page->right != page_right::anybody},
+            page};
+  return {answer_of(guard.denied(), offers_basic(request.fields)), page};
+}
+
+http_answer guarded_routes::reject(const verify_password& pending, const denial& why) const {
+  control_->record_outcome(pending.audited, outcome_of(why.reason));
+  // A 401 would tell the client that its token is invalid.
+  if (pending.is_confirmation && why.reason == denial_reason::wrong_credentials)
+    return error_answer(http_error::forbidden, "The current password is wrong; not executed.");
+  return answer_of(why, pending.offer_basic);
+}
+
+void adopt(http_call& call, own_request made) {
+  made.request.timeout = call.request.timeout;
+  made.request.wait = call.request.wait;
+  made.request.line = call.request.line;
+  if (made.request.about_users)
+    made.request.idempotency = std::move(call.request.idempotency);
+  if (made.request.who.name.empty())
+    made.request.who = std::move(call.request.who);
+  else if (call.audited)
+    call.audited->principal = made.request.who.name;
+  call.request = std::move(made.request);
+  call.answer = std::move(made.answer);
+}
+
+}  // namespace quorate
