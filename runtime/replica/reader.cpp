@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/reader.hpp"
 
+#include "actors/cached_view.hpp"
 #include "actors/limits.hpp"
 #include "runtime/replica/command_runner.hpp"
 
@@ -16,7 +17,12 @@ const payload unreadable{"the users in this node's store cannot be read"};
 }  // namespace
 
 void reader::on(node_id from, const read_job& msg, out& o) {
-  const machine_view view{msg.view};
+  if (!msg.view) {
+    cache_.reset();
+    return;
+  }
+  const machine_view rows{msg.view};
+  const cached_view view{rows, &cache_};
   const auto rules = rules_.of(*msg.view);
   query_results results;
   for (const auto& q : msg.list) {

@@ -9,6 +9,7 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/messages/answer_budget.hpp"
 
+#include <any>
 #include <memory>
 
 namespace quorate {
@@ -28,6 +29,7 @@ public:
                   bool users = false)
       : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users) {}
 
+  /// A job without a view says that the state was replaced by a different one.
   void on(node_id from, const read_job& msg, out& o);
 
 private:
@@ -37,6 +39,7 @@ private:
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;
+  std::any cache_;  ///< the state machine's, see cached_view
 };
 
 }  // namespace quorate

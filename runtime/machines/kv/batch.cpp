@@ -30,6 +30,15 @@ change last_of(std::string_view row_of_changes) {
   return *last;
 }
 
+/// The keys of the current rows of the keys that were deleted.
+std::vector<std::string> deleted_keys_in(const change_row& row) {
+  std::vector<std::string> keys;
+  for (std::size_t i = 0; i < row.size(); ++i)
+    if (const auto c = row.at(i); c && decode_entry(c->now).value_or(entry{}).deleted)
+      keys.push_back(current_key(c->key));
+  return keys;
+}
+
 }  // namespace
 
 // --- changes of one key --------------------------------------------------------------------------
@@ -140,7 +149,7 @@ void batch::put(const msg::Put& put, msg::PutAnswer& out) {
   next.content_type = put.content_type();
   next.lease = static_cast<std::uint64_t>(put.lease());
   if (put.ttl_ms() > 0)
-    next.expires_at = head_.clock_ms + static_cast<std::uint64_t>(put.ttl_ms()) + step_ms;
+    next.expires_at = horizon_of(head_) + static_cast<std::uint64_t>(put.ttl_ms());
   if (put.ignore_value() && before.live) {
     next.value = before.live->value;
     next.content_type = before.live->content_type;
@@ -158,13 +167,15 @@ void batch::put(const msg::Put& put, msg::PutAnswer& out) {
 }
 
 void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
-  std::vector<std::string> keys;
-  moment{rows_, now}.scan(key_range::of(range.key(), range.range_end()), [&](std::string_view key, auto) {
-    keys.emplace_back(key);
-    return true;
-  });
-  for (const auto& key : keys) {
-    const auto before = find(key);
+  std::vector<std::pair<std::string, std::string>> keys;
+  moment{rows_, now}.scan(key_range::of(range.key(), range.range_end()),
+                          [&](std::string_view key, std::string_view row) {
+                            keys.emplace_back(key, row);
+                            return true;
+                          });
+  for (auto& [key, row] : keys) {
+    pair before{std::move(row), std::nullopt};
+    before.live = decode_entry(*before.row);
     if (range.prev_kv() &&
         room_.take(key.size() + before.live->value.size() + before.live->content_type.size() + 64))
       *out.add_previous() = pair_of(key, *before.live, head_.clock_ms);
@@ -335,6 +346,7 @@ batch::refusal batch::execute(const msg::Txn& command, msg::Answer& out) {
   if (auto wrong = check_shape(command))
     return wrong;
   extent all;
+  all.rows.counts_history = rows_.level() >= 4;
   const std::function<refusal(const msg::Txn&)> look = [&](const msg::Txn& t) -> refusal {
     for (const auto& c : t.compare())
       if (auto wrong = count(key_range::of(c.key(), c.range_end()), all))
@@ -425,6 +437,8 @@ void batch::sweep() {
       return;
     }
     const change_row row{bytes};
+    if (auto deleted = deleted_keys_in(row); deleted.size() > 1)
+      rows_.prefetch(std::move(deleted));
     for (std::size_t i = 0; i < row.size(); ++i) {
       const auto c = row.at(i);
       const auto e = c ? decode_entry(c->now) : std::nullopt;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/key_value.hpp"
 
+#include "actors/cached_view.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/needs.hpp"
 
 #include <algorithm>
@@ -49,17 +51,24 @@ machine_answer answered(const google::protobuf::MessageLite& answer) {
   return {errc::ok, answer.SerializeAsString()};
 }
 
+/// The store at `revision`, or now if that is 0, for a query.
+moment moment_of_query(const store_view& rows, const head& h, std::int64_t revision, row_budget* budget) {
+  moment at{rows, std::cmp_equal(revision, h.revision) ? now : place_of(revision), nullptr, budget};
+  at.use_cache(cached_view::cache_of<deleted_ranges>(rows), h);
+  return at;
+}
+
 /// A transaction that only reads, at one moment.
 std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const head& h, answer_room& room,
                             row_budget& budget, msg::TxnAnswer& out) {
   out.set_succeeded(std::ranges::all_of(txn.compare(), [&](const msg::Compare& c) {
     auto any = false;
     auto all = true;
-    moment{rows, now, nullptr, &budget}.scan(key_range::of(c.key(), c.range_end()),
-                                             [&](auto, std::string_view row) {
-                                               any = true;
-                                               return all = compares(c, decode_entry(row));
-                                             });
+    moment_of_query(rows, h, 0, &budget)
+        .scan(key_range::of(c.key(), c.range_end()), [&](auto, std::string_view row) {
+          any = true;
+          return all = compares(c, decode_entry(row));
+        });
     return any ? all : compares(c, std::nullopt);
   }));
   for (const auto& op : out.succeeded() ? txn.success() : txn.failure()) {
@@ -75,7 +84,7 @@ std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const h
                      "A transaction that writes must be sent as a command, not as a query."};
     if (auto wrong = check_revision(op.range().revision(), h))
       return wrong;
-    moment at{rows, place_of(op.range().revision()), nullptr, &budget};
+    auto at = moment_of_query(rows, h, op.range().revision(), &budget);
     *answer.mutable_range() = read_range(at, op.range(), h, room);
   }
   if (budget.exceeded)
@@ -201,8 +210,7 @@ machine_answer leases(const msg::LeaseQuery& asked, const store_view& rows, cons
     if (!lease || lease->expires_at == 0)
       return;
     // As it was promised: the clock may have been nearly a step behind then.
-    const auto ends = lease->expires_at - step_ms;
-    one.set_ttl_ms(static_cast<std::int64_t>(ends > h.clock_ms ? ends - h.clock_ms : 0));
+    one.set_ttl_ms(static_cast<std::int64_t>(lease->expires_at - std::min(lease->expires_at, horizon_of(h))));
     one.set_granted_ms(static_cast<std::int64_t>(lease->ttl_ms));
     const auto prefix = attached_key(id, {});
     if (asked.keys())
@@ -246,11 +254,15 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
   const auto h = head_of(rows);
   switch (asked.what_case()) {
   case msg::Query::kRange: {
-    if (auto wrong = check_key(asked.range().key()))
+    // The next page of a range begins at the last key plus a zero byte, which may be one byte longer than a key.
+    std::string_view first = asked.range().key();
+    if (first.size() > key_bytes_max && first.back() == '\0' && !asked.range().range_end().empty())
+      first.remove_suffix(1);
+    if (auto wrong = check_key(first))
       return refused(*wrong);
     if (auto wrong = check_revision(asked.range().revision(), h))
       return refused(*wrong);
-    moment at{rows, place_of(asked.range().revision())};
+    auto at = moment_of_query(rows, h, asked.range().revision(), nullptr);
     answer_room room{read_bytes_max, false};
     return answered(read_range(at, asked.range(), h, room));
   }
@@ -259,9 +271,13 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
       return refused(*wrong);
     msg::TxnAnswer out;
     answer_room room{read_bytes_max, false};
-    row_budget budget;
+    row_budget budget{.counts_history = true};
     if (auto wrong = read(asked.txn(), rows, h, room, budget, out))
       return refused(*wrong);
+    if (room.exceeded)
+      return {errc::too_large, "A read-only transaction returns at most " + std::to_string(read_bytes_max) +
+                                   " bytes of entries: set limits, or split it into smaller transactions."};
+    out.set_revision(static_cast<std::int64_t>(h.revision));
     return answered(out);
   }
   case msg::Query::kLease:
@@ -316,7 +332,7 @@ void key_value::go_on_from_earlier(machine_state& state) const {
     return true;
   });
   for (auto& [key, lease] : leases) {
-    lease.expires_at = h.clock_ms + lease.ttl_ms + step_ms;
+    lease.expires_at = horizon_of(h) + lease.ttl_ms;
     state.put(std::move(key), encode(lease));
   }
   state.put(std::string{head_key}, encode(h));
@@ -341,10 +357,31 @@ std::vector<std::pair<std::string, double>> key_value::figures(const store_view&
           {"kv_history_bytes", static_cast<double>(h.history_bytes)}};
 }
 
+std::optional<event_window> key_value::retained_events(service_id /*service*/,
+                                                       const store_view& state) const {
+  const auto h = head_of(state);
+  // Compaction keeps the rows of the newest revision, so they are missing only if that revision was skipped to.
+  auto skipped = h.revision > 1 && h.compacted == h.revision;
+  if (const auto newest = skipped ? state.last(change_prefix, change_key({h.revision, 0})) : std::nullopt)
+    skipped = !change_row{newest->second}.find({h.revision, 0});
+  return event_window{h.compacted, h.revision + 1, skipped};
+}
+
+std::optional<std::uint64_t> key_value::clock_horizon(service_id /*service*/, const store_view& state) const {
+  return horizon_of(head_of(state));
+}
+
 std::string key_value::move_clock(const machine_clock& from, std::uint64_t ms, node_id by) const {
+  return move_clock_and_horizon(from, std::min(ms, step_ms), 0, by);
+}
+
+std::string key_value::move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
+                                              std::uint64_t lead_ms, node_id by) const {
   msg::Command c;
+  if (lead_ms > step_ms)
+    c.mutable_advance()->set_horizon_ms(from.ms + ms + lead_ms);
   c.mutable_advance()->set_from_ms(from.ms);
-  c.mutable_advance()->set_to_ms(from.ms + std::min(ms, step_ms));
+  c.mutable_advance()->set_to_ms(from.ms + ms);
   c.mutable_advance()->set_by(by.value);
   return c.SerializeAsString();
 }

@@ -2,6 +2,7 @@
 // The key-value store: a state machine with revisions, transactions, leases and history.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/limits.hpp"
@@ -14,7 +15,7 @@ namespace quorate {
 /// kvs::msg::Query, answered with what belongs to it (RangeAnswer, TxnAnswer, LeaseAnswers, Answer, Status).
 /// Invariants: docs/storage.md.
 /// Source: the data model, its revisions and its transactions are etcd's (https://etcd.io/docs/v3.5/learning/data_model/).
-class key_value : public state_machine {
+class key_value : public state_machine, public machine_extensions {
 public:
   explicit key_value(const kvs::history_limits& history = {}) : history_(history) {}
 
@@ -30,6 +31,13 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+
+  [[nodiscard]] std::optional<event_window> retained_events(service_id service,
+                                                            const store_view& state) const override;
+  [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
+                                                           const store_view& state) const override;
+  [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
+                                                   std::uint64_t lead_ms, node_id by) const override;
 
 private:
   kvs::history_limits history_;

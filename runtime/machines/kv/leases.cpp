@@ -10,6 +10,9 @@ namespace quorate::kvs {
 
 namespace {
 
+/// The greatest distance from the clock to its horizon. Changing it needs a new feature level.
+constexpr std::uint64_t horizon_lead_ms_max = 5'000;
+
 std::string id_name(std::uint64_t id) {
   std::string out;
   put_big(out, id);
@@ -83,7 +86,7 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
   lease.ttl_ms = std::max<std::uint64_t>(
       lease_ms_min,
       static_cast<std::uint64_t>(command.ttl_ms() > 0 ? command.ttl_ms() : 1'000 * command.ttl()));
-  lease.expires_at = lease.due_at = head_.clock_ms + lease.ttl_ms + step_ms;
+  lease.expires_at = lease.due_at = horizon_of(head_) + lease.ttl_ms;
   lease.owner = who_.name;
   if (!who_.name.empty())
     set_leases_of(who_.name, held + 1);
@@ -147,7 +150,7 @@ batch::refusal batch::execute(const msg::KeepAlive& command, msg::Answer& out) {
     if (!lease)
       continue;
     // Its row among those that are due stays where it is, and is looked at once too early.
-    lease->expires_at = head_.clock_ms + lease->ttl_ms + step_ms;
+    lease->expires_at = horizon_of(head_) + lease->ttl_ms;
     rows_.put(lease_key(static_cast<std::uint64_t>(id)), encode(*lease));
     answer.set_ttl_ms(static_cast<std::int64_t>(lease->ttl_ms));
   }
@@ -157,11 +160,16 @@ batch::refusal batch::execute(const msg::KeepAlive& command, msg::Answer& out) {
 batch::refusal batch::execute(const msg::Advance& command, msg::Answer&) {
   // Whoever has measured from another place of the clock has measured something else.
   if (command.from_ms() != head_.clock_ms || command.to_ms() < command.from_ms() ||
-      command.to_ms() - command.from_ms() > step_ms)
+      command.to_ms() > horizon_of(head_))
     return failure{errc::precondition_failed,
                    "The store's clock stands at " + std::to_string(head_.clock_ms) + " ms."};
   head_.clock_ms = command.to_ms();
   head_.keeper = command.by();
+  if (rows_.level() >= 4) {
+    const auto horizon =
+        std::max(head_.horizon_ms, std::min(command.horizon_ms(), head_.clock_ms + horizon_lead_ms_max));
+    head_.horizon_ms = horizon > head_.clock_ms + step_ms ? horizon : 0;
+  }
   end_what_is_due();
   return std::nullopt;
 }

@@ -26,7 +26,7 @@ inline constexpr std::uint64_t leases_max = 1'000'000;
 inline constexpr std::uint64_t leases_of_user_max = 100'000;
 inline constexpr int keep_alives_max = 2'048;  ///< in one command
 
-inline constexpr std::uint64_t step_ms = 250;  ///< that the clock moves by one command, at most
+inline constexpr std::uint64_t step_ms = 250;  ///< the least distance from the clock to its horizon
 inline constexpr std::uint64_t lease_ms_min = 2'000;
 inline constexpr std::uint64_t ttl_ms_max = 9'000'000'000'000;
 

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/reading.hpp"
 
+#include "runtime/machines/kv/deleted_ranges.hpp"
+#include "runtime/machines/kv/history_search.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -67,34 +70,12 @@ head head_of(const store_view& rows) {
   return *h;
 }
 
-std::optional<std::string> moment::go_back(std::string bytes) {
-  for (;;) {
-    const auto e = decode_entry(bytes);
-    if (!e)
-      throw damaged{"an entry of the key-value store is damaged"};
-    if (e->mod < before_)
-      return e->deleted ? std::nullopt : std::optional{std::move(bytes)};
-    const auto at = e->mod;
-    auto found = pending_ != nullptr ? pending_->so_far().find(at) : std::nullopt;
-    if (!found)
-      found = change_row{row_}.find(at);
-    if (!found) {
-      auto row = rows_.last(change_prefix, change_key(at));
-      if (row)
-        row_ = std::move(row->second);
-      found = change_row{row_}.find(at);
-    }
-    if (!found)
-      throw damaged{"a change of the key-value store is missing"};
-    if (found->before.empty())
-      return std::nullopt;
-    bytes = found->before;
-  }
-}
-
 std::optional<std::string> moment::get(std::string_view key) {
   auto bytes = rows_.get(current_key(key));
-  return bytes ? go_back(std::move(*bytes)) : std::nullopt;
+  if (!bytes)
+    return std::nullopt;
+  const auto range = key_range::of(key, {});
+  return history_search{rows_, range, before_, pending_, budget_}.entry_of(key, std::move(*bytes));
 }
 
 void moment::scan(const key_range& range,
@@ -106,6 +87,11 @@ void moment::scan(const key_range& range,
   }
   if (!range.to.empty() && range.to <= range.from)
     return;
+  if (cache_ != nullptr && before_ == now) {
+    cache_->scan(rows_, *head_, range, budget_, take);
+    return;
+  }
+  history_search history{rows_, range, before_, pending_, budget_};
   rows_.scan(current_key(range.from), range.to.empty() ? behind(current_prefix) : current_key(range.to),
              [&](std::string_view key, std::string_view bytes) {
                if (budget_ != nullptr && !budget_->take())
@@ -116,7 +102,7 @@ void moment::scan(const key_range& range,
                key.remove_prefix(current_prefix.size());
                if (e->mod < before_)
                  return e->deleted || take(key, bytes);
-               const auto then = go_back(std::string{bytes});
+               const auto then = history.entry_of(key, std::string{bytes});
                return !then || take(key, *then);
              });
 }

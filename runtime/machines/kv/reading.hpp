@@ -54,15 +54,17 @@ struct key_range {
 struct row_budget {
   std::size_t left = looked_rows_max;
   bool exceeded = false;
-  bool take() {
-    exceeded = left == 0;
-    left -= exceeded ? 0 : 1;
+  bool counts_history = false;  ///< searching the history counts, too
+  bool take(std::size_t rows = 1) {
+    exceeded = left < rows;
+    left = exceeded ? 0 : left - rows;
     return !exceeded;
   }
 };
 
-/// The store as it was before a place in its history. The changes of each key are a chain that leads backwards: from its current
-/// row to the change that has made it so, which holds what it was before.
+class deleted_ranges;
+
+/// The store as it was before a place in its history. Past entries are found by history_search.
 class moment {
 public:
   /// `rows` outlives it, and so does `pending`: changes that are in the current rows, and not in the history yet.
@@ -71,6 +73,12 @@ public:
          row_budget* budget = nullptr)
       : rows_(rows), before_(before), pending_(pending), budget_(budget) {}
 
+  /// Makes scans of the current state, whose head is `h`, use and update a cache, unless that is null. Both outlive this object.
+  void use_cache(deleted_ranges* cache, const head& h) {
+    cache_ = cache;
+    head_ = &h;
+  }
+
   /// The encoded entry of a key that is there.
   [[nodiscard]] std::optional<std::string> get(std::string_view key);
   /// All that are there, in the order of their keys, until `take` returns false or the budget is spent.
@@ -78,13 +86,12 @@ public:
             const std::function<bool(std::string_view key, std::string_view bytes)>& take);
 
 private:
-  [[nodiscard]] std::optional<std::string> go_back(std::string bytes);
-
   const store_view& rows_;
   place before_;
   const change_writer* pending_;
   row_budget* budget_;
-  std::string row_;  ///< of changes, that was read last
+  deleted_ranges* cache_ = nullptr;
+  const head* head_ = nullptr;
 };
 
 /// What an answer may have in it; see machine_answer::shown.

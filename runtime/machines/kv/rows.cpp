@@ -2,6 +2,9 @@
 #include "runtime/machines/kv/rows.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/machines/kv/limits.hpp"
+
+#include <algorithm>
 
 namespace quorate::kvs {
 
@@ -147,7 +150,13 @@ std::string encode(const head& h) {
   for (const auto number : {h.revision, h.compacted, h.swept, h.clock_ms, h.keys, h.leases, h.due,
                             h.history_bytes, h.sweeping, h.overdue, h.keeper, h.revisions_max, h.bytes_max})
     put_little(out, number);
+  if (h.horizon_ms != 0)
+    put_little(out, h.horizon_ms);
   return out;
+}
+
+std::uint64_t horizon_of(const head& h) {
+  return std::max(h.clock_ms + step_ms, h.horizon_ms);
 }
 
 std::optional<head> decode_head(std::string_view bytes) {
@@ -156,6 +165,8 @@ std::optional<head> decode_head(std::string_view bytes) {
   for (auto* number : {&h.revision, &h.compacted, &h.swept, &h.clock_ms, &h.keys, &h.leases, &h.due,
                        &h.history_bytes, &h.sweeping, &h.overdue, &h.keeper, &h.revisions_max, &h.bytes_max})
     *number = in.little<std::uint64_t>();
+  if (in.ok() && !in.at_end())
+    h.horizon_ms = in.little<std::uint64_t>();
   return in.ok() && in.at_end() ? std::optional{h} : std::nullopt;
 }
 

@@ -100,8 +100,12 @@ struct head {
   std::uint64_t keeper = 0;         ///< the node that has moved the clock last
   std::uint64_t revisions_max = 0;  ///< that the history keeps; 0: as many as ever (history_limits)
   std::uint64_t bytes_max = 0;      ///< of rows of changes; 0: the same
+  std::uint64_t horizon_ms = 0;     ///< see horizon_of; 0, and not stored, unless it lies beyond one step
   friend bool operator==(const head&, const head&) = default;
 };
+
+/// The value from which new deadlines are counted, and up to which one command may move the clock. It never decreases.
+[[nodiscard]] std::uint64_t horizon_of(const head& h);
 
 [[nodiscard]] std::string encode(const head& h);
 [[nodiscard]] std::optional<head> decode_head(std::string_view bytes);

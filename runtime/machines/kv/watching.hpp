@@ -16,4 +16,10 @@ namespace quorate::kvs {
 [[nodiscard]] std::optional<failure> read_changes(std::string_view row, std::optional<place>& next,
                                                   const std::function<void(const change&)>& each);
 
+/// The same from the change with index `at` on, until `each` returns false. `at` is the index of the change during each call, and
+/// afterwards that of the first one not read.
+[[nodiscard]] std::optional<failure> read_changes(const change_row& row, std::size_t& at,
+                                                  std::optional<place>& next,
+                                                  const std::function<bool(const change&)>& each);
+
 }  // namespace quorate::kvs

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Optional functions of a state machine that has event streams or a clock.
+#pragma once
+
+#include "actors/event_window.hpp"
+#include "actors/state_machine.hpp"
+
+#include <optional>
+
+namespace quorate {
+
+/// A second base class for a state machine. Its functions are called from any thread.
+class machine_extensions {
+public:
+  virtual ~machine_extensions() = default;
+
+  /// The extensions of `machine`, or the defaults if it has none.
+  [[nodiscard]] static const machine_extensions& of(const state_machine& machine) {
+    static const machine_extensions defaults;
+    const auto* own = dynamic_cast<const machine_extensions*>(&machine);
+    return own != nullptr ? *own : defaults;
+  }
+
+  /// The retained events of a service. Without a window, streams detect gaps from the rows alone.
+  [[nodiscard]] virtual std::optional<event_window> retained_events(service_id /*service*/,
+                                                                    const store_view& /*state*/) const {
+    return std::nullopt;
+  }
+
+  /// The horizon of a service's clock, in ms: new deadlines are counted from it, the next command cannot move the clock past it,
+  /// and it never decreases. Without a horizon, the clock loses the time that its commands take to commit.
+  [[nodiscard]] virtual std::optional<std::uint64_t> clock_horizon(service_id /*service*/,
+                                                                   const store_view& /*state*/) const {
+    return std::nullopt;
+  }
+
+  /// Replaces state_machine::move_clock for a clock with a horizon. The command also asks for the horizon to lie `lead_ms`
+  /// ahead of the moved clock. \pre `from.ms + ms` does not exceed the horizon
+  [[nodiscard]] virtual std::string move_clock_and_horizon(const machine_clock& /*from*/,
+                                                           std::uint64_t /*ms*/, std::uint64_t /*lead_ms*/,
+                                                           node_id /*by*/) const {
+    return {};
+  }
+};
+
+}  // namespace quorate

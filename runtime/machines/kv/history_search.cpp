@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/machines/kv/history_search.hpp"
+
+#include <algorithm>
+#include <bit>
+
+namespace quorate::kvs {
+
+namespace {
+
+// Costs are measured in small rows passed by a scan.
+constexpr std::int64_t seek_cost = 8;
+constexpr std::int64_t probe_cost = 16;
+constexpr std::int64_t allowance_per_step = 4;
+
+// The shortcuts are tried whenever the number of steps has doubled, from these numbers on.
+constexpr std::uint64_t steps_before_forward_scan = 4;
+constexpr std::uint64_t steps_before_bisection = 64;
+
+constexpr std::size_t first_changes_bytes_max = 16u << 20;
+constexpr std::size_t map_entry_bytes = 96;
+
+std::int64_t cost_of_bytes(std::string_view row) {
+  return static_cast<std::int64_t>(row.size() / 1'024);
+}
+
+}  // namespace
+
+std::optional<std::string> scan_changes(const store_view& rows, std::string_view from_row,
+                                        std::int64_t& allowance,
+                                        const std::function<bool(const change&)>& each) {
+  std::optional<std::string> rest;
+  rows.scan(from_row, behind(change_prefix), [&](std::string_view key, std::string_view bytes) {
+    const change_row row{bytes};
+    allowance -= 1 + static_cast<std::int64_t>(row.size() / 8) + cost_of_bytes(bytes);
+    auto more = allowance > 0;
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      const auto c = row.at(i);
+      if (!c)
+        throw damaged{"a change of the key-value store is damaged"};
+      more = each(*c) && more;
+    }
+    if (!more)
+      rest = std::string{key} + '\0';
+    return more;
+  });
+  return rest;
+}
+
+std::optional<std::string> history_search::entry_of(std::string_view key, std::string row) {
+  for (std::uint64_t steps = 0;; ++steps) {
+    const auto e = decode_entry(row);
+    if (!e)
+      throw damaged{"an entry of the key-value store is damaged"};
+    if (e->mod < before_)
+      return e->deleted ? std::nullopt : std::optional{std::move(row)};
+    if (budget_ != nullptr && budget_->exceeded)
+      return std::nullopt;
+    auto at = e->mod;
+    const auto allowance =
+        std::has_single_bit(steps) ? static_cast<std::int64_t>(steps) * allowance_per_step : 0;
+    if (allowance > 0 && steps >= steps_before_forward_scan)
+      scan_forward(key, allowance);
+    if (const auto first = first_changes_.find(key); first != first_changes_.end())
+      at = std::min(at, first->second);
+    else if (allowance > 0 && steps >= steps_before_bisection)
+      at = bisect(key, at, 2 * allowance);
+    const auto earlier = find(at).before;
+    if (earlier.empty())
+      return std::nullopt;
+    row = earlier;
+  }
+}
+
+change history_search::find(place at) {
+  auto found = pending_ != nullptr ? pending_->so_far().find(at) : std::nullopt;
+  if (!found)
+    found = change_row{row_}.find(at);
+  if (!found) {
+    if (auto row = rows_.last(change_prefix, change_key(at)))
+      row_ = std::move(row->second);
+    charge(seek_cost + cost_of_bytes(row_));
+    found = change_row{row_}.find(at);
+  }
+  if (!found)
+    throw damaged{"a change of the key-value store is missing"};
+  return *found;
+}
+
+void history_search::scan_forward(std::string_view key, std::int64_t allowance) {
+  forward_allowance_ += allowance;
+  if (!forward_row_ || forward_allowance_ <= 0 || first_changes_bytes_ > first_changes_bytes_max)
+    return;
+  auto from = std::move(*forward_row_);
+  if (from.empty()) {
+    // The row that contains `before_` may begin earlier.
+    from = change_key(before_);
+    if (auto containing = rows_.last(change_prefix, from))
+      from = std::move(containing->first);
+  }
+  const auto available = forward_allowance_;
+  forward_row_ = scan_changes(rows_, from, forward_allowance_, [&](const change& c) {
+    if (c.at >= before_ && c.key >= key && range_.contains(c.key) && !first_changes_.contains(c.key)) {
+      first_changes_.emplace(c.key, c.at);
+      first_changes_bytes_ += c.key.size() + map_entry_bytes;
+    }
+    return !first_changes_.contains(key);
+  });
+  charge(seek_cost + available - forward_allowance_);
+}
+
+place history_search::bisect(std::string_view key, place latest, std::int64_t allowance) {
+  auto low = before_.main;
+  auto high = latest.main;
+  while (low + 1 < high && allowance > 0) {
+    const auto middle = low + (high - low) / 2;
+    auto left = probe_cost;
+    auto found = false;
+    scan_changes(rows_, change_key({middle, 0}), left, [&](const change& c) {
+      if (c.key == key) {
+        latest = std::min(latest, c.at);
+        found = true;
+      }
+      return !found;
+    });
+    (found ? high : low) = middle;
+    const auto cost = seek_cost + probe_cost - left;
+    allowance -= cost;
+    charge(cost);
+  }
+  return latest;
+}
+
+void history_search::charge(std::int64_t cost) {
+  if (budget_ != nullptr && budget_->counts_history)
+    budget_->take(static_cast<std::size_t>(cost));
+}
+
+}  // namespace quorate::kvs

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the entry that a key had at an earlier revision.
+#pragma once
+
+#include "runtime/machines/kv/reading.hpp"
+
+#include <map>
+
+namespace quorate::kvs {
+
+/// Calls `each` for the changes in the rows from key `from_row` on, in order, and subtracts each row's cost from `allowance`:
+/// 1 per row, per 8 changes and per KiB. Stops after the row that uses it up, or for which `each` returned false.
+/// \returns the key at which to continue, or nothing at the end of the history
+std::optional<std::string> scan_changes(const store_view& rows, std::string_view from_row,
+                                        std::int64_t& allowance,
+                                        const std::function<bool(const change&)>& each);
+
+/// Looks up the past entries of keys in one range, in ascending order of the keys.
+///
+/// Every change holds the key's previous entry, so the wanted entry is in the key's first change from `before` on. Walking back
+/// from the current entry reaches that change, at one lookup per later version. Two shortcuts get effort in proportion to the walk:
+/// a forward scan from `before`, shared by all keys, which soon meets a key that changes often; and a bisection, which finds
+/// where a key began to change often.
+///
+/// From feature level 4 on the effort counts against a command's budget, so changing it needs a new level.
+class history_search {
+public:
+  /// The arguments are those of `moment`, and outlive this object.
+  history_search(const store_view& rows, const key_range& range, place before, const change_writer* pending,
+                 row_budget* budget)
+      : rows_(rows), range_(range), before_(before), pending_(pending), budget_(budget) {}
+
+  /// The encoded entry that `key` had, given its current row. Nothing if it did not exist, or if the budget is exceeded.
+  [[nodiscard]] std::optional<std::string> entry_of(std::string_view key, std::string row);
+
+private:
+  /// The result is valid until the next call.
+  [[nodiscard]] change find(place at);
+  /// Extends `first_changes_`, for keys from `key` on.
+  void scan_forward(std::string_view key, std::int64_t allowance);
+  /// A change of `key` between `before_` and its change `latest`, as early as can be found.
+  [[nodiscard]] place bisect(std::string_view key, place latest, std::int64_t allowance);
+  void charge(std::int64_t cost);
+
+  const store_view& rows_;
+  const key_range& range_;
+  place before_;
+  const change_writer* pending_;
+  row_budget* budget_;
+  std::string row_;  ///< the change row that was read last
+
+  std::map<std::string, place, std::less<>> first_changes_;  ///< from `before_` on, found by the forward scan
+  std::size_t first_changes_bytes_ = 0;
+  std::int64_t forward_allowance_ = 0;  ///< negative after a row that cost more than was left
+  /// Where the forward scan continues: empty before it begins, nothing after it has ended.
+  std::optional<std::string> forward_row_ = std::string{};
+};
+
+}  // namespace quorate::kvs
