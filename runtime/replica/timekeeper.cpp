@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/timekeeper.hpp"
 
+#include "actors/machine_extensions.hpp"
 #include "actors/messages.pb.h"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/machine_view.hpp"
@@ -15,9 +16,10 @@ using namespace std::chrono_literals;
 
 constexpr timer_tag look_again{1};
 
-constexpr duration every = 200ms;      // a clock is moved, while somebody waits for it
-constexpr duration quiet = 100ms;      // at the most so often what goes on is looked at while nobody does
-constexpr duration unfinished = 10ms;  // between two commands that only go on with what is left to be done
+constexpr duration every = clock_pace::interval;  // a clock is moved, while somebody waits for it
+constexpr duration quiet = 100ms;        // at the most so often what goes on is looked at while nobody does
+constexpr duration unfinished = 10ms;    // between two commands that only go on with what is left to be done
+constexpr duration while_pending = 5ms;  // between two looks, until this node's step is applied
 constexpr duration out_of_service = 1s;
 
 }  // namespace
@@ -43,8 +45,30 @@ void timekeeper::on(timer_tag, out& o) {
       return;
     }
     asked_ = false;
+  } else if (step_pending()) {
+    look(at_, o);
+    o.set_timer(look_again, every);
+    return;
   }
   look(waits ? std::nullopt : std::optional{at_}, o);
+}
+
+bool timekeeper::step_pending() const {
+  return std::ranges::any_of(clocks_, [](const auto& one) { return one.second.pending.has_value(); });
+}
+
+void timekeeper::observe(const machine_clock& clock, const store_view& state, time_point now) {
+  auto& s = clocks_[clock.service];
+  const auto moved = s.since == time_point{} || s.clock.ms != clock.ms;
+  if (moved) {
+    s.since = now;
+    if (s.pending && clock.keeper == self_)
+      s.pace.record_latency(now - *s.pending);
+  }
+  if (moved || !clock.awaited)
+    s.pending.reset();
+  s.clock = clock;
+  s.pace.observe(now, clock.ms, machine_extensions::of(*machine_).clock_horizon(clock.service, state));
 }
 
 void timekeeper::read_members(const store_view& state) {
@@ -81,19 +105,19 @@ void timekeeper::on(node_id, const clock_moved& msg, out& o) {
   read_members(*msg.view);
   auto next = time_point::max();
   auto proposed = false;
-  for (const auto& clock : machine_->clocks(machine_view{msg.view})) {
+  const machine_view state{msg.view};
+  for (const auto& clock : machine_->clocks(state)) {
+    observe(clock, state, o.now());
     auto& s = clocks_[clock.service];
-    // Whatever has passed before this node saw it there does not count.
-    if (s.since == time_point{} || s.clock.ms != clock.ms)
-      s.since = o.now();
-    s.clock = clock;
     const auto before = s.proposed;
     next = std::min(next, serve(s, o));
     proposed = proposed || s.proposed != before;
   }
-  // The clock stands still until this node knows that it has moved.
+  // The later this node sees its step applied, the more of the clock's lead is used up.
   if (proposed)
     look(at_, o);
+  else if (step_pending())
+    next = std::min(next, o.now() + while_pending);
   o.set_timer(look_again, next == time_point::max() ? quiet : std::max(next - o.now(), duration{1ms}));
 }
 
@@ -101,17 +125,23 @@ time_point timekeeper::serve(seen& s, out& o) {
   const auto before_me = turn(s.clock.keeper);
   if (!before_me || (!s.clock.awaited && !s.clock.unfinished))
     return time_point::max();
-  auto at = std::max(s.since, s.proposed) + every * (*before_me + 1);
+  auto at = std::max(s.since, s.proposed) + s.pace.takeover_timeout() + every * *before_me;
   if (s.clock.unfinished && *before_me == 0)
     at = s.proposed + unfinished;
+  else if (*before_me == 0)
+    at = s.pending ? s.proposed + std::max(s.pace.takeover_timeout(), 2 * s.pace.latency())
+                   : s.pace.next_step_at();
   if (o.now() < at)
     return at;
-  const auto passed =
-      s.clock.awaited ? std::chrono::duration_cast<std::chrono::milliseconds>(o.now() - s.since).count() : 0;
+  const auto step = s.clock.awaited ? s.pace.step_ms(o.now()) : 0;
   s.proposed = o.now();
+  if (step > 0 && !s.pending)
+    s.pending = o.now();
+  auto command = s.pace.has_horizon() ? machine_extensions::of(*machine_).move_clock_and_horizon(
+                                            s.clock, step, s.pace.wanted_lead_ms(), self_)
+                                      : machine_->move_clock(s.clock, step, self_);
   o.send_now(self_,
-             node_command{sequence{edge_nonce(self_, boot_, ++commands_)},
-                          payload{machine_->move_clock(s.clock, static_cast<std::uint64_t>(passed), self_)}});
+             node_command{sequence{edge_nonce(self_, boot_, ++commands_)}, payload{std::move(command)}});
   return o.now() + (s.clock.unfinished ? unfinished : every);
 }
 

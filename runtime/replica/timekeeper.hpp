@@ -6,6 +6,7 @@
 #include "actors/role.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/messages/clock_messages.hpp"
+#include "runtime/replica/clock_pace.hpp"
 
 #include <map>
 #include <memory>
@@ -13,10 +14,10 @@
 namespace quorate {
 
 /// A state machine knows no time but what stands in the log. Where something of it ends by itself, this role has its clock moved:
-/// by what has passed here, for sure, since the clock came to where it stands. One node does so, the one that did it last; when it
+/// as far as clock_pace allows. One node does so, the one that did it last; when it
 /// does not, another one follows.
-/// Invariants: between two places of the log a clock moves by no more than the time between them, whoever is frozen, restarted or
-/// cut off, since each move names the place that it begins at; where nobody waits for the time, nothing is ordered.
+/// Invariants: no deadline is reached early, whichever node is frozen, restarted or cut off, since each move names the value
+/// that it begins at; where nobody waits for the time, nothing is ordered.
 /// Source: docs/storage.md.
 class timekeeper {
 public:
@@ -35,13 +36,18 @@ private:
   /// A clock as this node has last seen it.
   struct seen {
     machine_clock clock;
-    time_point since{};     ///< it has stood there, at the least
-    time_point proposed{};  ///< this node's last command for it
+    time_point since{};                 ///< it has stood there, at the least
+    time_point proposed{};              ///< this node's last command for it
+    std::optional<time_point> pending;  ///< this node's first attempt to move it from its current value
+    clock_pace pace;
   };
 
   void look(std::optional<log_index> beyond, out& o);
   /// How many nodes are to move this clock before this one does; nothing where this node is no member.
   [[nodiscard]] std::optional<std::uint32_t> turn(node_id keeper) const;
+  /// Records where a clock stands now.
+  void observe(const machine_clock& clock, const store_view& state, time_point now);
+  [[nodiscard]] bool step_pending() const;
   void read_members(const store_view& state);
   /// Moves the clock if it is time to. \returns when to look again
   time_point serve(seen& s, out& o);
