@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/bytes.hpp"
+#include "actors/event_window.hpp"
 #include "actors/store.hpp"
 #include "actors/traffic.hpp"
 
@@ -27,6 +28,10 @@ struct feed_subscribe {
   bool only_new = false;     ///< rows that are written from now on, whatever `from` says
   principal who = {};
   std::vector<access_need> needs = {};  ///< what he has to be allowed, as long as he follows
+  /// The subscriber has received the position before `from`. If the cluster has not reached it, the stream ends as compacted.
+  bool resumed = false;
+  /// Subscriptions with the same non-zero value share a connection that copies each row, and so share a limit on unacknowledged bytes.
+  std::uint64_t connection = 0;
 };
 
 /// gateway -> feed: so much has been taken; or, with `stop`, nothing more is wanted.
@@ -43,6 +48,8 @@ struct feed_part {
   errc code = errc::ok;        ///< else this is the last part
   payload why;                 ///< one sentence where code is not ok
   bool begins_before = false;  ///< to `only_new`: the first row is the one behind which it begins
+  std::optional<event_window> window =
+      {};  ///< of the state that the rows were read from; not sent to other processes
 };
 
 /// feed -> gateway.
@@ -55,6 +62,8 @@ struct feed_parts {
 struct watch_state {
   static constexpr std::string_view name = "watch_state";
   std::optional<log_index> beyond;  ///< nothing: at once
+  /// If not 0, this is an additional request for a linearizable view, which is returned with the same number.
+  std::uint64_t barrier = 0;
 };
 
 /// replica -> feed: here it is. Without a view: this node serves nobody now, and why.
@@ -64,6 +73,7 @@ struct state_moved {
   log_index at;
   errc code = errc::ok;
   payload why;
+  std::uint64_t barrier = 0;  ///< see watch_state
 };
 
 QUORATE_LOCAL_MESSAGE(feed_subscribe, feed)

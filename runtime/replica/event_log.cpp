@@ -16,7 +16,19 @@ event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max)
 std::optional<feed_row> event_log::row_of(std::string_view key, std::string_view value) const {
   if (!key.starts_with(prefix_) || key.size() < prefix_.size() + sizeof(std::uint64_t))
     return std::nullopt;
-  return feed_row{std::string{key.substr(prefix_.size())}, payload{std::string{value}}};
+  std::string position{key.substr(prefix_.size())};
+  constexpr std::size_t shared_bytes_min = 1'024;
+  if (value.size() < shared_bytes_min)
+    return feed_row{std::move(position), payload{std::string{value}}};
+  if (in_use_.size() > prune_at_) {
+    std::erase_if(in_use_, [](const auto& row) { return row.second.expired(); });
+    prune_at_ = 2 * in_use_.size();
+  }
+  auto& known = in_use_[position];
+  auto bytes = known.lock();
+  if (!bytes)
+    known = bytes = std::make_shared<const std::string>(value);
+  return feed_row{std::move(position), payload{std::move(bytes)}};
 }
 
 void event_log::begin_at_end(const store_view& view) {
@@ -31,6 +43,7 @@ void event_log::forget() {
   recent_bytes_ = 0;
   before_.reset();
   newest_.reset();
+  in_use_.clear();
 }
 
 void event_log::read_new_rows(const store_view& view) {
@@ -82,7 +95,7 @@ void event_log::take(const store_view& view, place& at, std::vector<feed_row>& o
       return false;
     if (auto row = row_of(key, value); row && row->key != at.last)
       give(std::move(*row));
-    return true;
+    return !full();
   });
 }
 

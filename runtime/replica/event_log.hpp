@@ -6,6 +6,8 @@
 #include "runtime/messages/feed_messages.hpp"
 
 #include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -50,6 +52,9 @@ private:
   std::size_t recent_bytes_ = 0;
   std::optional<std::string> before_;  ///< the row before them; nothing: they are all that there are
   std::optional<std::string> newest_;
+  /// Larger rows that are still in use anywhere, by key, so that subscribers who read one from the state share a copy.
+  mutable std::map<std::string, std::weak_ptr<const std::string>> in_use_;
+  mutable std::size_t prune_at_ = 0;
 };
 
 }  // namespace quorate

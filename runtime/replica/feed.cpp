@@ -2,7 +2,10 @@
 #include "runtime/replica/feed.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/machine_extensions.hpp"
+#include "runtime/replica/machine_view.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -11,17 +14,20 @@ namespace {
 
 constexpr timer_tag gathered{1};
 constexpr timer_tag go_on{2};
+constexpr timer_tag barrier_overdue{3};
+constexpr duration barrier_timeout = std::chrono::seconds{1};
 constexpr duration gather =
     std::chrono::milliseconds{2};  // batches that are executed within it go out together
 constexpr std::size_t kept_bytes = 16u << 20;
 constexpr std::size_t page_bytes = 256 * 1024;
+constexpr std::size_t connection_bytes_max = 2u << 20;  // unacknowledged; the last row may exceed it
 
 }  // namespace
 
 feed::feed(node_id self, std::string machine, const std::vector<event_rows>& events,
-           const role_limits& memory, bool users)
+           const role_limits& memory, bool users, std::shared_ptr<const state_machine> source)
     : self_(self), machine_(std::move(machine)), page_bytes_(memory.of("feed.page_bytes", page_bytes)),
-      rules_(users) {
+      source_(std::move(source)), rules_(users) {
   for (const auto& rows : events)
     events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes)});
 }
@@ -37,37 +43,61 @@ void feed::on(node_id, const feed_subscribe& msg, out& o) {
                                            ") does not support event streams"}}}});
     return;
   }
-  subscribers_[msg.id] = {.service = msg.service,
-                          .at = {msg.from, std::nullopt},
-                          .credits = static_cast<std::int64_t>(msg.credits),
-                          .only_new = msg.only_new,
-                          .who = msg.who,
-                          .needs = msg.needs};
+  auto& s = subscribers_[msg.id];
+  s = {.service = msg.service,
+       .at = {msg.from, std::nullopt},
+       .credits = static_cast<std::int64_t>(msg.credits),
+       .only_new = msg.only_new,
+       .who = msg.who,
+       .needs = msg.needs,
+       .connection = msg.connection,
+       .resumed = msg.resumed,
+       .barrier = barriers_requested_ + 1};
   if (!view_ && !watching_) {
     watching_ = true;
     o.send_now(self_, watch_state{});
   }
-  serve(o);
+  if (!view_)
+    return;
+  round first;
+  serve_one(msg.id, s, first);
+  const auto ahead = s.resumed;
+  finish(std::move(first), o);
+  if (ahead)
+    request_barrier(o);
 }
 
 void feed::on(node_id, const feed_credit& msg, out& o) {
   const auto found = subscribers_.find(msg.id);
   if (found == subscribers_.end())
     return;
-  if (!msg.stop) {
-    found->second.credits += static_cast<std::int64_t>(msg.bytes);
-    serve(o);
-    return;
+  auto& s = found->second;
+  round next;
+  if (msg.stop) {
+    next.ended.push_back(msg.id);
+  } else {
+    s.credits += static_cast<std::int64_t>(msg.bytes);
+    acknowledge(s, msg.bytes);
+    if (view_)
+      serve_one(msg.id, s, next);
   }
-  subscribers_.erase(found);
-  if (subscribers_.empty())
-    forget_rows();
+  finish(std::move(next), o);
+}
+
+void feed::acknowledge(subscriber& s, std::size_t bytes) {
+  bytes = std::min(bytes, s.unacknowledged);
+  if (bytes == 0)
+    return;
+  s.unacknowledged -= bytes;
+  connections_.at(s.connection).unacknowledged -= bytes;
+  acknowledged_.insert(s.connection);
 }
 
 void feed::forget_rows() {
   for (auto& [service, rows] : events_)
     rows.forget();
   view_.reset();
+  connections_.clear();
   // The replica may keep the question until something is executed: whoever comes next asks anew.
   watching_ = false;
 }
@@ -89,14 +119,21 @@ void feed::on(node_id, const state_moved& msg, out& o) {
   }
   const auto first = !view_;
   view_ = msg.view;
+  view_rules_ = rules_.of(*view_);
   at_ = msg.at;
-  for (auto& [service, rows] : events_)
+  barrier_reached_ = std::max(barrier_reached_, msg.barrier);
+  for (auto& [service, rows] : events_) {
     if (first)
       rows.begin_at_end(*view_);
     else
       rows.read_new_rows(*view_);
+    if (source_)
+      windows_[service] = machine_extensions::of(*source_).retained_events(service, machine_view{view_});
+  }
   o.set_timer(gathered, gather);
   serve(o);
+  if (first)
+    request_barrier(o);
 }
 
 void feed::on(timer_tag tag, out& o) {
@@ -105,13 +142,31 @@ void feed::on(timer_tag tag, out& o) {
     o.send_now(self_, watch_state{at_});
   } else if (tag == go_on) {
     serve(o);
+  } else if (tag == barrier_overdue) {
+    request_barrier(o);
   }
 }
 
-bool feed::take_rows(subscriber& s, std::vector<feed_row>& out) const {
+void feed::request_barrier(out& o) {
+  if (!view_ || std::ranges::none_of(subscribers_, [](const auto& one) { return one.second.resumed; }))
+    return;
+  o.send_now(self_, watch_state{std::nullopt, ++barriers_requested_});
+  o.set_timer(barrier_overdue, barrier_timeout);
+}
+
+bool feed::take_rows(token id, subscriber& s, std::vector<feed_row>& out) {
   const auto& rows = events_.at(s.service);
-  if (s.credits <= 0 || rows.at_end(s.at))
+  if (s.credits <= 0 || s.queued || rows.at_end(s.at))
     return false;
+  auto* connection = s.connection == 0 ? nullptr : &connections_[s.connection];
+  // The first row of a subscriber who wants only new ones marks its start, and cannot wait.
+  if (connection != nullptr && !s.only_new &&
+      (connection->unacknowledged >= connection_bytes_max ||
+       (!connection->waiting.empty() && connection->waiting.front() != id))) {
+    connection->waiting.push_back(id);
+    s.queued = true;
+    return false;
+  }
   std::size_t bytes = 0;
   std::size_t counted = out.size();
   rows.take(*view_, s.at, out, [&] {
@@ -122,50 +177,100 @@ bool feed::take_rows(subscriber& s, std::vector<feed_row>& out) const {
   for (; counted < out.size(); ++counted)
     bytes += out[counted].bytes.size() + 16;
   s.credits -= static_cast<std::int64_t>(bytes);
+  if (connection != nullptr) {
+    s.unacknowledged += bytes;
+    connection->unacknowledged += bytes;
+  }
   return s.credits > 0 && !rows.at_end(s.at) && s.at.last.has_value();
 }
 
-void feed::judge(feed_parts& parts) {
-  const auto rules = rules_.of(*view_);
-  std::vector<token> gone;
-  for (auto& [id, s] : subscribers_) {
-    if (rules && s.judged_at == rules->version())
-      continue;
-    auto why = rules ? rules->refuse(s.who, s.needs)
-                     : std::optional<std::string>{"The access rules cannot be read."};
-    if (!why) {
-      s.judged_at = rules->version();
-      continue;
-    }
-    parts.list.push_back({id, {}, errc::forbidden, payload{std::move(*why)}});
-    gone.push_back(id);
+std::optional<std::string> feed::judge(subscriber& s, const shared_rules& rules) {
+  if (!rules)
+    return "The access rules cannot be read.";
+  if (s.judged_at == rules->version())
+    return std::nullopt;
+  s.judged_at = rules->version();
+  return rules->refuse(s.who, s.needs);
+}
+
+std::optional<std::string> feed::check_start(subscriber& s) const {
+  const auto found = windows_.find(s.service);
+  const auto window = found != windows_.end() && !s.only_new ? found->second : std::nullopt;
+  s.resumed = s.resumed && window && s.at.from > window->next;
+  if (s.resumed && barrier_reached_ >= s.barrier)
+    return "The cluster has not reached event " + std::to_string(s.at.from - 1) +
+           ", so it was restored or created anew since this watch received it. Read the current state and "
+           "watch from there.";
+  // Otherwise a subscriber finds gaps in its rows, and may ask for a row again that it has had in full.
+  if (window && window->skipped && s.at.from < window->first)
+    return "The cluster was restored, and its history begins at " + std::to_string(window->first) +
+           ". Read the current state and watch from there.";
+  return std::nullopt;
+}
+
+void feed::serve_one(token id, subscriber& s, round& to) {
+  const auto end = [&](errc code, std::string why) {
+    to.parts.list.push_back({id, {}, code, payload{std::move(why)}});
+    to.ended.push_back(id);
+  };
+  if (auto why = judge(s, view_rules_))
+    return end(errc::forbidden, std::move(*why));
+  feed_part part{id, {}, errc::ok, {}};
+  if (auto why = check_start(s)) {
+    // Over HTTP, `compacted` is always the last event of a stream, and never a status.
+    if (!s.told)
+      to.parts.list.push_back(std::move(part));
+    return end(errc::compacted, std::move(*why));
   }
-  for (const auto id : gone)
-    subscribers_.erase(id);
+  const auto& rows = events_.at(s.service);
+  if (s.only_new) {
+    // The last one that there is says where it begins.
+    part.begins_before = !rows.newest().empty();
+    s.at.from = UINT64_MAX;
+    if (!part.begins_before)
+      s.at.last = "";
+  }
+  to.more = take_rows(id, s, part.rows) || to.more;
+  s.only_new = false;
+  part.window = windows_[s.service];
+  const auto first = part.window ? part.window->first : 0;
+  const auto compacted = first != s.first_told && s.connection == 0 && rows.at_end(s.at);
+  if (part.rows.empty() && s.told && !compacted)
+    return;
+  s.told = true;
+  s.first_told = first;
+  to.parts.list.push_back(std::move(part));
 }
 
 void feed::serve(out& o) {
   if (!view_)
     return;
-  feed_parts parts;
-  judge(parts);
-  auto more = false;
-  for (auto& [id, s] : subscribers_) {
-    feed_part part{id, {}, errc::ok, {}};
-    if (std::exchange(s.only_new, false)) {
-      // The last one that there is says where it begins.
-      part.begins_before = !events_.at(s.service).newest().empty();
-      s.at.from = UINT64_MAX;
-      if (!part.begins_before)
-        s.at.last = "";
+  round all;
+  for (auto& [id, s] : subscribers_)
+    serve_one(id, s, all);
+  finish(std::move(all), o);
+}
+
+void feed::finish(round&& done, out& o) {
+  while (!done.ended.empty() || !acknowledged_.empty()) {
+    for (const auto id : std::exchange(done.ended, {}))
+      if (auto gone = subscribers_.extract(id))
+        acknowledge(gone.mapped(), SIZE_MAX);
+    for (const auto number : std::exchange(acknowledged_, {})) {
+      auto& connection = connections_.at(number);
+      for (; !connection.waiting.empty() && connection.unacknowledged < connection_bytes_max;
+           connection.waiting.pop_front())
+        if (const auto next = subscribers_.find(connection.waiting.front()); next != subscribers_.end()) {
+          next->second.queued = false;
+          serve_one(next->first, next->second, done);
+        }
+      if (connection.unacknowledged == 0)
+        connections_.erase(number);
     }
-    more = take_rows(s, part.rows) || more;
-    if (!part.rows.empty() || !std::exchange(s.told, true))
-      parts.list.push_back(std::move(part));
   }
-  if (!parts.list.empty())
-    o.send_now(self_, std::move(parts));
-  if (more)
+  if (!done.parts.list.empty())
+    o.send_now(self_, std::move(done.parts));
+  if (done.more)
     o.set_timer(go_on, duration{0});
   if (subscribers_.empty())
     forget_rows();
@@ -175,6 +280,9 @@ void feed::verify() const {
   for (const auto& [service, rows] : events_)
     rows.verify();
   ENSURE(!subscribers_.empty() || !view_, "feed: it keeps rows for nobody");
+  for (const auto& [number, connection] : connections_)
+    ENSURE(connection.waiting.empty() || connection.unacknowledged >= connection_bytes_max,
+           "feed: subscribers wait for a connection that has room");
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "actors/members.hpp"
 #include "actors/rare.hpp"
 #include "runtime/replica/log_rows.hpp"
 
@@ -14,6 +15,9 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t copies_max = 4;  // of states that have differed at the same index
+
+/// The top two bits of a read's token if the feed waits for it. The other bits are watch_state::barrier.
+constexpr std::uint64_t feed_read = std::uint64_t{1} << 62;
 
 }  // namespace
 
@@ -60,7 +64,9 @@ void replica::tell_news(out& o) {
     news = {nullptr, next(), errc::state_differs, payload{why_quarantined()}};
   else if (!is_member() && !follows())
     news = {nullptr, next(), errc::moved, why_moved()};
-  else if (watched_->beyond && next() <= *watched_->beyond)
+  else if (currency_.stale() && (watched_->beyond || !currency_.may_wait(o.now())))
+    news = {nullptr, next(), errc::no_quorum, payload{currency_.reason()}};
+  else if (currency_.stale() || (watched_->beyond && next() <= *watched_->beyond))
     return;
   else
     news.view = setup_.state->view();
@@ -69,8 +75,30 @@ void replica::tell_news(out& o) {
 }
 
 void replica::on(node_id, const watch_state& msg, out& o) {
-  watched_ = msg;
-  tell_news(o);
+  if (msg.barrier == 0) {
+    watched_ = msg;
+    if (!msg.beyond)
+      currency_.watch_opened(o.now());
+    tell_news(o);
+  } else if (!differs_ && (is_member() || follows())) {
+    query read;
+    read.id = token{feed_read | msg.barrier};
+    reads_.add(std::move(read));
+    ask_for_barrier(reads_.open(o.now()), o);
+  }
+}
+
+bool replica::answer_feed_read(token id, out& o) {
+  if (id.value / feed_read != 1)
+    return false;
+  o.send_now(setup_.self, state_moved{setup_.state->view(), next(), errc::ok, {}, id.value % feed_read});
+  return true;
+}
+
+void replica::check_currency(out& o) {
+  currency_.update(o.now(), next(), setup_.self, ids_of(members_), peers_);
+  if (watched_)
+    tell_news(o);
 }
 
 void replica::on(node_id, const watch_clock& msg, out& o) {
@@ -221,8 +249,11 @@ void replica::take_other(log_index at, out& o) {
     o.note(severity::info, "advanced from index " + std::to_string(before.value) + " to " +
                                std::to_string(at.value) + " by installing a snapshot");
   }
-  if (differs_)
+  if (differs_) {
+    // The new state is no successor of the old one, so the reader must drop its cache.
+    o.send_now(setup_.self, read_job{nullptr, next(), {}});
     end_quarantine(o);
+  }
   answer_from_sessions(o);
   if (begun_ == epoch() && at != before)
     pass_on(o);

@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/event_stream.hpp"
 
-#include <algorithm>
+#include <charconv>
+#include <utility>
 
 namespace quorate {
-
-namespace {
-
-constexpr std::size_t piece_bytes = 16 * 1024;
-
-}  // namespace
 
 void append_event(std::string& out, std::string_view id, std::string_view data) {
   // An empty one would make a browser forget the last, and begin from the start.
@@ -25,40 +20,82 @@ void append_event(std::string& out, std::string_view id, std::string_view data) 
 }
 
 void event_stream::add(feed_part part) {
+  if (end_)
+    return;
   wish_.passing = wish_.passing || part.begins_before;
+  if (part.window) {
+    if (!begun_)
+      begin(*part.window);
+    first_retained_ = part.window->first;
+  }
+  begun_ = true;
+  if (end_)
+    return;
   for (auto& row : part.rows)
     rows_.push_back(std::move(row));
   if (part.code != errc::ok)
     end_ = {part.code, std::move(part.why)};
 }
 
-bool event_stream::next(std::string& out) {
-  while (!rows_.empty() && out.size() < piece_bytes) {
+void event_stream::begin(const event_window& window) {
+  if (wish_.only_new || wish_.from_first) {
+    wish_.from = wish_.only_new ? window.next : window.first;
+    wish_.only_new = wish_.from_first = wish_.passing = false;
+    // Without an ID, a client that reconnects would begin somewhere else.
+    if (wish_.from > 0)
+      wish_.seen = std::to_string(wish_.from - 1);
+  } else if (wish_.from < window.first) {
+    end_ = {errc::compacted, payload{"This watch begins at " + std::to_string(wish_.from) +
+                                     ", but everything before " + std::to_string(window.first) +
+                                     " was compacted. Read the current state and watch from there."}};
+  } else if (window.skipped && wish_.from < window.next) {
+    wish_.from = window.next;
+  }
+}
+
+bool event_stream::silent(clock::time_point now) const {
+  if (!position_unsent())
+    return now - said_ >= silence_max;
+  const auto& sent = wish_.progress.sent_id;
+  std::uint64_t position = 0;
+  std::from_chars(sent.data(), sent.data() + sent.size(), position);
+  return position_urgent_ || sent.empty() || position + 1 < first_retained_ ||
+         now - said_ >= position_interval;
+}
+
+void event_stream::render(std::string& out) {
+  auto& progress = wish_.progress;
+  for (progress.drain(out); !rows_.empty() && !progress.must_pause(out); progress.drain(out)) {
     const auto& row = rows_.front();
+    progress.row_unfinished = false;
     if (auto ends = page_.events(out, row, wish_)) {
       rows_.clear();
       end_ = {ends->code, payload{std::move(ends->message)}};
-      break;
+    } else if (!progress.row_unfinished) {
+      taken_ += row.bytes.size() + 16;
+      rows_.pop_front();
     }
-    taken_ += row.bytes.size() + 16;
-    rows_.pop_front();
   }
-  if (taken_ >= credits_max / 4 || (rows_.empty() && taken_ > 0))
+}
+
+bool event_stream::next(std::string& out) {
+  render(out);
+  const auto idle = rows_.empty() && wish_.progress.shared.empty();
+  if (wish_.progress.shared.empty() && (taken_ >= credits_max / 4 || (idle && taken_ > 0)))
     credit_({id_, std::exchange(taken_, 0), false});
   const auto now = clock::now();
-  if (rows_.empty() && end_) {
+  // An event without data moves the client's Last-Event-ID, and is not dispatched.
+  if (idle && (end_ ? position_unsent() : out.empty() && silent(now))) {
+    out += wish_.seen.empty() ? ":\n\n" : "id: " + wish_.seen + "\n\n";
+    wish_.progress.sent_id = wish_.seen;
+  }
+  if (idle && end_) {
     out += "event: error\n";
     append_event(out, "", error_answer(end_->first, end_->second.view()).body);
     return false;
   }
-  // Who comes back goes on behind it, though it may have been told nothing yet. An event without data is none.
-  if (out.empty() && (silent(now) || (!told_ && !wish_.seen.empty()))) {
-    out += wish_.seen.empty() ? ":\n\n" : "id: " + wish_.seen + "\n\n";
-  }
-  if (!out.empty()) {
+  if (!out.empty())
     said_ = now;
-    told_ = told_ || !wish_.seen.empty();
-  }
   return true;
 }
 

@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kept_buffer_bytes = 16 * 1024;
 /// Answers from here on are not put together with others.
 constexpr std::size_t small_answer_bytes = 16 * 1024;
+/// The next piece of a body is made only when less than this is unsent, so a stalled client holds little more than one.
+constexpr std::size_t refill_below_bytes = 1024;
 
 std::string_view status_line(unsigned status) {
   switch (status) {
@@ -136,7 +138,7 @@ void http_output::put(http_answer answer, const answer_head& head, answer_lease 
 }
 
 void http_output::refill() {
-  while (more_ && unsent_ < small_answer_bytes) {
+  while (more_ && unsent_ < refill_below_bytes) {
     std::string content;
     const auto more = more_(content);
     // There will be more later: whoever knows of it sends on.
@@ -153,6 +155,7 @@ void http_output::refill() {
       more_ = nullptr;
     }
     unsent_ += chunk.size();
+    chunk.shrink_to_fit();
     pieces_.push_back({std::move(chunk), {}, more_due_});
   }
 }

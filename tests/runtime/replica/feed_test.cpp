@@ -2,9 +2,11 @@
 #include "runtime/replica/feed.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/machine_extensions.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
 #include "tests/harness/core/lone_role.hpp"
+#include "tests/runtime/machines/tally_machine.hpp"
 
 #include <doctest/doctest.h>
 
@@ -74,6 +76,36 @@ struct fed {
   std::deque<timer_effect> timers;
   std::optional<watch_state> watching;
   lone_role<feed> role;
+};
+
+/// A feed of a machine that reports a given window, with one row at position 5.
+struct windowed_feed {
+  struct machine : tally, machine_extensions {
+    [[nodiscard]] std::optional<event_window> retained_events(service_id, const store_view&) const override {
+      return window;
+    }
+    event_window window{0, 6};
+  };
+
+  explicit windowed_feed(std::size_t row_bytes = 10) {
+    store_batch row;
+    row.put("me" + ordered_key(5), std::string(row_bytes, 'x'));
+    REQUIRE(!state.write(row, log_index{1}));
+  }
+  template <class M>
+  std::vector<feed_part> on(const M& message) {
+    role.on(n1, message);
+    const auto sent = role.sent<feed_parts>();
+    role.role.verify();
+    return sent.empty() ? std::vector<feed_part>{} : sent.front().list;
+  }
+  std::vector<feed_part> show_state(std::uint64_t barrier = 0) {
+    return on(state_moved{state.view(), log_index{1}, errc::ok, {}, barrier});
+  }
+
+  memory_store state;
+  std::shared_ptr<machine> source = std::make_shared<machine>();
+  lone_role<feed> role{n1, "toy", std::vector<event_rows>{{0, "e"}}, role_limits{}, false, source};
 };
 
 }  // namespace
@@ -221,6 +253,54 @@ TEST_CASE("however slowly it takes them, every subscriber gets each row once and
       REQUIRE(std::adjacent_find(r.got.begin(), r.got.end(), std::greater_equal<>{}) == r.got.end());
     }
   }
+}
+
+TEST_CASE("after a restore, a stream from the old history ends although no row shows the gap") {
+  windowed_feed f;
+  f.source->window = {1'000, 1'001, true};
+  f.on(feed_subscribe{token{1}, 7, 100});
+  CHECK(f.show_state().back().code == errc::compacted);
+  f.on(feed_subscribe{token{2}, 1'001, 100});
+  CHECK(f.show_state().back().code == errc::ok);
+}
+
+TEST_CASE(
+    "a stream that resumes beyond the state ends only once a barrier shows that the node is not behind") {
+  windowed_feed f;
+  f.on(feed_subscribe{.id = token{1}, .from = 8, .credits = 100, .resumed = true});
+  f.on(feed_subscribe{.id = token{2}, .from = 9, .credits = 100, .resumed = true});
+  f.on(feed_subscribe{.id = token{3}, .from = 9, .credits = 100});
+  for (const auto& part : f.show_state())
+    CHECK(part.code == errc::ok);
+  const auto barrier = f.role.sent<watch_state>().at(0).barrier;
+  // This barrier may have been reached before the event that the next subscriber has seen.
+  f.on(feed_subscribe{.id = token{4}, .from = 9, .credits = 100, .resumed = true});
+  f.source->window.next = 8;
+  const auto ends = f.show_state(barrier);
+  REQUIRE(ends.size() == 1);
+  CHECK(ends[0].id == token{2});
+  CHECK(ends[0].code == errc::compacted);
+}
+
+TEST_CASE("subscribers share one copy of a large row, and those of one connection take turns") {
+  constexpr std::size_t row_bytes = 1'500'000;
+  windowed_feed f{row_bytes};
+  for (std::uint64_t id = 1; id <= 5; ++id)
+    f.on(feed_subscribe{.id = token{id}, .from = 5, .credits = 100, .connection = 7});
+  f.on(feed_subscribe{.id = token{6}, .from = 5, .credits = 100, .connection = 8});
+  const auto served = [](const std::vector<feed_part>& parts) {
+    std::vector<std::uint64_t> ids;
+    for (const auto& part : parts)
+      if (!part.rows.empty())
+        ids.push_back(part.id.value);
+    return ids;
+  };
+  const auto parts = f.show_state();
+  REQUIRE(served(parts) == std::vector<std::uint64_t>{1, 2, 6});
+  CHECK((parts.front().rows[0].bytes.view().data() == parts.back().rows[0].bytes.view().data()));
+  CHECK(served(f.on(feed_credit{token{1}, row_bytes + 16, false})) == std::vector<std::uint64_t>{3});
+  CHECK(served(f.on(feed_credit{token{4}, 0, true})).empty());
+  CHECK(served(f.on(feed_credit{token{2}, 0, true})) == std::vector<std::uint64_t>{5});
 }
 
 }  // namespace quorate::testing::feed_test

@@ -9,6 +9,7 @@
 #include "runtime/machines/kv/watching.hpp"
 
 #include <charconv>
+#include <utility>
 
 namespace quorate::pages {
 
@@ -33,6 +34,30 @@ void append_change(std::string& out, const change& c, bool previous) {
   out += '}';
 }
 
+/// The bytes of a change that its text is made from. They are adjacent in its row.
+std::string_view rendered_part(const change& c, bool previous) {
+  const auto last = previous && !c.before.empty() ? c.before : c.now;
+  return {c.key.data(), last.data() + last.size()};
+}
+
+/// Whether the revision of the change at index `at` ends in this row. Nothing if one of its changes is damaged.
+std::optional<bool> revision_ends_in(const change_row& row, std::size_t at) {
+  for (; at < row.size(); ++at) {
+    const auto c = row.at(at);
+    if (!c || c->last)
+      return c ? std::optional{true} : std::nullopt;
+  }
+  return false;
+}
+
+/// Only the last part of a revision has its ID, since a client that resumes from an ID skips the whole revision.
+void open_event(std::string& out, std::uint64_t revision, bool last_part) {
+  const auto number = std::to_string(revision);
+  if (last_part)
+    out.append("id: ").append(number).append("\n");
+  out.append(R"(data: {"revision":)").append(number).append(R"(,"events":[)");
+}
+
 }  // namespace
 
 page_result watch_keys(const page_request& asked, const edge_backend& node) {
@@ -46,6 +71,8 @@ page_result watch_keys(const page_request& asked, const edge_backend& node) {
   const auto* prefix = query.find("prefix");
   if (key != nullptr && prefix != nullptr)
     return bad_parameter("The parameters \"key\" and \"prefix\" are mutually exclusive.");
+  if (key != nullptr && (key->empty() || key->size() > key_bytes_max))
+    return bad_parameter("The parameter \"key\" must have 1 to " + std::to_string(key_bytes_max) + " bytes.");
   if (key != nullptr) {
     wish.key = *key;
   } else if (prefix != nullptr) {
@@ -69,44 +96,62 @@ page_result watch_keys(const page_request& asked, const edge_backend& node) {
     return bad_parameter("Last-Event-ID is not a valid revision.");
   wish.from = std::max<std::uint64_t>(last + 1, 2);
   wish.only_new = false;
+  wish.resumed = true;
   return wish;
 }
 
 std::optional<failure> key_events(std::string& out, const feed_row& row, stream_wish& wish) {
-  std::string list;
-  std::uint64_t revision = 0;
-  const auto tell = [&](bool whole) {
-    if (list.empty())
-      return;
-    // Who comes back with this id has all of the revision; where there is more of it, it has not.
-    append_event(out, whole ? std::to_string(revision) : std::string{},
-                 R"({"revision":)" + std::to_string(revision) + R"(,"events":[)" + list +
-                     (whole ? "]}" : R"(],"more":true})"));
-    list.clear();
-  };
+  auto& progress = wish.progress;
+  const change_row changes{row.bytes.view()};
   std::optional<place> next;
   if (wish.next)
     next = place{wish.next->first, wish.next->second};
   else if (!wish.only_new)
     next = place{wish.from, 0};
-  auto wrong = read_changes(row.bytes.view(), next, [&](const change& c) {
-    revision = c.at.main;
-    if (c.last)
-      wish.seen = std::to_string(revision);
-    if (wish.passing)
-      return;
-    if (wish.key ? c.key == *wish.key : c.key.starts_with(wish.prefix)) {
-      list += list.empty() ? "" : ",";
-      append_change(list, c, wish.previous);
+  auto at = std::exchange(progress.next_item, 0);
+  auto damaged_row = false;
+  auto wrong = read_changes(changes, at, next, [&](const change& c) {
+    if (!wish.passing && (wish.key ? c.key == *wish.key : c.key.starts_with(wish.prefix))) {
+      if (progress.event_open) {
+        out += ',';
+      } else if (const auto last_part = revision_ends_in(changes, at)) {
+        open_event(out, c.at.main, *last_part);
+        progress.event_open = true;
+      } else {
+        damaged_row = true;
+        return false;
+      }
+      progress.append(out, row, rendered_part(c, wish.previous),
+                      [&](std::string& text) { append_change(text, c, wish.previous); });
     }
-    if (c.last)
-      tell(true);
+    if (c.last) {
+      wish.seen = std::to_string(c.at.main);
+      // A revision that was split needs its last part, even if that has no matching key.
+      if (progress.event_split && !progress.event_open)
+        open_event(out, c.at.main, true);
+      if (progress.event_split || progress.event_open) {
+        progress.tail(out) += "]}\n\n";
+        progress.sent_id = wish.seen;
+      }
+      progress.event_open = progress.event_split = false;
+    }
+    return !progress.must_pause(out);
   });
+  if (damaged_row)
+    return failure{errc::corrupt, "A row of changes is damaged."};
   if (wrong)
     return wrong;
   if (next)
     wish.next = std::pair{next->main, next->sub};
-  tell(false);
+  progress.row_unfinished = at < changes.size();
+  if (progress.row_unfinished) {
+    progress.next_item = at;
+    return std::nullopt;
+  }
+  if (std::exchange(progress.event_open, false)) {
+    progress.tail(out) += "],\"more\":true}\n\n";
+    progress.event_split = true;
+  }
   wish.passing = false;
   return std::nullopt;
 }
