@@ -21,6 +21,8 @@ client_request history_write(const msg::Command& command, const edge_backend& no
 
 page_result post_compact(const page_request& asked, const edge_backend& node) {
   const auto given = parse_json_body(asked.body);
+  if (given.is_discarded())
+    return body_error_answer(json_fault_of(asked.body));
   if (!given.is_object() || given.size() != 1 || !given.contains("revision") ||
       !given["revision"].is_number_unsigned() || given["revision"].get<std::uint64_t>() > INT64_MAX)
     return error_answer(http_error::wrong_field, R"(The body must be {"revision":<a revision>}.)");
@@ -71,6 +73,8 @@ http_answer history_answer(std::string_view body, std::string_view) {
 
 page_result put_history(const page_request& asked, const edge_backend& node) {
   const auto given = parse_json_body(asked.body);
+  if (given.is_discarded())
+    return body_error_answer(json_fault_of(asked.body));
   msg::Command command;
   auto& keep = *command.mutable_keep_history();
   auto known = std::size_t{0};

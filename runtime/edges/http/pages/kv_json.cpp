@@ -323,10 +323,7 @@ void append_txn_answer(std::string& out, const msg::TxnAnswer& answer, std::int6
 fault read_txn_body(std::string_view body, msg::Txn& out) {
   const auto all = parse_json_body(body);
   if (all.is_discarded())
-    return append_fault{"malformed_json",
-                        "The body must be JSON without duplicate fields, such as "
-                        R"({"compare":[{"key":"a","is":"=","version":0}],"success":[{"put":{"key":"a",)"
-                        R"("value":"1"}}]}.)"};
+    return json_fault_of(body);
   return read_txn(all, out, 0);
 }
 

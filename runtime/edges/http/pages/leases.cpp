@@ -63,6 +63,8 @@ void append_lease(std::string& out, const msg::LeaseAnswer& lease) {
 
 page_result post_lease(const page_request& asked, const edge_backend& node) {
   const auto given = parse_json_body(asked.body);
+  if (given.is_discarded())
+    return body_error_answer(json_fault_of(asked.body));
   if (!given.is_object() || !given.contains("ttl_ms") || !given["ttl_ms"].is_number_integer() ||
       given.size() != 1 + (given.contains("id") ? 1u : 0u) ||
       (given.contains("id") &&
