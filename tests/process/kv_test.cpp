@@ -302,10 +302,28 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
   REQUIRE(answer.ok());
   CHECK(answer.value.txn().responses(0).put().previous().value() == "1");
   CHECK(answer.value.txn().responses(1).range().entries_size() == 1);
+  // One that only reads runs as a query, with the result that it has as a command.
+  txn.mutable_success()->DeleteSubrange(0, 1);
+  quorate::kvs::msg::Command logged;
+  *logged.mutable_txn() = txn;
+  const auto read = store.txn(txn);
+  REQUIRE(read.ok());
+  CHECK(read.value.txn().responses(0).range().entries_size() == 1);
+  CHECK(read.value.SerializeAsString() == store.execute(logged).value.SerializeAsString());
   CHECK(store.list("").value.count() == 1);
   CHECK(store.del("a").value.delete_range().deleted() == 1);
   CHECK(store.get("a").value.entries_size() == 0);
   CHECK(store.revoke(7).code == quorate::errc::no_such_lease);
+  // More watches of a large value than one connection has room for at a time.
+  std::atomic<int> told = 0;
+  std::vector<std::unique_ptr<quorate::kv_watch>> watches(12);
+  for (auto& watch : watches)
+    watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); });
+  for (const auto filling : {'a', 'b'})
+    REQUIRE(store.put("large", std::string(600'000, filling)).ok());
+  for (int tries = 0; told < 24 && tries < 6'000; ++tries)
+    std::this_thread::sleep_for(10ms);
+  CHECK(told == 24);
   CHECK(cluster.trouble() == "");
 }
 
