@@ -39,6 +39,11 @@ foreach(what program IN ZIP_LISTS whats programs)
   set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
 endforeach()
 
+add_test(NAME bench_growth_smoke
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" growth --smoke
+          --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
+set_tests_properties(bench_growth_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+
 # Two pairs of these very programs; the arithmetic is tested by itself.
 add_test(NAME bench_versus_smoke
   COMMAND sh -c "\"$1/versus.py\" self-test && exec \"$1/run.sh\" versus HEAD --smoke --built \"$2\" --output \"$2/bench-smoke\""
