@@ -5,6 +5,7 @@
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/spec/spec_reader.hpp"
 #include "runtime/spec/spec_scan.hpp"
+#include "runtime/spec/spec_spelling.hpp"
 #include "runtime/spec/spec_text.hpp"
 
 #include <algorithm>
@@ -128,9 +129,10 @@ void number_by_name(std::vector<node_spec>& nodes) {
 spec_result parse_spec(std::string_view text, const known_names& known, std::string_view source) {
   if (text.size() > spec_bytes_max)
     return spec_failure(source, {}, "is larger than " + std::to_string(spec_bytes_max) + " bytes");
-  const auto parsed = read_spec_text(text, source);
+  auto parsed = read_spec_text(text, source);
   if (const auto* problem = std::get_if<failure>(&parsed))
     return *problem;
+  respell(std::get<spec_text>(parsed), known);
   return spec_reader{std::get<spec_text>(parsed), known, source}.run();
 }
 

@@ -57,12 +57,12 @@ constexpr std::array known_keys = {
     known_key{"cluster.observe.trace-ratio", value_kind::fraction},
     known_key{"cluster.observe.traces", value_kind::text},
     known_key{"cluster.limits", value_kind::dictionary},
-    known_key{"cluster.limits.link-bytes", value_kind::number},
+    known_key{"cluster.limits.link-bytes", value_kind::size},
     known_key{"cluster.limits.requests-in-flight", value_kind::number},
     known_key{"cluster.limits.connections", value_kind::number},
     known_key{"cluster.limits.log-entries", value_kind::number},
-    known_key{"cluster.limits.log-bytes", value_kind::number},
-    known_key{"cluster.limits.disk-reserve", value_kind::number},
+    known_key{"cluster.limits.log-bytes", value_kind::size},
+    known_key{"cluster.limits.disk-reserve", value_kind::size},
 };
 
 }  // namespace
@@ -108,6 +108,7 @@ bool is_of(const caf::config_value& value, value_kind kind) {
   case value_kind::text:
     return caf::holds_alternative<std::string>(value);
   case value_kind::number:
+  case value_kind::size:
     return caf::holds_alternative<caf::config_value::integer>(value);
   case value_kind::fraction:
     return caf::holds_alternative<double>(value) || caf::holds_alternative<caf::config_value::integer>(value);
@@ -129,6 +130,8 @@ std::string_view described(value_kind kind) {
     return "a quoted string";
   case value_kind::number:
     return "a whole number";
+  case value_kind::size:
+    return "a size such as 256MiB, or a number of bytes";
   case value_kind::fraction:
     return "a number such as 0.01";
   case value_kind::duration:

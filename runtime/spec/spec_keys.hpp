@@ -11,7 +11,7 @@
 
 namespace quorate {
 
-enum class value_kind { text, number, fraction, duration, flag, dictionary, list };
+enum class value_kind { text, number, fraction, duration, flag, dictionary, list, size };
 
 /// The kind of value that belongs to `pattern`, a path with [] for each element of a list; nothing if there
 /// is no such key. A protocol's own options are not in the table.

@@ -2,6 +2,7 @@
 #include "runtime/spec/spec_reader.hpp"
 
 #include "actors/limits.hpp"
+#include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/sockets/collector_place.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -104,6 +105,8 @@ status spec_reader::check_keys() {
     const auto kind = kind_of_key(pattern);
     if (!kind)
       return unknown_key(key.path);
+    if (key.has_size && kind != value_kind::size)
+      return fail(key.path, "must be " + std::string{described(*kind)} + ", not a size");
     if (const auto* value = value_at(key.path); value != nullptr && !is_of(*value, *kind))
       return fail(key.path,
                   "must be " + std::string{described(*kind)} + ", not " + std::string{described(*value)});
@@ -140,7 +143,7 @@ status spec_reader::read_names() {
     const auto path = "cluster." + key;
     const auto* value = value_at(path);
     if (value != nullptr) {
-      out = caf::get<std::string>(*value);
+      out = spelling::resolve(caf::get<std::string>(*value), names);
       spec_.named.insert(key);
     } else if (out.empty()) {
       return status{fail(path, "missing")};
@@ -317,16 +320,19 @@ status spec_reader::read_options() {
     return problem;
   if (auto problem = read_options_of("sync", spec_.sync, known_.syncs, spec_.sync_options))
     return problem;
-  if (known_.check_options)
-    if (const auto problem = known_.check_options(spec_.protocol, spec_.protocol_options))
-      return fail("cluster." + spec_.protocol, printable(problem->message));
-  if (known_.check_balancer)
-    if (const auto problem = known_.check_balancer(spec_.balancer, spec_.balancer_options))
-      return fail("cluster." + spec_.balancer, printable(problem->message));
-  if (known_.check_sync)
-    if (const auto problem = known_.check_sync(spec_.sync, spec_.sync_options))
-      return fail("cluster." + spec_.sync, printable(problem->message));
-  return {};
+  const auto respell_and_check = [this](const std::string& plugin, spelling::option_map& options,
+                                        const decltype(known_.check_options)& check) {
+    if (!check)
+      return status{};
+    options = spelling::respell_options(options, [&](const auto& some) { return !check(plugin, some); });
+    const auto problem = check(plugin, options);
+    return problem ? status{fail("cluster." + plugin, printable(problem->message))} : status{};
+  };
+  if (auto problem = respell_and_check(spec_.protocol, spec_.protocol_options, known_.check_options))
+    return problem;
+  if (auto problem = respell_and_check(spec_.balancer, spec_.balancer_options, known_.check_balancer))
+    return problem;
+  return respell_and_check(spec_.sync, spec_.sync_options, known_.check_sync);
 }
 
 status spec_reader::read_options_of(const std::string& what, const std::string& used,
@@ -455,9 +461,9 @@ status spec_reader::read_access() {
   if (value == nullptr)
     return {};
   const auto& wanted = caf::get<std::string>(*value);
-  if (wanted != "users" && wanted != "open")
+  spec_.users = spelling::same_name(wanted, "users");
+  if (!spec_.users && !spelling::same_name(wanted, "open"))
     return fail("cluster.access", quoted(wanted) + R"( is not known; known: "users", "open")");
-  spec_.users = wanted == "users";
   spec_.named.insert("access");
   return {};
 }

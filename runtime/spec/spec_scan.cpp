@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/spec/spec_scan.hpp"
 
+#include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 
 namespace quorate {
@@ -13,18 +13,6 @@ namespace {
 
 /// Open brackets within one another; a spec needs four.
 constexpr std::size_t depth_max = 8;
-
-struct unit {
-  std::string_view name;
-  std::int64_t nanoseconds;
-};
-
-constexpr std::array units = {unit{"ns", 1},
-                              unit{"us", 1'000},
-                              unit{"ms", 1'000'000},
-                              unit{"s", 1'000'000'000},
-                              unit{"min", 60'000'000'000},
-                              unit{"h", 3'600'000'000'000}};
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -177,18 +165,55 @@ std::optional<text_fault> spec_scan::quote() {
 std::optional<text_fault> spec_scan::word() {
   if (auto fault = take_token())
     return fault;
+  const auto offset = next_;
   while (next_ < text_.size() && !ends_word(text_[next_])) {
     token_.push_back(text_[next_]);
     advance();
   }
   if (in_list() || stack_.back().in_value)
-    return check_value(token_);
+    return value(offset);
   return {};
 }
 
-std::optional<text_fault> spec_scan::check_value(std::string_view word) const {
-  if (word == "true" || word == "false")
-    return {};
+/// Extends the token "256" to "256 MiB".
+void spec_scan::take_spaced_unit() {
+  const auto begin = std::min(text_.find_first_not_of(" \t", next_), text_.size());
+  auto end = begin;
+  while (end < text_.size() && !ends_word(text_[end]))
+    ++end;
+  const auto joined = token_ + std::string{text_.substr(next_, end - next_)};
+  if (!is_digit(token_.back()) || begin == end ||
+      (!spelling::parse_duration(joined) && !spelling::parse_size(joined)))
+    return;
+  token_ = joined;
+  while (next_ < end)
+    advance();
+}
+
+std::optional<text_fault> spec_scan::value(std::size_t offset) {
+  take_spaced_unit();
+  const std::string_view word = token_;
+  const std::int64_t sign = word.starts_with('-') ? -1 : 1;
+  const auto magnitude = word.substr(word.starts_with('-') || word.starts_with('+') ? 1 : 0);
+  caf::config_value parsed;
+  if (const auto flag = is_letter(word.front()) ? spelling::parse_flag(word) : std::nullopt) {
+    parsed = *flag;
+  } else if (const auto time = spelling::parse_duration(magnitude)) {
+    parsed = caf::timespan{sign * *time};
+  } else if (const auto bytes = spelling::parse_size(magnitude)) {
+    parsed = sign * *bytes;
+    if (!in_list())
+      keys_.back().has_size = true;
+  } else {
+    return check_number(word);
+  }
+  const auto& top = stack_.back();
+  literals_.emplace(in_list() ? top.path + "[" + std::to_string(top.elements) + "]" : value_path_,
+                    spec_literal{offset, word.size(), std::move(parsed)});
+  return {};
+}
+
+std::optional<text_fault> spec_scan::check_number(std::string_view word) const {
   auto rest = word;
   if (rest.starts_with('-') || rest.starts_with('+'))
     rest.remove_prefix(1);
@@ -201,7 +226,6 @@ std::optional<text_fault> spec_scan::check_value(std::string_view word) const {
     return at(quoted(word) + ": a number must not begin with 0");
   if (digits > 18)
     return at(quoted(word) + " is too large a number");
-  const auto number = std::stoll(std::string{rest.substr(0, digits)});
   rest.remove_prefix(digits);
   // A fraction; ranges (1..5) are not for specs, and could fill the memory.
   if (rest.starts_with('.') && rest.size() > 1) {
@@ -210,17 +234,20 @@ std::optional<text_fault> spec_scan::check_value(std::string_view word) const {
         static_cast<std::size_t>(std::find_if_not(rest.begin(), rest.end(), is_digit) - rest.begin()));
     if (!rest.empty() && !is_letter(rest.front()))
       return at(quoted(word) + " is not a number");
-    if (!rest.empty())
-      return at(quoted(word) + ": a duration is a whole number of ns, us, ms, s, min or h");
   }
   if (rest.empty())
     return {};
-  const auto* found = std::find_if(units.begin(), units.end(), [&](const unit& u) { return u.name == rest; });
-  if (found == units.end())
-    return at(quoted(word) + " is neither a number nor a duration (ns, us, ms, s, min, h)");
-  if (number > INT64_MAX / found->nanoseconds)
+  const std::string unit{rest};
+  if (spelling::parse_duration("0" + unit))
     return at(quoted(word) + " is too long a duration");
-  return {};
+  if (spelling::parse_size("0" + unit))
+    return at(quoted(word) + " is too large a size");
+  if (unit.size() == 1 && spelling::parse_size("0" + unit + "iB"))
+    return at(quoted(word) + " is ambiguous: write " + unit + "iB for powers of 1024 or " + unit +
+              "B for powers of 1000");
+  return at(
+      quoted(word) +
+      " is not a number, a duration (ns, us, ms, s, min, h, d) or a size in bytes (KiB, MiB, GiB, TiB)");
 }
 
 std::optional<text_fault> spec_scan::key() {
@@ -233,11 +260,11 @@ std::optional<text_fault> spec_scan::key() {
               " is not a valid key: use letters, digits, - and _ (nest with braces, not dots)");
   value_path_ = top.path.empty() ? token_ : top.path + "." + token_;
   has_token_ = false;
-  if (top.names.insert(token_).second) {
+  if (top.names.insert(spelling::folded(token_)).second) {
     keys_.push_back({value_path_, token_place_});
   } else if (!duplicate_) {
-    const auto first =
-        std::find_if(keys_.begin(), keys_.end(), [&](const auto& k) { return k.path == value_path_; });
+    const auto first = std::find_if(keys_.begin(), keys_.end(),
+                                    [&](const auto& k) { return spelling::same_name(k.path, value_path_); });
     duplicate_ = at(shortened(value_path_) + ": duplicate key, first set on line " +
                     std::to_string(first->place.line));
   }

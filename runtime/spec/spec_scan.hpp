@@ -4,6 +4,7 @@
 
 #include "runtime/spec/spec_text.hpp"
 
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -16,8 +17,15 @@ struct text_fault {
   std::string what;
 };
 
+/// A duration, size or boolean, which the scan parses itself because CAF knows few of their spellings.
+struct spec_literal {
+  std::size_t offset = 0;  ///< in the text
+  std::size_t length = 0;
+  caf::config_value value;
+};
+
 /// Walks once over a text: finds its keys and where they stand, and whatever CAF's parser does not notice or
-/// cannot bear. It does not build values and does not judge what CAF judges well.
+/// cannot bear. It builds no values other than `literals`, and does not judge what CAF judges well.
 class spec_scan {
 public:
   explicit spec_scan(std::string_view text) : text_(text) {}
@@ -25,6 +33,8 @@ public:
   [[nodiscard]] std::optional<text_fault> run();
   /// In the order of the text; complete after a run without fault.
   [[nodiscard]] const std::vector<spec_key>& keys() const { return keys_; }
+  /// By path; complete after a run without fault.
+  [[nodiscard]] const std::multimap<std::string, spec_literal>& literals() const { return literals_; }
   /// The first key that stands twice. Kept apart: a mistake of syntax goes first.
   [[nodiscard]] const std::optional<text_fault>& duplicate() const { return duplicate_; }
 
@@ -37,7 +47,7 @@ private:
     std::size_t elements = 0;     ///< of a list
     bool in_value = false;        ///< behind a key's '='
     bool closed = false;          ///< a bracket has just been closed here: the value is complete
-    std::set<std::string> names;  ///< of a dictionary
+    std::set<std::string> names;  ///< of a dictionary, folded
   };
 
   using fault = std::optional<text_fault>;
@@ -52,7 +62,9 @@ private:
   [[nodiscard]] fault take_token();
   [[nodiscard]] fault separated();
   [[nodiscard]] fault fault_here(char c);
-  [[nodiscard]] fault check_value(std::string_view word) const;
+  [[nodiscard]] fault value(std::size_t offset);
+  [[nodiscard]] fault check_number(std::string_view word) const;
+  void take_spaced_unit();
   [[nodiscard]] fault at(std::string what) const { return text_fault{token_place_, std::move(what)}; }
   [[nodiscard]] bool in_list() const { return stack_.back().close == ']'; }
   void advance();
@@ -66,6 +78,7 @@ private:
   text_place token_place_{1, 1};
   std::string value_path_;  ///< of the last key
   std::vector<spec_key> keys_;
+  std::multimap<std::string, spec_literal> literals_;
   std::optional<text_fault> duplicate_;
 };
 

@@ -84,6 +84,28 @@ void collect(const caf::config_value& value, const std::string& path, std::set<s
       collect((*list)[i], path + "[" + std::to_string(i) + "]", out);
 }
 
+/// Replaces each literal by a 0 of the same width, so that CAF accepts it and reports the right columns.
+std::string without_literals(std::string text, const spec_scan& scan) {
+  for (const auto& [path, literal] : scan.literals()) {
+    text.replace(literal.offset, literal.length, literal.length, ' ');
+    text[literal.offset] = '0';
+  }
+  return text;
+}
+
+void restore_literals(caf::config_value& value, const std::string& path, const spec_scan& scan) {
+  if (const auto found = scan.literals().find(path); found != scan.literals().end()) {
+    value = found->second.value;
+  } else if (caf::holds_alternative<caf::settings>(value)) {
+    for (auto& [name, inner] : value.as_dictionary())
+      restore_literals(inner, std::string{path}.append(".").append(name), scan);
+  } else if (caf::holds_alternative<caf::config_value::list>(value)) {
+    std::size_t count = 0;
+    for (auto& element : value.as_list())
+      restore_literals(element, path + "[" + std::to_string(count++) + "]", scan);
+  }
+}
+
 /// Where CAF's parser and our scan have not understood the same.
 std::optional<text_fault> disagreement(const spec_text& parsed) {
   std::set<std::string> paths;
@@ -115,7 +137,7 @@ std::variant<spec_text, failure> read_spec_text(std::string_view text, std::stri
   try {
     // CAF cannot make an error without them; a second time does nothing.
     caf::core::init_global_meta_objects();
-    std::istringstream in{clean};
+    std::istringstream in{without_literals(clean, scan)};
     auto values = caf::actor_system_config::parse_config(in);
     if (!values)
       return fail(fault_of(values.error(), clean));
@@ -125,6 +147,8 @@ std::variant<spec_text, failure> read_spec_text(std::string_view text, std::stri
   }
   if (const auto& fault = scan.duplicate())
     return fail(*fault);
+  for (auto& [name, value] : result.values)
+    restore_literals(value, name, scan);
   result.keys = scan.keys();
   if (const auto fault = disagreement(result))
     return fail(*fault);

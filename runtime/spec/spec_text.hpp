@@ -23,6 +23,7 @@ struct text_place {
 struct spec_key {
   std::string path;
   text_place place;
+  bool has_size = false;  ///< the value was written with a unit of size, and is now a number of bytes
 };
 
 /// What a spec's text says.
