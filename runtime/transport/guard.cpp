@@ -15,6 +15,10 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 namespace quorate {
@@ -83,8 +87,16 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
                                                    std::chrono::milliseconds within,
                                                    std::set<std::string>& interface) {
   static_cast<void>(network::keepalive(socket, true));
-  caf::io::scribe_ptr scribe = caf::make_counted<guarded_scribe>(multiplexer_of(system_), socket,
-                                                                 shared_from_this(), stream_side::dialled);
+  // CAF owns the socket and may close it at any time, so this thread aborts the handshake through a duplicate.
+  const auto duplicate = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
+  if (const std::lock_guard lock{mutex_}; duplicate < 0 || dials_cancelled_)
+    ::shutdown(socket, SHUT_RDWR);
+  else
+    dialling_.insert(duplicate);
+  auto dialled = caf::make_counted<guarded_scribe>(multiplexer_of(system_), socket, shared_from_this(),
+                                                   stream_side::dialled);
+  dialled->allow_handshake(within);
+  caf::io::scribe_ptr scribe = std::move(dialled);
   caf::strong_actor_ptr result;
   caf::scoped_actor self{system_};
   // CAF's own way to dial waits for ever; a frozen peer must not hold up our stopping.
@@ -94,8 +106,19 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
             result = std::move(handshake);
             interface = std::move(signatures);
           },
-          [](const caf::error&) {});
+          [duplicate](const caf::error&) { ::shutdown(duplicate, SHUT_RDWR); });
+  const std::lock_guard lock{mutex_};
+  dialling_.erase(duplicate);
+  if (duplicate >= 0)
+    ::close(duplicate);
   return result;
+}
+
+void transport_guard::cancel_dials() {
+  const std::lock_guard lock{mutex_};
+  dials_cancelled_ = true;
+  for (const auto socket : dialling_)
+    ::shutdown(socket, SHUT_RDWR);
 }
 
 void transport_guard::introduce_with(const caf::strong_actor_ptr& handshake) {

@@ -53,10 +53,14 @@ public:
                                       const std::set<std::string>& signatures, int socket);
 
   /// Shakes hands over a socket that is connected, and takes it. `interface` gets what the actor there
-  /// understands. Null where no node answers.
+  /// understands. Null where no node answers `within` that time; the connection is then closed.
   [[nodiscard]] caf::strong_actor_ptr shake_hands(int socket, std::uint16_t port,
                                                   std::chrono::milliseconds within,
                                                   std::set<std::string>& interface);
+
+  /// Makes current and future dials fail promptly, so that their threads can be joined. From any thread.
+  void cancel_dials();
+  [[nodiscard]] const std::atomic<bool>& dials_cancelled() const { return dials_cancelled_; }
 
   /// The one actor to which strangers may introduce themselves. `publish` names it too.
   void introduce_with(const caf::strong_actor_ptr& handshake);
@@ -120,6 +124,8 @@ private:
   std::list<scribe_handle> silent_;  ///< in the order of their arrival
   std::atomic<std::size_t> silent_count_{0};
   std::size_t admitted_ = 0;
+  std::atomic<bool> dials_cancelled_{false};
+  std::set<int> dialling_;  ///< duplicates of the sockets in `shake_hands`; guarded by mutex_
 };
 
 }  // namespace quorate

@@ -33,6 +33,10 @@ public:
 
   bool consume(caf::execution_unit* context, const void* bytes, std::size_t size) override;
 
+  /// Exempts a dialled connection from CAF's idle timeout for this long. \pre CAF does not have it yet
+  void allow_handshake(std::chrono::milliseconds within) { handshake_time_ = within; }
+  void configure_read(caf::io::receive_policy::config config) override;
+
   caf::byte_buffer& wr_buf() override { return staged_; }
   /// Puts what CAF has written into the queue.
   void flush() override;
@@ -75,6 +79,7 @@ private:
   const std::shared_ptr<transport_guard> guard_;
   const stream_side side_;
   const transport_guard::clock::time_point since_ = transport_guard::clock::now();
+  std::optional<std::chrono::milliseconds> handshake_time_;  ///< until CAF has been told
   frame_parties parties_;
   std::shared_ptr<transport_guard::speaker> speaker_;  ///< once it has shaken hands
   incoming_frame direct_;                              ///< what comes without pieces

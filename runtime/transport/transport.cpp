@@ -3,6 +3,7 @@
 
 #include "actors/prng.hpp"
 #include "runtime/transport/dial.hpp"
+#include "runtime/transport/dial_failures.hpp"
 #include "runtime/transport/event_loop.hpp"
 #include "runtime/transport/peer_handshake.hpp"
 
@@ -34,12 +35,14 @@ void keep_dialling(const std::shared_ptr<transport::shared>& shared, node_id id)
   prng jitter{shared->setup.boot.value * 1'000 + id.value};
   auto backoff = backoff_min;
   std::uint64_t attempts = 0;
+  dial_failures failures{dial_failures::clock::now()};
   std::unique_lock lock{shared->mutex};
   auto is_connected = [&] { return shared->connected.contains(id); };
   while (!shared->stopping) {
     if (is_connected()) {
       backoff = backoff_min;
       shared->changed.wait(lock, [&] { return shared->stopping || !is_connected(); });
+      failures = dial_failures{dial_failures::clock::now()};
       continue;
     }
     const auto& all = shared->setup.others;
@@ -63,6 +66,11 @@ void keep_dialling(const std::shared_ptr<transport::shared>& shared, node_id id)
       shared->changed.wait_for(lock, handshake_timeout, [&] { return shared->stopping || is_connected(); });
     if (is_connected() || shared->stopping)
       continue;
+    const auto reason = found != nullptr
+                            ? "it accepts connections but did not answer the hello; its log has the reason"
+                            : std::get<failure>(dialled).message;
+    if (const auto line = failures.add(peer.name, reason, dial_failures::clock::now()))
+      shared->setup.log(severity::warning, *line);
     const auto wait =
         backoff / 2 +
         milliseconds{static_cast<std::int64_t>(jitter.below(static_cast<std::uint64_t>(backoff.count())))};
@@ -157,6 +165,7 @@ void transport::stop() {
   }
   shared_->vital.stop();
   shared_->changed.notify_all();
+  shared_->guard->cancel_dials();
   // None begins from now on.
   for (auto& thread : shared_->diallers)
     thread.join();
