@@ -7,14 +7,43 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <iterator>
+#include <random>
 
 namespace quorate {
 
 namespace {
 
-/// Whatever page it is: other nodes know no more of it than who has taken it.
-constexpr std::string_view request_name = "request";
+constexpr std::string_view status_code_key = "http.response.status_code";
+
+/// Returns an ID that differs between calls, and between processes.
+std::string fresh_span_id(std::string_view trace, std::string_view node) {
+  static std::atomic<std::uint64_t> next{std::uint64_t{std::random_device{}()} << 32};
+  return span_id(trace, node, std::to_string(next++));
+}
+
+/// Returns the ID of the request span that owns the votes on a batch. Voters know only these three values.
+std::string vote_parent_id(std::string_view trace, std::string_view node, const batch_id& batch) {
+  return span_id(trace, node,
+                 "batch " + std::to_string(batch.node.value) + "." + std::to_string(batch.boot.value) + "." +
+                     std::to_string(batch.number));
+}
+
+/// Source: OpenTelemetry's semantic conventions for HTTP server spans. Paths are left out, as they contain keys.
+std::vector<std::pair<std::string, std::string>> request_attributes(const request_report& r) {
+  std::vector<std::pair<std::string, std::string>> out;
+  out.emplace_back(status_code_key, std::to_string(r.status));
+  if (const auto space = r.page.rfind(" /"); space != std::string::npos) {
+    out.emplace_back("http.request.method", r.page.substr(0, space));
+    out.emplace_back("http.route", r.page.substr(space + 1));
+  }
+  if (r.status >= 500)
+    out.emplace_back("error.type", std::to_string(r.status));
+  if (!r.who.empty())
+    out.emplace_back("enduser.id", r.who);
+  return out;
+}
 
 std::int64_t wall(time_point at, std::chrono::nanoseconds ahead) {
   return (at + ahead).count();
@@ -46,20 +75,15 @@ std::string span_id(std::string_view trace, std::string_view node, std::string_v
 }
 
 std::vector<span> spans_of(const request_report& r, const stage_times& stages, const std::string& node,
-                           std::chrono::nanoseconds ahead) {
+                           std::chrono::nanoseconds ahead, bool owns_votes) {
   std::vector<span> out;
-  const auto own = span_id(r.trace, node, request_name);
-  out.push_back({r.trace,
-                 own,
-                 r.parent,
-                 r.page,
-                 wall(r.began - r.read, ahead),
-                 wall(r.ended, ahead),
-                 {{"http.response.status_code", std::to_string(r.status)}, {"enduser.id", r.who}}});
+  const auto own = owns_votes ? vote_parent_id(r.trace, node, r.node.batch) : fresh_span_id(r.trace, node);
+  out.push_back({r.trace, own, r.parent, r.page, wall(r.began - r.read, ahead), wall(r.ended, ahead),
+                 request_attributes(r)});
   auto at = r.began;
   for (const auto& [name, took] : stages) {
-    out.push_back({r.trace, span_id(r.trace, node, name), own, std::string{name}, wall(at, ahead),
-                   wall(at + took, ahead)});
+    out.push_back(
+        {r.trace, span_id(own, node, name), own, std::string{name}, wall(at, ahead), wall(at + took, ahead)});
     at += took;
   }
   return out;
@@ -74,11 +98,8 @@ std::optional<span> vote_span(const traced_batch& what, const std::string& asked
   const auto ended = (*batch)[static_cast<std::size_t>(batch_stage::saved)];
   if (began == time_point{} || ended == time_point{})
     return std::nullopt;
-  return span{what.trace,
-              span_id(what.trace, node, "vote"),
-              span_id(what.trace, asked, request_name),
-              "vote",
-              wall(began, ahead),
+  const auto parent = vote_parent_id(what.trace, asked, what.batch);
+  return span{what.trace,        span_id(parent, node, "vote"), parent, "vote", wall(began, ahead),
               wall(ended, ahead)};
 }
 
@@ -97,12 +118,14 @@ std::string trace_text(const std::string& trace, const std::vector<span>& spans)
 std::string otlp_text(const std::vector<span>& spans, const std::string& cluster, const std::string& node) {
   using json = nlohmann::ordered_json;
   const auto attribute = [](const std::string& key, const std::string& value) {
-    return json{{"key", key}, {"value", {{"stringValue", value}}}};
+    // Protobuf's JSON mapping writes 64-bit integers as decimal strings.
+    return json{{"key", key}, {"value", {{key == status_code_key ? "intValue" : "stringValue", value}}}};
   };
   auto list = json::array();
   for (const auto& s : spans) {
     constexpr int internal = 1;
     constexpr int server = 2;
+    constexpr int status_error = 2;
     json one{{"traceId", s.trace},
              {"spanId", s.id},
              {"name", s.name},
@@ -111,8 +134,11 @@ std::string otlp_text(const std::vector<span>& spans, const std::string& cluster
              {"endTimeUnixNano", std::to_string(s.end_ns)}};
     if (!s.parent.empty())
       one["parentSpanId"] = s.parent;
-    for (const auto& [key, value] : s.attributes)
+    for (const auto& [key, value] : s.attributes) {
       one["attributes"].push_back(attribute(key, value));
+      if (key == "error.type")
+        one["status"]["code"] = status_error;
+    }
     list.push_back(std::move(one));
   }
   const json out{
@@ -139,6 +165,23 @@ void kept_traces::add(const std::vector<span>& spans) {
       order_.pop_front();
     }
   }
+}
+
+bool kept_traces::claim_votes(const request_report& request) {
+  const std::lock_guard lock{mutex_};
+  // Requests of one batch overlap in time, so one that began later cannot share a dropped claim.
+  if (request.node.batch.node == node_id{} || request.began <= forgotten_until_)
+    return false;
+  const auto [made, fresh] = claims_.emplace(request.trace, request.node.batch);
+  if (!fresh)
+    return false;
+  claim_order_.emplace_back(*made, request.ended);
+  if (claim_order_.size() > claims_max) {
+    forgotten_until_ = std::max(forgotten_until_, claim_order_.front().second);
+    claims_.erase(claim_order_.front().first);
+    claim_order_.pop_front();
+  }
+  return true;
 }
 
 std::vector<span> kept_traces::find(const std::string& trace) const {

@@ -11,6 +11,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,8 +34,11 @@ using stage_times = std::vector<std::pair<std::string_view, duration>>;
 [[nodiscard]] stage_times stages_of(const request_report& r, const std::optional<reached_stages>& batch);
 
 /// The span of the request itself, and one for each stage. `ahead`: how far the wall clock is ahead of the one that was measured by.
+/// Every call draws new span IDs, except that a request which `owns_votes` (kept_traces::claim_votes) gets the ID that
+/// other nodes compute for the parent of their votes.
 [[nodiscard]] std::vector<span> spans_of(const request_report& r, const stage_times& stages,
-                                         const std::string& node, std::chrono::nanoseconds ahead);
+                                         const std::string& node, std::chrono::nanoseconds ahead,
+                                         bool owns_votes = false);
 /// What this member did for a batch of the node `asked`: it made its vote durable. Nothing where it knows the batch no more.
 [[nodiscard]] std::optional<span> vote_span(const traced_batch& what, const std::string& asked,
                                             const std::optional<reached_stages>& batch,
@@ -57,11 +61,19 @@ public:
 
   void add(const std::vector<span>& spans);
   [[nodiscard]] std::vector<span> find(const std::string& trace) const;
+  /// Returns true for at most one request per trace and batch: the one under which that batch's votes appear.
+  [[nodiscard]] bool claim_votes(const request_report& request);
 
 private:
+  using claim = std::pair<std::string, batch_id>;
+  static constexpr std::size_t claims_max = 4'096;
+
   mutable std::mutex mutex_;
   std::map<std::string, std::vector<span>, std::less<>> traces_;
   std::deque<std::string> order_;
+  std::set<claim> claims_;
+  std::deque<std::pair<claim, time_point>> claim_order_;  ///< with the end of the request that made it
+  time_point forgotten_until_ = time_point::min();        ///< the latest such end among dropped claims
 };
 
 }  // namespace quorate

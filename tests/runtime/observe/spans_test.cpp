@@ -188,6 +188,56 @@ TEST_CASE("a collector's address has a port and a path") {
     CHECK_MESSAGE(!read_collector(bad), bad);
 }
 
+TEST_CASE("requests of one trace and one batch have distinct spans, and votes appear under one of them") {
+  request_report r;
+  r.trace = trace;
+  r.began = 5ms;
+  r.ended = 9ms;
+  r.node.batch = {node_id{1}, boot_id{1}, 7};
+  kept_traces kept;
+  std::vector<span> all;
+  for (int i = 0; i < 3; ++i)
+    for (auto& one : spans_of(r, stages_of(r, std::nullopt), "n1", 0s, kept.claim_votes(r)))
+      all.push_back(std::move(one));
+  for (const auto* voter : {"n2", "n3"}) {
+    const auto vote =
+        vote_span({trace, r.node.batch}, "n1", reached_stages{1ms, 2ms, 3ms, 4ms, 5ms}, voter, 0s);
+    REQUIRE(vote);
+    CHECK(vote->parent == all.front().id);
+    all.push_back(*vote);
+  }
+  for (const auto& one : all)
+    CHECK(std::ranges::count(all, one.id, &span::id) == 1);
+
+  auto later = r;
+  for (int i = 0; i < 5'000; ++i) {
+    ++later.node.batch.number;
+    later.began = later.ended + 1ms;
+    later.ended = later.began + 1ms;
+    CHECK(kept.claim_votes(later));
+  }
+  CHECK(!kept.claim_votes(r));
+}
+
+TEST_CASE("a server span has an integer status code, and a 5xx marks it as failed") {
+  request_report r;
+  r.page = "PUT /kv/{name}";
+  r.trace = trace;
+  for (const auto status : {404U, 503U}) {
+    r.status = status;
+    const auto body = nlohmann::json::parse(otlp_text(spans_of(r, {}, "n1", 0s), "demo", "n1"));
+    const auto& first = body["resourceSpans"][0]["scopeSpans"][0]["spans"][0];
+    std::map<std::string, nlohmann::json> attributes;
+    for (const auto& one : first["attributes"])
+      attributes[one["key"].get<std::string>()] = one["value"];
+    CHECK(attributes["http.response.status_code"]["intValue"] == std::to_string(status));
+    CHECK(attributes["http.request.method"]["stringValue"] == "PUT");
+    CHECK(attributes["http.route"]["stringValue"] == "/kv/{name}");
+    CHECK(!attributes.contains("enduser.id"));
+    CHECK(first.value("/status/code"_json_pointer, 0) == (status == 503 ? 2 : 0));
+  }
+}
+
 TEST_CASE("the last thousand traces are kept") {
   kept_traces all;
   for (int i = 0; i < 1'100; ++i)
