@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a running node says about itself: metrics, health, the console.
 #include "actors/members.hpp"
+#include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/command_line.hpp"
 #include "runtime/edges/http/http_access.hpp"
@@ -13,6 +14,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cmath>
 #include <cstdio>
 
@@ -55,6 +57,18 @@ std::uint64_t acknowledged_in(const std::map<errc, std::uint64_t>& outcomes) {
   return found == outcomes.end() ? 0 : found->second;
 }
 
+/// Probes do not verify certificates, so they would not notice that all other clients fail.
+health_check certificate_check(const tls_watch& certificates) {
+  const auto now = std::time(nullptr);
+  for (const auto& one : certificates.expiries())
+    if (one.ends <= now && one.role != certificate_role::users_ca) {
+      auto sentence = one.warning(now) + ".";
+      sentence.front() = static_cast<char>(std::toupper(sentence.front()));
+      return {"certificate", std::move(sentence), errc::not_caught_up};
+    }
+  return {"certificate"};
+}
+
 }  // namespace
 
 std::shared_ptr<measures_board> running_node::make_measures(std::shared_ptr<console_board> console) {
@@ -71,7 +85,7 @@ void running_node::show(const audit_entry& entry) const {
   constexpr std::string_view shown[] = {"/access/", "/cluster/", "/balancer", "/log_level"};
   const auto path =
       std::string_view{entry.action}.substr(std::min(entry.action.find(' ') + 1, entry.action.size()));
-  if (entry.outcome == "ok" && !entry.action.starts_with("GET") && path != "/access/login" &&
+  if (entry.outcome == "ok" && !entry.action.starts_with("GET") && !path.starts_with("/access/login") &&
       std::ranges::any_of(shown, [&](std::string_view begin) { return path.starts_with(begin); }))
     console->happened(now_ms(), "admin", {},
                       (entry.principal.empty() ? "somebody" : entry.principal) + ": " + entry.action);
@@ -95,6 +109,8 @@ std::vector<health_check> running_node::checks(bool alive, const status_board::c
   out.push_back({"running"});
   if (stopping)
     out.back() = {"running", "This node is stopping.", errc::shutting_down};
+  if (certificates)
+    out.push_back(certificate_check(*certificates));
   out.push_back({"cluster"});
   if (const auto health = health_of(board, self.id); !health.ok)
     out.back() = {"cluster", health.reason, health.why};
@@ -134,9 +150,15 @@ std::string running_node::metrics() const {
   f.state = state->figures();
   for (const auto& [other, link] : links->others())
     f.peer_bytes[other] = accounts->bytes(other);
-  if (certificates)
-    f.certificate_end =
-        static_cast<double>(now_ms()) / 1'000 + static_cast<double>(certificates->left().count());
+  for (const auto& one : certificates ? certificates->expiries() : std::vector<certificate_expiry>{}) {
+    const auto end = static_cast<double>(one.ends);
+    if (one.role == certificate_role::own) {
+      f.certificate_end = end;
+    } else {
+      auto& first = f.authority_ends.try_emplace(std::string{one.label()}, end).first->second;
+      first = std::min(first, end);
+    }
+  }
   const auto lines = logged_lines();
   for (std::size_t i = 0; i < lines.size(); ++i)
     f.log_lines[std::string{level_names[i]}] = lines[i];
@@ -168,9 +190,9 @@ void running_node::sample(const http_traffic& now) {
     f.set_processors(rate(process.cpu_seconds - last.cpu_seconds));
     f.set_memory_bytes(process.resident_bytes);
     f.set_certificate_days(
-        certificates
-            ? static_cast<std::int32_t>(std::chrono::floor<std::chrono::days>(certificates->left()).count())
-            : -1);
+        certificates ? static_cast<std::int32_t>(
+                           std::chrono::floor<std::chrono::days>(std::max(certificates->left(), 0s)).count())
+                     : -1);
     node->tell_figures(f);
     std::map<std::string, wire::Figures> all{{self.name, f}};
     const auto board = node->figures();
@@ -215,7 +237,7 @@ std::string running_node::console_state(std::uint64_t since) const {
          R"(,"health":)" +
          nlohmann::ordered_json{{"ok", bad == health.end()},
                                 {"reason", bad == health.end() ? "" : bad->fault}}
-             .dump() +
+             .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) +
          R"(,"cluster":)" + cluster_page(facts(), board) + R"(,"nodes":)" + nodes.dump() + "," +
          console->news(since) + "}";
 }
@@ -250,8 +272,9 @@ void running_node::reported(const request_report& what) {
   const auto batch = stages->find(what.node.batch);
   const auto parts = stages_of(what, batch);
   if (!what.trace.empty()) {
-    keep(spans_of(what, parts, self.name, wall_ahead()));
-    if (what.node.batch.node != node_id{})
+    const auto owns_votes = traces->claim_votes(what);
+    keep(spans_of(what, parts, self.name, wall_ahead(), owns_votes));
+    if (owns_votes)
       node->tell_traced({what.trace, what.node.batch, self.id});
   }
   if (!what.slow)
@@ -308,7 +331,7 @@ std::vector<std::string> log_areas() {
 }  // namespace
 
 status running_node::set_log(const log_request& wanted) {
-  const auto level = log_level_of(wanted.level);
+  const auto level = log_level_of(spelling::folded(wanted.level));
   if (!level)
     return failure{errc::bad_config,
                    "The field \"level\" must be one of trace, debug, info, warn, error, off."};

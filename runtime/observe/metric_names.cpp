@@ -121,7 +121,7 @@ constexpr std::array names{
     metric_name{"kv_history_bytes", gauge, "", "Size of the retained key-value history."},
 
     metric_name{"tls_certificate_expiry_timestamp_seconds", gauge, "certificate",
-                "Expiry time of this node's certificate, in seconds since the Unix epoch."},
+                "Expiry time of the node, intermediate, ca or users-ca certificate, in Unix seconds."},
     metric_name{"auth_failures_total", counter, "",
                 "Requests that failed authentication or were throttled after repeated failures."},
     metric_name{"auth_denied_total", counter, "", "Requests denied for lack of permission."},

@@ -251,6 +251,8 @@ void put_process(page_writer& out, const metric_facts& f) {
       out.put_foreign("machine_" + name, value);
   if (f.certificate_end)
     out.put("tls_certificate_expiry_timestamp_seconds", *f.certificate_end, {"node"});
+  for (const auto& [role, end] : f.authority_ends)
+    out.put("tls_certificate_expiry_timestamp_seconds", end, {role});
   out.put("auth_failures_total", static_cast<double>(f.http.unknown_callers));
   out.put("auth_denied_total", static_cast<double>(f.http.forbidden));
   for (const auto& [level, count] : f.log_lines)

@@ -32,6 +32,7 @@ struct metric_facts {
   /// Without encryption: sent, received.
   std::map<node_id, std::pair<std::uint64_t, std::uint64_t>> peer_bytes;
   std::optional<double> certificate_end;                ///< seconds since 1970
+  std::map<std::string, double> authority_ends;         ///< the same for CAs, by the label `certificate`
   std::map<std::string, std::uint64_t> log_lines;       ///< by level
   std::vector<std::pair<std::string, double>> machine;  ///< see state_machine::figures
   process_figures process;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/tls/certificates.hpp"
 
+#include "runtime/tls/issued_certificates.hpp"
+
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -8,7 +10,6 @@
 #include <openssl/x509v3.h>
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,24 +27,7 @@ namespace quorate {
 
 namespace {
 
-constexpr std::chrono::hours authority_valid{24 * 365 * 10};
-
-template <auto Free>
-struct freed_by {
-  template <class T>
-  void operator()(T* object) const {
-    Free(object);
-  }
-};
-using own_key = std::unique_ptr<EVP_PKEY, freed_by<EVP_PKEY_free>>;
-using own_certificate = std::unique_ptr<X509, freed_by<X509_free>>;
-using own_file = std::unique_ptr<std::FILE, freed_by<std::fclose>>;
-
-/// Where nothing is yet.
-own_file new_file(const std::string& path, mode_t mode) {
-  const auto descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  return own_file{descriptor < 0 ? nullptr : ::fdopen(descriptor, "w")};
-}
+using namespace pem;
 
 /// False where it cannot be written so.
 bool add_extension(X509* to, X509* issuer, int what, const std::string& value) {
@@ -79,23 +63,6 @@ own_certificate blank_certificate(EVP_PKEY* key, const std::string& name, std::c
   return out;
 }
 
-failure unwritten(const std::string& file) {
-  return {errc::io_failed, file + " cannot be written"};
-}
-
-/// The file is the new one or the old one, never a part.
-template <class Write>
-status replace_file(const std::string& path, mode_t mode, Write write) {
-  const auto fresh = path + ".new";
-  ::unlink(fresh.c_str());
-  {
-    const auto file = new_file(fresh, mode);
-    if (!file || !write(file.get()) || std::fflush(file.get()) != 0 || ::fsync(::fileno(file.get())) != 0)
-      return unwritten(fresh);
-  }
-  return std::rename(fresh.c_str(), path.c_str()) == 0 ? status{} : status{unwritten(path)};
-}
-
 std::string text_of_time(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1)
@@ -103,33 +70,6 @@ std::string text_of_time(const ASN1_TIME* time) {
   std::array<char, 32> text{};
   std::strftime(text.data(), text.size(), "%Y-%m-%d", &parts);
   return text.data();
-}
-
-/// What stands behind each URI, DNS name or address among its alternative names.
-certificate_request request_of(X509* certificate) {
-  certificate_request out;
-  auto* names =
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
-  const auto text = [](const ASN1_STRING* s) {
-    return std::string{reinterpret_cast<const char*>(ASN1_STRING_get0_data(s)),
-                       static_cast<std::size_t>(ASN1_STRING_length(s))};
-  };
-  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
-    const auto* name = sk_GENERAL_NAME_value(names, i);
-    if (name->type == GEN_URI)
-      out.identity = text(name->d.uniformResourceIdentifier);
-    else if (name->type == GEN_DNS)
-      out.hosts.push_back(text(name->d.dNSName));
-    else if (name->type == GEN_IPADD) {
-      const auto bytes = text(name->d.iPAddress);
-      std::array<char, INET6_ADDRSTRLEN> shown{};
-      if (::inet_ntop(bytes.size() == 4 ? AF_INET : AF_INET6, bytes.data(), shown.data(), shown.size()) !=
-          nullptr)
-        out.hosts.emplace_back(shown.data());
-    }
-  }
-  GENERAL_NAMES_free(names);
-  return out;
 }
 
 own_certificate make_root(EVP_PKEY* key, const std::string& name) {
@@ -176,12 +116,6 @@ status write_both(const std::string& path, const own_certificate& certificate, c
   return failed;
 }
 
-template <class Read>
-auto read_file(const std::string& path, Read read) {
-  const own_file file{std::fopen(path.c_str(), "re")};
-  return file ? read(file.get()) : nullptr;
-}
-
 }  // namespace
 
 status make_authority(const std::string& path, const std::string& name) {
@@ -192,64 +126,16 @@ status make_authority(const std::string& path, const std::string& name) {
   return write_both(path, made, key);
 }
 
-namespace {
-
-own_certificate read_certificate(const std::string& path) {
-  return own_certificate{
-      read_file(path, [](std::FILE* f) { return PEM_read_X509(f, nullptr, nullptr, nullptr); })};
-}
-
-/// All that are in a file, read by one of PEM_read_….
-template <class Own, class Read>
-std::vector<Own> read_all(const std::string& path, Read read) {
-  std::vector<Own> out;
-  const own_file file{std::fopen(path.c_str(), "re")};
-  while (file) {
-    Own one{read(file.get(), nullptr, nullptr, nullptr)};
-    if (!one)
-      break;
-    out.push_back(std::move(one));
-  }
-  return out;
-}
-
-own_key read_key(const std::string& path) {
-  return own_key{
-      read_file(path, [](std::FILE* f) { return PEM_read_PrivateKey(f, nullptr, nullptr, nullptr); })};
-}
-
-/// Who signs: the first certificate of ca.pem, and its key.
-struct signer {
-  own_certificate certificate;
-  own_key key;
-};
-
-std::variant<signer, failure> read_signer(const std::string& ca) {
-  signer out{read_certificate(ca + ".pem"), read_key(ca + ".key")};
-  if (!out.certificate || !out.key)
-    return failure{errc::io_failed, ca + ".pem and " + ca + ".key are not a valid CA"};
-  // Else nobody would accept what it signs.
-  if (X509_check_private_key(out.certificate.get(), out.key.get()) != 1)
-    return failure{errc::bad_config, ca + ".key does not belong to " + ca +
-                                         ".pem: a CA rotation was interrupted; run it again"};
-  return out;
-}
-
-constexpr std::string_view earlier =
-    ".old";  ///< behind the authority's name: the one before, until it is forgotten
-
-failure no_certificate(const std::string& path) {
-  return {errc::io_failed, path + " is not a valid certificate"};
-}
-
-using own_revocations = std::unique_ptr<X509_CRL, freed_by<X509_CRL_free>>;
-
-}  // namespace
-
 status renew_certificate(const std::string& ca, const std::string& path) {
   const auto old = read_certificate(path + ".pem");
   if (!old)
     return no_certificate(path + ".pem");
+  // Earlier releases kept no record, and this renewal overwrites the last trace of their certificates.
+  if (const auto older = read_certificate(path + ".pem.old"))
+    if (auto failed = record_issued(ca, older.get()))
+      return failed;
+  if (auto failed = record_issued(ca, old.get()))
+    return failed;
   const auto fresh = path + ".renewed";
   for (const auto* end : {".pem", ".key"})
     ::unlink((fresh + end).c_str());
@@ -274,68 +160,8 @@ status renew_certificate(const std::string& ca, const std::string& path) {
   return std::nullopt;
 }
 
-namespace {
-
-/// The authority's list of revocations, with one more where there is one.
-status write_revocations(const std::string& ca, X509* gone) {
-  auto found = read_signer(ca);
-  if (auto* wrong = std::get_if<failure>(&found))
-    return std::move(*wrong);
-  const auto& [issuer, signs] = std::get<signer>(found);
-  const own_key public_key{X509_get_pubkey(issuer.get())};
-  if (gone != nullptr && X509_verify(gone, public_key.get()) != 1)
-    return failure{errc::bad_config, "this certificate was not signed by " + ca + ".pem"};
-  const auto file = ca.substr(0, ca.rfind('/') + 1) + "crl.pem";
-  auto lists = read_all<own_revocations>(file, PEM_read_X509_CRL);
-  const auto own = std::ranges::find_if(
-      lists, [&](const own_revocations& list) { return X509_CRL_verify(list.get(), public_key.get()) == 1; });
-  own_revocations next{own == lists.end() ? X509_CRL_new() : X509_CRL_dup(own->get())};
-  X509_CRL_set_version(next.get(), 1);
-  X509_CRL_set_issuer_name(next.get(), X509_get_subject_name(issuer.get()));
-  const std::unique_ptr<ASN1_TIME, freed_by<ASN1_TIME_free>> now{X509_gmtime_adj(nullptr, -300)};
-  const std::unique_ptr<ASN1_TIME, freed_by<ASN1_TIME_free>> later{X509_gmtime_adj(
-      nullptr, static_cast<long>(std::chrono::duration_cast<std::chrono::seconds>(authority_valid).count()))};
-  X509_CRL_set1_lastUpdate(next.get(), now.get());
-  X509_CRL_set1_nextUpdate(next.get(), later.get());
-  X509_REVOKED* known = nullptr;
-  if (gone != nullptr && X509_CRL_get0_by_serial(next.get(), &known, X509_get_serialNumber(gone)) != 1) {
-    auto* entry = X509_REVOKED_new();
-    X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(gone));
-    X509_REVOKED_set_revocationDate(entry, now.get());
-    X509_CRL_add0_revoked(next.get(), entry);
-  }
-  X509_CRL_sort(next.get());
-  X509_CRL_sign(next.get(), signs.get(), EVP_sha256());
-  if (own == lists.end())
-    lists.push_back(std::move(next));
-  else
-    *own = std::move(next);
-  return replace_file(file, 0644, [&](std::FILE* to) {
-    return std::ranges::all_of(lists,
-                               [&](const auto& list) { return PEM_write_X509_CRL(to, list.get()) == 1; });
-  });
-}
-
-}  // namespace
-
-status begin_revocations(const std::string& ca) {
-  return write_revocations(ca, nullptr);
-}
-
 bool is_signed_by_newest(const std::string& ca, const std::string& path) {
-  const auto signer = read_certificate(ca + ".pem");
-  const auto one = read_certificate(path);
-  const own_key key{signer ? X509_get_pubkey(signer.get()) : nullptr};
-  return key && one && X509_verify(one.get(), key.get()) == 1;
-}
-
-status revoke_certificate(const std::string& ca, const std::string& path) {
-  const auto gone = read_certificate(path);
-  if (!gone)
-    return no_certificate(path);
-  const auto before = ca + std::string{earlier};
-  return write_revocations(!is_signed_by_newest(ca, path) && is_signed_by_newest(before, path) ? before : ca,
-                           gone.get());
+  return is_signed_by(read_certificate(path).get(), read_certificate(ca + ".pem").get());
 }
 
 status replace_authority(const std::string& ca) {
@@ -396,11 +222,7 @@ std::string describe_certificate(const std::string& path) {
 
 std::string authority_of(const std::string& ca) {
   const auto there = read_certificate(ca + ".pem");
-  std::array<char, 256> name{};
-  if (!there || X509_NAME_get_text_by_NID(X509_get_subject_name(there.get()), NID_commonName, name.data(),
-                                          static_cast<int>(name.size())) < 0)
-    return {};
-  return name.data();
+  return there ? common_name(X509_get_subject_name(there.get())) : std::string{};
 }
 
 status issue_certificate(const std::string& ca, const std::string& path, const certificate_request& wanted) {
@@ -408,6 +230,10 @@ status issue_certificate(const std::string& ca, const std::string& path, const c
   if (auto* wrong = std::get_if<failure>(&found))
     return std::move(*wrong);
   const auto& [issuer, signs] = std::get<signer>(found);
+  if (X509_cmp_current_time(X509_get0_notAfter(issuer.get())) < 0)
+    return failure{errc::bad_config, ca + ".pem expired on " +
+                                         text_of_time(X509_get0_notAfter(issuer.get())) +
+                                         ": run quorate cert authority to create a new CA"};
   const own_key key{EVP_EC_gen("P-256")};
   const auto made = blank_certificate(key.get(), wanted.identity.substr(wanted.identity.rfind('/') + 1),
                                       wanted.begins, wanted.valid);
@@ -429,6 +255,9 @@ status issue_certificate(const std::string& ca, const std::string& path, const c
       (!names.empty() && !add_extension(made.get(), issuer.get(), NID_subject_alt_name, names)))
     return failure{errc::bad_config, path + ".pem: these names are not valid in a certificate: " + names};
   X509_sign(made.get(), signs.get(), EVP_sha256());
+  // Recorded first, so that every certificate that exists can be revoked.
+  if (auto failed = record_issued(ca, made.get()))
+    return failed;
   return write_both(path, made, key);
 }
 

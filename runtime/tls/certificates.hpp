@@ -22,7 +22,7 @@ struct certificate_request {
 [[nodiscard]] status make_authority(const std::string& path, const std::string& name);
 /// The name of the authority in `ca`.pem; empty where there is none.
 [[nodiscard]] std::string authority_of(const std::string& ca);
-/// The same for a certificate that the authority `ca` (.pem and .key) signs.
+/// The same for a certificate that the authority `ca` (.pem and .key) signs. It is recorded in `ca`.issued.
 [[nodiscard]] status issue_certificate(const std::string& ca, const std::string& path,
                                        const certificate_request& wanted);
 
@@ -32,7 +32,11 @@ struct certificate_request {
 /// Writes the list of revocations of `ca`, crl.pem beside it, with nobody in it; what another authority has there stays.
 [[nodiscard]] status begin_revocations(const std::string& ca);
 /// Nobody accepts this certificate any more who is given `ca`'s list of revocations, crl.pem beside it.
+/// Also revokes all earlier certificates of its identity. If `path` is a NAME.pem that no longer exists, revokes all
+/// that were issued for NAME.
 [[nodiscard]] status revoke_certificate(const std::string& ca, const std::string& path);
+/// Whether crl.pem beside `ca` lists the certificate in `path`.
+[[nodiscard]] bool is_revoked(const std::string& ca, const std::string& path);
 /// Another authority in place of `ca`, which signs from now on. Both are good until `forget_authority`: ca.pem has two certificates.
 [[nodiscard]] status replace_authority(const std::string& ca);
 /// Whether the newest authority of `ca` has signed it, and not an earlier one or somebody else.

@@ -60,6 +60,10 @@ std::chrono::seconds tls_context::left() const {
   return std::chrono::seconds{now().first->ends() - std::time(nullptr)};
 }
 
+std::vector<certificate_expiry> tls_context::expiries() const {
+  return now().first->expiries();
+}
+
 std::variant<tls_context::renewal, failure> tls_context::renew() {
   auto seen = look_of(files_);
   {

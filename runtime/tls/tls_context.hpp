@@ -4,6 +4,7 @@
 
 #include "actors/errors.hpp"
 #include "runtime/sockets/byte_stream.hpp"
+#include "runtime/tls/certificate_expiry.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -12,6 +13,7 @@
 #include <mutex>
 #include <string>
 #include <variant>
+#include <vector>
 
 struct ssl_ctx_st;
 struct x509_st;
@@ -53,8 +55,10 @@ public:
 
   /// Who this process is: "node/n1".
   [[nodiscard]] std::string identity() const;
-  /// How long this process's certificate is still good; below 0: it is not.
+  /// The time until the first certificate in this process's chain expires; 0 or less once it has.
   [[nodiscard]] std::chrono::seconds left() const;
+  /// The certificates of that chain, the own one first, followed by the user CA if there is one.
+  [[nodiscard]] std::vector<certificate_expiry> expiries() const;
 
   enum class renewal : std::uint8_t { unchanged, renewed };
   /// Reads the files again where one of them is another one than before. What does not fit together changes nothing.

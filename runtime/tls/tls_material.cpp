@@ -2,13 +2,16 @@
 #include "runtime/tls/tls_material.hpp"
 
 #include "actors/access.hpp"
+#include "runtime/tls/own_certificate_check.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -62,7 +65,7 @@ status add_revocations(X509_STORE* store, const std::string& path) {
   auto* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
   if (lookup == nullptr || X509_load_crl_file(lookup, path.c_str(), X509_FILETYPE_PEM) < 1)
     return bad(path + " contains no certificate revocation list: " + last_error());
-  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
   X509_STORE_set_verify_cb(store, judge_revocations);
   return std::nullopt;
 }
@@ -71,19 +74,6 @@ status add_authority(X509_STORE* store, const std::string& path) {
   if (X509_STORE_load_locations(store, path.c_str(), nullptr) != 1)
     return bad(path + " holds no certificates: " + last_error());
   return std::nullopt;
-}
-
-std::time_t time_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  return ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0;
-}
-
-std::string date_of(std::time_t time) {
-  std::tm parts{};
-  ::gmtime_r(&time, &parts);
-  char text[16];
-  std::strftime(text, sizeof text, "%Y-%m-%d", &parts);
-  return text;
 }
 
 /// Clients may name what they want to speak: it is this, or nothing.
@@ -126,6 +116,9 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   SSL_CTX_set_alpn_select_cb(context, choose_http, nullptr);
   if (auto wrong = check_key_file(files.token.empty() ? files.key : files.token))
     return std::move(*wrong);
+  for (const auto& path : {files.ca, files.users_ca, files.crl, files.certificate, files.key})
+    if (!path.empty() && ::access(path.c_str(), R_OK) != 0)
+      return bad(path + " cannot be read: " + std::strerror(errno));
   auto* all = SSL_CTX_get_cert_store(context);
   if (auto wrong = add_authority(all, files.ca))
     return std::move(*wrong);
@@ -155,38 +148,37 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
     return bad(files.key + " holds no private key without a passphrase: " + last_error());
   // One that does not fit makes it forget the key.
   if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1)
-    return bad(files.certificate + " holds no certificate: " + last_error());
+    return bad(files.certificate + " holds no certificate that can be used: " + last_error());
   if (SSL_CTX_check_private_key(context) != 1)
     return bad(files.key + " does not belong to " + files.certificate);
   auto* own = SSL_CTX_get0_certificate(context);
-  out->ends_ = time_of(X509_get0_notAfter(own));
   auto identity = out->identity_in(own);
   if (const auto* wrong = std::get_if<failure>(&identity))
     return bad(files.certificate + ": " + wrong->message);
   out->identity_ = std::get<std::string>(std::move(identity));
-  // Others would refuse it; said here it is understood.
-  if (out->ends_ < std::time(nullptr))
-    return bad(files.certificate + " expired on " + date_of(out->ends_));
-  STACK_OF(X509)* between = nullptr;
-  SSL_CTX_get0_chain_certs(context, &between);
-  if (const auto why = out->fault_of(own, between, out->identity_, false); !why.empty()) {
-    const auto& signer =
-        out->identity_.starts_with(user_prefix) && !files.users_ca.empty() ? files.users_ca : files.ca;
-    const auto foreign = why.find("issuer") != std::string::npos ||
-                         why.find("signature") != std::string::npos || why.find("self") != std::string::npos;
-    return bad(files.certificate +
-               (foreign ? " is not signed by " + signer : " is not accepted by " + signer + ": " + why));
-  }
+  const auto is_node = out->identity_.starts_with(node_prefix);
+  auto chain = check_own_certificate(context, out->store_for(out->identity_), is_node, files.certificate,
+                                     is_node || files.users_ca.empty() ? files.ca : files.users_ca);
+  if (auto* wrong = std::get_if<failure>(&chain))
+    return std::move(*wrong);
+  out->expiries_ = std::get<std::vector<certificate_expiry>>(std::move(chain));
+  out->ends_ = std::ranges::min(out->expiries_, {}, &certificate_expiry::ends).ends;
+  if (auto users = is_node ? users_ca_expiry(files.users_ca) : std::nullopt)
+    out->expiries_.push_back(std::move(*users));
+  ERR_clear_error();
   return std::shared_ptr<const tls_material>{out};
+}
+
+x509_store_st* tls_material::store_for(const std::string& identity) const {
+  if (nodes_ == nullptr)
+    return SSL_CTX_get_cert_store(context_);
+  return identity.starts_with(user_prefix) ? users_ : nodes_;
 }
 
 std::string tls_material::fault_of(x509_st* certificate, stack_st_X509* between, const std::string& identity,
                                    bool known) const {
-  auto* store = nodes_ == nullptr                   ? SSL_CTX_get_cert_store(context_)
-                : identity.starts_with(user_prefix) ? users_
-                                                    : nodes_;
   auto* asked = X509_STORE_CTX_new();
-  X509_STORE_CTX_init(asked, store, certificate, between);
+  X509_STORE_CTX_init(asked, store_for(identity), certificate, between);
   if (known)
     X509_STORE_CTX_set_flags(asked, X509_V_FLAG_NO_CHECK_TIME);
   const auto good = X509_verify_cert(asked) == 1;

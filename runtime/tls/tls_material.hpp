@@ -34,8 +34,10 @@ public:
   [[nodiscard]] const std::string& identity() const { return identity_; }
   /// See tls_files.
   [[nodiscard]] const std::string& token() const { return token_; }
-  /// When this process's certificate ends.
+  /// When the first certificate in this process's chain expires.
   [[nodiscard]] std::time_t ends() const { return ends_; }
+  /// See tls_context.
+  [[nodiscard]] const std::vector<certificate_expiry>& expiries() const { return expiries_; }
   /// See identity_of.
   [[nodiscard]] std::variant<std::string, failure> identity_in(x509_st* certificate) const {
     return identity_of(certificate, cluster_);
@@ -47,6 +49,8 @@ public:
 
 private:
   explicit tls_material(std::string cluster);
+  /// Returns the CAs that may sign for this identity.
+  [[nodiscard]] x509_store_st* store_for(const std::string& identity) const;
 
   ssl_ctx_st* context_;
   x509_store_st* nodes_ = nullptr;  ///< who signs nodes' certificates; null: whoever is in the context
@@ -55,6 +59,7 @@ private:
   std::string identity_;
   std::string token_;
   std::time_t ends_ = 0;
+  std::vector<certificate_expiry> expiries_;
 };
 
 }  // namespace quorate

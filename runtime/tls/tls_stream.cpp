@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <climits>
 #include <tuple>
@@ -34,6 +35,9 @@ void say_in_the_clear(int socket) {
   const auto answer =
       "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: " +
       std::to_string(body.size()) + "\r\n\r\n" + std::string{body};
+  // Closing with unread input would reset the connection, and might discard the response.
+  std::array<char, std::size_t{16} * 1024> request{};
+  static_cast<void>(::recv(socket, request.data(), request.size(), MSG_DONTWAIT));
   static_cast<void>(::send(socket, answer.data(), answer.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
 }
 
@@ -118,9 +122,6 @@ std::string tls_stream::refusal() {
   case SSL_R_VERSION_TOO_LOW:
   case SSL_R_WRONG_SSL_VERSION:
     return "the peer does not speak TLS 1.3";
-  case SSL_R_HTTP_REQUEST:
-    say_in_the_clear(descriptor_);
-    return "the peer does not speak TLS";
   case SSL_R_WRONG_VERSION_NUMBER:
   case SSL_R_BAD_PROTOCOL_VERSION_NUMBER:
   case SSL_R_PACKET_LENGTH_TOO_LONG:
@@ -145,7 +146,23 @@ std::string tls_stream::refusal() {
   }
 }
 
+bool tls_stream::check_first_byte() {
+  char first = 0;
+  const auto got = ::recv(descriptor_, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+  if (got < 0 && (errno == EAGAIN || errno == EINTR))
+    return false;
+  first_byte_seen_ = true;
+  // OpenSSL recognizes only some HTTP methods. All begin with a capital letter, and no TLS record does.
+  if (got != 1 || first < 'A' || first > 'Z')
+    return true;
+  say_in_the_clear(descriptor_);
+  refuse("the peer does not speak TLS");
+  return false;
+}
+
 void tls_stream::shake_hands() {
+  if (side_ == stream_side::accepted && !first_byte_seen_ && !check_first_byte())
+    return;
   ERR_clear_error();
   const auto done = SSL_do_handshake(ssl_);
   const auto why = SSL_get_error(ssl_, done);

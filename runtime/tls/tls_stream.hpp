@@ -41,6 +41,8 @@ private:
     lost,
   };
 
+  /// Returns whether the handshake may proceed. Answers plain HTTP with an error.
+  [[nodiscard]] bool check_first_byte();
   void shake_hands();
   void hear_token();
   /// Whether the other end is still who it was, with the certificates that count now.
@@ -67,6 +69,7 @@ private:
   std::string waiting_;     ///< written before hands were shaken
   bool finishing_ = false;  ///< behind that
   bool heard_ = false;      ///< the other end has said something, so it has let us in
+  bool first_byte_seen_ = false;
   std::size_t key_updates_ = 0;
   std::string principal_;
   std::string token_;  ///< as far as it has come

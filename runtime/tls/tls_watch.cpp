@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/tls/tls_watch.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -10,12 +11,20 @@ namespace {
 using days = std::chrono::days;
 
 constexpr std::chrono::minutes repeat_after{1};
-constexpr days warnings[] = {days{1}, days{7}, days{14}, days{30}};
+constexpr days warnings[] = {days{30}, days{14}, days{7}, days{1}, days{0}};
+
+/// Returns when to warn next about a certificate, after a warning at `now`.
+std::time_t warning_after(std::time_t now, std::time_t ends) {
+  for (const auto step : warnings)
+    if (const auto at = ends - std::chrono::seconds{step}.count(); at > now)
+      return at;
+  return now + std::chrono::seconds{repeat_after}.count();
+}
 
 }  // namespace
 
 tls_watch::tls_watch(std::shared_ptr<tls_context> context, listener tell)
-    : context_(std::move(context)), tell_(std::move(tell)), warned_at_(std::chrono::hours::max()) {
+    : context_(std::move(context)), tell_(std::move(tell)) {
   mind_end();
   thread_ = std::thread{[this]() noexcept { run(); }};
 }
@@ -45,6 +54,7 @@ void tls_watch::run() {
       told_ = {};
     lock.unlock();
     look_now();
+    mind_end();
     lock.lock();
   }
 }
@@ -62,23 +72,20 @@ void tls_watch::look_now() {
   }
   last_fault_.clear();
   if (std::get<tls_context::renewal>(found) == tls_context::renewal::renewed) {
-    tell_.good("certificates reloaded; the local certificate is valid for " +
+    tell_.good("certificates reloaded; the local certificate chain is valid for " +
                std::to_string(std::chrono::floor<days>(context_->left()).count()) + " days");
-    warned_at_ = std::chrono::hours::max();
+    next_warning_.clear();
   }
-  mind_end();
 }
 
 void tls_watch::mind_end() {
-  const auto left = context_->left();
-  for (const auto step : warnings)
-    if (left < step) {
-      if (step < warned_at_)
-        tell_.bad("the local certificate expires in " +
-                  std::to_string(std::chrono::floor<std::chrono::hours>(left).count()) +
-                  " hours: run quorate cert renew (no restart needed)");
-      warned_at_ = step;
-      return;
+  const auto now = std::time(nullptr);
+  const auto all = context_->expiries();
+  next_warning_.resize(all.size());
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (now >= std::max(next_warning_[i], warning_after(0, all[i].ends))) {
+      tell_.bad(all[i].warning(now));
+      next_warning_[i] = warning_after(now, all[i].ends);
     }
 }
 

@@ -14,7 +14,7 @@
 namespace quorate {
 
 /// Looks every five seconds, and when it is asked to, whether a context's files are others; says when they count, once a minute why they
-/// do not, and in time that a certificate ends.
+/// do not, and in time that a certificate of the chain ends.
 class tls_watch {
 public:
   static constexpr std::chrono::seconds every{5};
@@ -33,6 +33,7 @@ public:
   void look();
   /// See tls_context.
   [[nodiscard]] std::chrono::seconds left() const { return context_->left(); }
+  [[nodiscard]] std::vector<certificate_expiry> expiries() const { return context_->expiries(); }
 
 private:
   void run();
@@ -43,7 +44,7 @@ private:
   listener tell_;
   std::string last_fault_;
   std::chrono::steady_clock::time_point told_{};
-  std::chrono::hours warned_at_;  ///< of the steps below, the last that was told
+  std::vector<std::time_t> next_warning_;  ///< for each of the context's expiries
   std::mutex mutex_;
   std::condition_variable changed_;
   bool asked_ = false;
