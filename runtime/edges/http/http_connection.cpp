@@ -7,6 +7,7 @@
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <utility>
@@ -17,6 +18,12 @@ namespace {
 
 /// A slow client must take this much within write_timeout.
 constexpr std::size_t send_chunk_bytes = 256 * 1024;
+
+/// Makes any close of the socket a reset, including the one after a crash.
+void set_reset_on_close(int socket, bool reset) {
+  const ::linger how{reset ? 1 : 0, 0};
+  ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &how, sizeof how);
+}
 
 }  // namespace
 
@@ -307,15 +314,32 @@ void http_connection::report(slot& s, clock::time_point now) {
   loop_.report(s.page, std::move(out), *s.ready);
 }
 
+/// Adapts a response of unknown length to proxies, which speak HTTP/1.0 and buffer by default (nginx).
+void http_connection::prepare_stream(slot& s, http_answer& answer) {
+  answer.fields.add("X-Accel-Buffering", "no");
+  if (!s.is_http_1_0 || s.head_only)
+    return;
+  // HTTP/1.0 has no chunks, so the body ends with the connection (RFC 9112, section 6.3).
+  s.close = last_ = unframed_ = true;
+  // Only a reset tells the client that a download was cut short. Events carry their own framing.
+  if (!streams_)
+    set_reset_on_close(socket_, true);
+}
+
 /// Moves the answers whose turn has come to what is to be sent.
 void http_connection::collect_answers() {
   clock::time_point now{};
   for (; !slots_.empty() && slots_.front().ready && !output_.in_pieces(); slots_.pop_front(), ++first_slot_) {
     auto& next = slots_.front();
-    if (next.ready->pieces && next.is_http_1_0)
-      next.ready = error_answer(http_error::version_not_supported,
-                                "This endpoint requires HTTP/1.1 because its response is chunked.");
     reads_ -= next.reads ? 1 : 0;
+    // The client would take further responses for a part of that body.
+    if (unframed_)
+      continue;
+    // Without this, a shared cache may serve old values (RFC 9111, section 4.2.2).
+    if (next.reads || next.ready->pieces)
+      next.ready->fields.add("Cache-Control", "no-cache");
+    if (next.ready->pieces)
+      prepare_stream(next, *next.ready);
     if (next.what == slot::kind::word_to_continue) {
       output_.put_word_to_continue(next.due);
       continue;
@@ -325,7 +349,8 @@ void http_connection::collect_answers() {
     loop_.count_answer(next.page, next.ready->status, now - next.began);
     if (now - next.began >= loop_.options().slow_request || (next.trace && next.trace->sampled))
       report(next, now);
-    output_.put(std::move(*next.ready), {next.close, next.head_only, next.say_keep_alive, loop_.date()},
+    output_.put(std::move(*next.ready),
+                {next.close, next.head_only, next.say_keep_alive, loop_.date(), !next.is_http_1_0},
                 std::move(next.lease), next.due);
   }
 }
@@ -404,6 +429,8 @@ void http_connection::linger() {
     return;
   lingering_ = true;
   linger_began_ = clock::now();
+  if (unframed_ && !output_.in_pieces())
+    set_reset_on_close(socket_, false);
   if (!stream_->finish() || half_closed_)
     close();
 }

@@ -90,6 +90,7 @@ private:
   void note_body();
   [[nodiscard]] clock::time_point due_by_default() const;
   [[nodiscard]] bool may_take_request() const;
+  void prepare_stream(slot& s, http_answer& answer);
   void collect_answers();
   void send();
   [[nodiscard]] bool has_output();
@@ -128,6 +129,7 @@ private:
   bool last_ = false;         // no request is taken any more; close when all is answered
   bool half_closed_ = false;  // the client will send no more
   bool lingering_ = false;    // everything is said; waiting for the client to close
+  bool unframed_ = false;     // a body has begun that only the end of the connection delimits
   bool closed_ = false;
 
   clock::time_point idle_since_;

@@ -34,6 +34,15 @@ public:
   void add(std::string_view name, std::string_view value) {
     lines_.append("\r\n").append(name).append(": ").append(value);
   }
+  /// Returns the value of the first field that was added with exactly this name; empty if there is none.
+  [[nodiscard]] std::string_view find(std::string_view name) const {
+    const auto start = std::string{"\r\n"}.append(name).append(": ");
+    const auto at = lines_.find(start);
+    if (at == std::string::npos)
+      return {};
+    const auto rest = std::string_view{lines_}.substr(at + start.size());
+    return rest.substr(0, rest.find('\r'));
+  }
   /// Each behind the end of the line before it.
   [[nodiscard]] const std::string& lines() const { return lines_; }
 

@@ -161,6 +161,12 @@ private:
     case http::field::content_encoding:
       text_.encoded = text_.encoded || !is_identity(view_of(value));
       break;
+    case http::field::content_range:
+      // The part would replace the whole value (RFC 9110, section 14.5).
+      if (text_.method == "PUT")
+        refuse(http_error::malformed_request,
+               "PUT with Content-Range is not supported; send the whole value.", error);
+      break;
     case http::field::content_type:
       once("Content-Type", text_.content_type, value, error);
       break;

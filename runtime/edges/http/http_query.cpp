@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/http_query.hpp"
 
+#include "actors/spelling.hpp"
 #include "runtime/edges/http/http_target.hpp"
 #include "runtime/edges/http/json_text.hpp"
 
@@ -8,6 +9,21 @@
 #include <charconv>
 
 namespace quorate {
+
+namespace {
+
+/// These are true when they are given without a value, as in `?verbose`.
+constexpr std::string_view switches[] = {"verbose", "keys_only", "count_only", "previous",
+                                         "wait",    "ordered",   "force"};
+
+std::string unsupported_parameter(std::string_view name, std::span<const std::string_view> known) {
+  auto out = "The parameter " + in_quotes(name) + " is not supported by this endpoint";
+  for (const auto& one : known)
+    out.append(&one == known.data() ? "; it takes " : ", ").append(one);
+  return out + ".";
+}
+
+}  // namespace
 
 std::variant<http_query, std::string> http_query::parse(std::string_view text,
                                                         std::span<const std::string_view> known) {
@@ -22,15 +38,17 @@ std::variant<http_query, std::string> http_query::parse(std::string_view text,
     auto name = percent_decoded(part.substr(0, equals), true);
     if (!name || !is_utf8(*name))
       return "The parameter " + in_quotes(part.substr(0, equals)) + " has a name that cannot be decoded.";
-    if (std::ranges::find(known, *name) == known.end())
-      return "The parameter " + in_quotes(*name) + " is not supported by this endpoint.";
+    if (std::ranges::find(known, *name) == known.end()) {
+      const auto resolved = spelling::resolve(*name, known);
+      if (resolved == *name)
+        return unsupported_parameter(*name, known);
+      *name = resolved;
+    }
     if (result.find(*name) != nullptr)
       return "The parameter \"" + *name + "\" is given more than once.";
-    // It is on where it is named.
-    constexpr std::string_view switched_on = "verbose";
-    if (equals == part.npos && *name != switched_on)
+    if (equals == part.npos && std::ranges::find(switches, *name) == std::end(switches))
       return "The parameter \"" + *name + "\" has no value.";
-    auto value = percent_decoded(part.substr(std::min(equals, part.size() - 1) + 1), true);
+    auto value = percent_decoded(equals == part.npos ? "true" : part.substr(equals + 1), true);
     if (!value)
       return "The parameter \"" + *name + "\" has a value that cannot be decoded.";
     result.list_.push_back({std::move(*name), std::move(*value)});
@@ -51,12 +69,26 @@ std::optional<std::string> http_query::read(std::string_view name, std::uint64_t
   std::uint64_t number = 0;
   const auto* const end = text->data() + text->size();
   const auto [stopped, error] = std::from_chars(text->data(), end, number);
-  if (error == std::errc{} && stopped == end && number >= low && number <= high) {
-    value = number;
+  const auto parsed = error == std::errc{} && stopped == end ? std::optional{number}
+                                                             : spelling::parse_milliseconds(name, *text);
+  if (parsed && *parsed >= low && *parsed <= high) {
+    value = *parsed;
     return std::nullopt;
   }
   return "The parameter \"" + std::string{name} + "\" must be an integer from " + std::to_string(low) +
-         " to " + std::to_string(high) + ".";
+         " to " + std::to_string(high) +
+         (name.ends_with("_ms") ? " milliseconds, or a duration such as 1.5s in that range." : ".");
+}
+
+std::optional<std::string> http_query::read_flag(std::string_view name, bool& value) const {
+  const auto* text = find(name);
+  if (text == nullptr)
+    return std::nullopt;
+  const auto flag = spelling::parse_flag(*text);
+  if (!flag)
+    return "The parameter \"" + std::string{name} + R"(" must be "true" or "false" (or 1 or 0).)";
+  value = *flag;
+  return std::nullopt;
 }
 
 }  // namespace quorate

@@ -13,6 +13,7 @@
 namespace quorate {
 
 /// The parameters behind a target's question mark, decoded as forms are.
+/// Names match in any case, with dashes or underscores.
 /// Invariant: each is one of the known names, and there at most once.
 class http_query {
 public:
@@ -23,9 +24,12 @@ public:
   [[nodiscard]] const std::string* find(std::string_view name) const;
 
   /// Puts the parameter's number into `value` if it is there; one sentence where it is no whole number in
-  /// [low, high].
+  /// [low, high]. A parameter whose name ends in `_ms` may also be a duration such as `1.5s`.
   [[nodiscard]] std::optional<std::string> read(std::string_view name, std::uint64_t low, std::uint64_t high,
                                                 std::uint64_t& value) const;
+
+  /// Stores a boolean parameter in `value` if it is present. Returns the error message if it is malformed.
+  [[nodiscard]] std::optional<std::string> read_flag(std::string_view name, bool& value) const;
 
 private:
   struct parameter {

@@ -2,7 +2,6 @@
 #include "runtime/edges/http/http_routes.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/edges/http/http_target.hpp"
 #include "runtime/edges/http/json_text.hpp"
 
 #include <algorithm>
@@ -35,28 +34,26 @@ http_answer target_answer(target_fault fault) {
 }
 
 constexpr std::string_view any_segment = "{name}";
+constexpr std::string_view key_path = "/kv/{name}";
 
-/// What stands where the path has {name}; empty where it has none.
-std::string_view name_in(std::string_view path, const std::vector<std::string>& segments) {
-  const auto before = path.find(any_segment);
-  if (before == std::string_view::npos)
-    return {};
-  const auto slashes = std::count(path.begin(), path.begin() + static_cast<std::ptrdiff_t>(before), '/');
-  return segments[static_cast<std::size_t>(slashes - 1)];
+std::vector<std::string_view> split_path(std::string_view path) {
+  std::vector<std::string_view> out;
+  while (path.starts_with('/')) {
+    path.remove_prefix(1);
+    out.push_back(path.substr(0, path.find('/')));
+    path.remove_prefix(out.back().size());
+  }
+  return out;
 }
 
-/// Whether these are the segments of "/a/b".
-bool is_path(std::string_view path, const std::vector<std::string>& segments) {
-  for (const auto& segment : segments) {
-    if (!path.starts_with('/'))
-      return false;
-    path.remove_prefix(1);
-    const auto end = std::min(path.find('/'), path.size());
-    if (path.substr(0, end) != segment && (path.substr(0, end) != any_segment || segment.empty()))
-      return false;
-    path.remove_prefix(end);
-  }
-  return path.empty() && !segments.empty();
+/// Redirects a directory such as "/console" to "/console/", where its relative links work.
+http_answer redirect_to_directory(std::string_view path) {
+  path.remove_suffix(1);
+  http_answer answer;
+  answer.status = 308;
+  // A relative reference stays correct behind a proxy that adds a prefix.
+  answer.fields.add("Location", std::string{path.substr(path.rfind('/') + 1)} + "/");
+  return answer;
 }
 
 /// "/a, /b or /c".
@@ -83,15 +80,12 @@ std::variant<patience, http_answer> read_patience(const http_query& query,
   auto timeout = static_cast<std::uint64_t>(otherwise.count());
   if (auto fault = query.read("timeout_ms", 1, timeout_ms_max, timeout))
     return error_answer(http_error::bad_parameter, *fault);
-  const auto is = [&](std::string_view name) {
-    const auto* text = query.find(name);
-    return text != nullptr && *text == "true";
-  };
-  for (const auto* name : {"wait", "ordered"})
-    if (const auto* text = query.find(name); text != nullptr && *text != "true" && *text != "false")
-      return error_answer(http_error::bad_parameter,
-                          "The parameter \"" + std::string{name} + "\" must be \"true\" or \"false\".");
-  return patience{std::chrono::milliseconds{timeout}, is("wait"), is("ordered")};
+  patience out{std::chrono::milliseconds{timeout}};
+  if (auto fault = query.read_flag("wait", out.wait))
+    return error_answer(http_error::bad_parameter, *fault);
+  if (auto fault = query.read_flag("ordered", out.ordered))
+    return error_answer(http_error::bad_parameter, *fault);
+  return out;
 }
 
 std::variant<http_call, http_answer> call(const http_page& page, const page_request& asked,
@@ -134,21 +128,61 @@ http_routes::http_routes(std::span<const http_page> pages) : pages_(pages) {
     ENSURE(page.handle && (page.answer || page.events || page.kind == page_class::at_once),
            "a page without a handler");
     allowed_somewhere_ |= page.methods;
+    routes_.push_back({&page, split_path(page.path), page.path.starts_with(key_path)});
   }
   allowed_somewhere_ = with_implied(allowed_somewhere_);
 }
 
-http_routes::match http_routes::find_row(const std::vector<std::string>& segments, http_method method) const {
+bool http_routes::route::matches(std::span<const std::string> target) const {
+  if (target.empty() || target.size() < segments.size() || (!has_key && target.size() > segments.size()))
+    return false;
+  const auto extra = target.size() - segments.size();
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    // The key is the second segment, and absorbs the extra ones.
+    const auto& text = target[i > 1 ? i + extra : i];
+    if (segments[i] == any_segment ? text.empty() && extra == 0 : segments[i] != text)
+      return false;
+  }
+  return true;
+}
+
+std::string http_routes::route::name_in(std::span<const std::string> target) const {
+  const auto at = static_cast<std::size_t>(std::ranges::find(segments, any_segment) - segments.begin());
+  if (at == segments.size())
+    return {};
+  auto name = target[at];
+  for (const auto& more : target.subspan(at + 1, target.size() - segments.size()))
+    name.append("/").append(more);
+  return name;
+}
+
+http_routes::match http_routes::find_row(std::span<const std::string> segments, http_method method) const {
   match out;
-  for (const auto& page : pages_) {
-    if (!is_path(page.path, segments))
+  for (const auto& row : routes_) {
+    if (!row.matches(segments))
       continue;
-    out.path = page.path;
-    out.allow |= with_implied(page.methods);
-    if (page.methods.has(method))
-      out.page = &page;
+    out.path = row.page->path;
+    out.allow |= with_implied(row.page->methods);
+    // A row with a suffix such as "/increment" wins over one that takes the suffix as part of the key.
+    if (row.page->methods.has(method) &&
+        (out.row == nullptr || row.segments.size() >= out.row->segments.size()))
+      out.row = &row;
   }
   return out;
+}
+
+std::variant<http_routes::match, http_answer> http_routes::find_without_slash(http_target& target,
+                                                                              http_method method) const {
+  target.segments.back() = any_segment;
+  const auto named = find_row(target.segments, method);
+  target.segments.pop_back();
+  // Served in place: a load balancer's probe would count a redirect as healthy.
+  const auto plain = find_row(target.segments, method);
+  // "DELETE /leases/$id" with an empty variable must not reach another endpoint.
+  if (named.row != nullptr || (plain.row == nullptr && !named.allow.empty()))
+    return error_answer(http_error::bad_path, "A name is missing after " + in_quotes(target.path) +
+                                                  ": it must be at least one byte long.");
+  return plain;
 }
 
 std::variant<http_call, http_answer> http_routes::find(const http_request& request,
@@ -165,35 +199,41 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
   auto read = read_target(request.target);
   if (const auto* fault = std::get_if<target_fault>(&read))
     return target_answer(*fault);
-  const auto& wanted = std::get<http_target>(read);
+  auto& wanted = std::get<http_target>(read);
   if (wanted.whole_server && asked == http_method::options)
     return options_answer(allowed_somewhere_);
   // The answer to HEAD is that to GET; whoever sends it leaves the body out.
   const auto method = asked == http_method::head ? http_method::get : *asked;
-  const auto found = find_row(wanted.segments, method);
-  if (found.allow.empty() && !wanted.segments.empty() && wanted.segments.back().empty()) {
-    auto named = wanted.segments;
-    named.back() = any_segment;
-    if (!find_row(named, method).allow.empty())
-      return error_answer(http_error::bad_path, "A name is missing after " + in_quotes(wanted.path) +
-                                                    ": it must be at least one byte long.");
+  auto found = find_row(wanted.segments, method);
+  if (found.allow.empty() && !wanted.segments.empty()) {
+    if (wanted.segments.back().empty()) {
+      auto other = find_without_slash(wanted, method);
+      if (auto* answer = std::get_if<http_answer>(&other))
+        return std::move(*answer);
+      found = std::get<match>(other);
+    } else {
+      wanted.segments.emplace_back();
+      if (const auto* row = find_row(wanted.segments, method).row;
+          row != nullptr && row->name_in(wanted.segments).empty())
+        return redirect_to_directory(row->page->path);
+    }
   }
   if (found.allow.empty())
     return error_answer(http_error::not_found,
                         "Unknown endpoint " + in_quotes(wanted.path) + "; try " + listed(pages_) + ".");
   if (asked == http_method::options)
     return options_answer(found.allow);
-  if (!found.page)
+  if (found.row == nullptr)
     return refuse_method(
         "The endpoint " + std::string{found.path} + " accepts " + text(found.allow) + " only.", found.allow);
-  if (auto refused = guard ? guard(*found.page) : std::nullopt)
+  const auto& page = *found.row->page;
+  if (auto refused = guard ? guard(page) : std::nullopt)
     return std::move(*refused);
-  auto query = http_query::parse(wanted.query, found.page->parameters);
+  auto query = http_query::parse(wanted.query, page.parameters);
   if (const auto* fault = std::get_if<std::string>(&query))
     return error_answer(http_error::bad_parameter, *fault);
-  return call(*found.page,
-              {method, std::get<http_query>(query), request.body, request.who,
-               name_in(found.page->path, wanted.segments), request.fields},
+  const auto name = found.row->name_in(wanted.segments);
+  return call(page, {method, std::get<http_query>(query), request.body, request.who, name, request.fields},
               backend, timeout);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/edges/http/http_page.hpp"
+#include "runtime/edges/http/http_target.hpp"
 #include "runtime/messages/audit_entry.hpp"
 
 #include <chrono>
@@ -33,7 +34,8 @@ struct http_call {
 using page_guard = std::function<std::optional<http_answer>(const http_page& page)>;
 
 /// Finds what a request asks for among some pages. HEAD, OPTIONS, the methods in Allow and what is not there
-/// follow from the rows.
+/// follow from the rows. In paths that begin with "/kv/{name}" the name may contain slashes; other paths may
+/// have a trailing slash.
 class http_routes {
 public:
   /// The pages must outlive the routes.
@@ -48,14 +50,28 @@ public:
                                                           const page_guard& guard = {}) const;
 
 private:
-  struct match {
-    std::string_view path;            ///< as the table has it
-    const http_page* page = nullptr;  ///< the row for the method; null where there is none
-    method_set allow;                 ///< what the path takes; empty: there is no such page
+  /// A page with its path split into segments.
+  struct route {
+    const http_page* page = nullptr;
+    std::vector<std::string_view> segments = {};
+    bool has_key = false;  ///< its {name} is a key, and covers one or more segments
+
+    [[nodiscard]] bool matches(std::span<const std::string> target) const;
+    /// Returns the decoded text for {name}; empty if the path has none. \pre matches(target)
+    [[nodiscard]] std::string name_in(std::span<const std::string> target) const;
   };
-  [[nodiscard]] match find_row(const std::vector<std::string>& segments, http_method method) const;
+  struct match {
+    std::string_view path;       ///< as the table has it
+    const route* row = nullptr;  ///< the row for the method; null where there is none
+    method_set allow;            ///< what the path takes; empty: there is no such page
+  };
+  [[nodiscard]] match find_row(std::span<const std::string> segments, http_method method) const;
+  /// For a target that matches no row and ends in a slash: removes the slash, or reports a missing name.
+  [[nodiscard]] std::variant<match, http_answer> find_without_slash(http_target& target,
+                                                                    http_method method) const;
 
   std::span<const http_page> pages_;
+  std::vector<route> routes_;
   method_set allowed_somewhere_;  ///< by some page
 };
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/pages/change_body.hpp"
 
+#include "actors/spelling.hpp"
 #include "actors/wording.hpp"
+#include "protocols/registry.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 
@@ -160,6 +162,11 @@ fault read_protocol_body(std::string_view body, cluster_wish& out) {
                            });
   if (!found && out.protocol.empty())
     return append_fault{"missing_field", "The field \"name\" is missing."};
+  // Members store and compare these texts, so only the registered spelling may leave this node.
+  out.protocol = std::string{spelling::resolve(out.protocol, all_protocols(), &protocol::name)};
+  if (const auto* known = find_protocol(out.protocol))
+    out.options =
+        spelling::respell_options(out.options, [&](const auto& some) { return !known->check_options(some); });
   return found;
 }
 

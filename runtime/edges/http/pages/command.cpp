@@ -3,6 +3,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 
 #include "actors/limits.hpp"
+#include "actors/spelling.hpp"
 #include "runtime/edges/http/http_options.hpp"
 
 #include <limits>
@@ -64,9 +65,9 @@ http_answer bytes_answer(std::string_view body, std::string_view) {
 std::optional<http_answer> read_consistency(const http_query& query, request_kind& kind) {
   kind = request_kind::read;
   const auto* consistency = query.find("consistency");
-  if (consistency == nullptr || *consistency == "linearizable")
+  if (consistency == nullptr || spelling::same_name(*consistency, "linearizable"))
     return std::nullopt;
-  if (*consistency != "local")
+  if (!spelling::same_name(*consistency, "local"))
     return error_answer(http_error::bad_parameter,
                         "The parameter \"consistency\" must be \"linearizable\" or \"local\".");
   kind = request_kind::read_local;

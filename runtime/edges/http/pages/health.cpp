@@ -2,6 +2,7 @@
 // GET /livez, /readyz and /healthz.
 #include "runtime/edges/http/pages/pages.hpp"
 
+#include "actors/spelling.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 
@@ -52,7 +53,9 @@ http_answer health_answer(const page_request& asked, const edge_backend& node, b
   const auto bad = std::ranges::find_if(all, [](const health_check& c) { return !c.fault.empty(); });
   auto out = bad == all.end() ? http_answer{.body = R"({"status":"ok"})"}
                               : error_answer(error_of(*bad, alive), bad->fault);
-  if (asked.query.find("verbose") != nullptr)
+  // A probe does not fail over the spelling of this value.
+  if (const auto* verbose = asked.query.find("verbose");
+      verbose != nullptr && spelling::parse_flag(*verbose).value_or(true))
     append_checks(out.body, all);
   return out;
 }

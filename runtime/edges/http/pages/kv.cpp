@@ -4,6 +4,7 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
+#include "runtime/edges/http/pages/kv_conditions.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/kv/limits.hpp"
@@ -39,43 +40,9 @@ std::optional<http_answer> refuse_key(std::string_view key) {
 
 /// Whoever writes with a condition relies on it.
 std::optional<http_answer> refuse_conditions(const page_request& asked, std::string_view why) {
-  if (asked.fields.if_match.empty() && asked.fields.if_none_match.empty())
+  if (!kv_conditions::present_in(asked.fields))
     return std::nullopt;
   return bad_parameter(why);
-}
-
-/// What If-Match and If-None-Match want of the key. \returns what is wrong
-std::optional<http_answer> read_conditions(const page_request& asked, msg::Txn& out) {
-  const auto match = asked.fields.if_match;
-  const auto none = asked.fields.if_none_match;
-  if (!match.empty() && !none.empty())
-    return bad_parameter("If-Match and If-None-Match are mutually exclusive.");
-  if (match.empty() && none.empty())
-    return std::nullopt;
-  auto& c = *out.add_compare();
-  c.set_key(std::string{asked.name});
-  if (!none.empty()) {
-    if (none != "*")
-      return bad_parameter("If-None-Match must be *, which requires that the key does not exist.");
-    c.set_target(msg::Compare::VERSION);
-    return std::nullopt;
-  }
-  if (match == "*") {
-    c.set_target(msg::Compare::VERSION);
-    c.set_result(msg::Compare::GREATER);
-    return std::nullopt;
-  }
-  std::int64_t revision = 0;
-  const auto inner = match.size() > 2 && match.front() == '"' && match.back() == '"'
-                         ? match.substr(1, match.size() - 2)
-                         : std::string_view{};
-  const auto [end, failed] = std::from_chars(inner.data(), inner.data() + inner.size(), revision);
-  if (inner.empty() || failed != std::errc{} || end != inner.data() + inner.size() || revision <= 0)
-    return bad_parameter(
-        "If-Match must be * or a single ETag, such as \"5\"; weak ETags and lists are not supported.");
-  c.set_target(msg::Compare::MOD);
-  c.set_mod_revision(revision);
-  return std::nullopt;
 }
 
 /// The command for one change of a key, with the conditions that the request has.
@@ -83,11 +50,12 @@ page_result change_of(const page_request& asked, const edge_backend& node, msg::
   if (auto wrong = refuse_key(asked.name))
     return std::move(*wrong);
   msg::Command command;
-  if (auto wrong = read_conditions(asked, *command.mutable_txn()))
-    return std::move(*wrong);
-  if (command.txn().compare_size() > 0)
-    *command.mutable_txn()->add_success() = std::move(op);
-  else if (op.has_put())
+  if (kv_conditions::present_in(asked.fields)) {
+    auto conditions = kv_conditions::parse(asked.fields);
+    if (auto* wrong = std::get_if<http_answer>(&conditions))
+      return std::move(*wrong);
+    *command.mutable_txn() = std::get<kv_conditions>(conditions).guard(asked.name, std::move(op));
+  } else if (op.has_put())
     *command.mutable_put() = std::move(*op.mutable_put());
   else
     *command.mutable_delete_range() = std::move(*op.mutable_delete_range());
@@ -111,12 +79,11 @@ std::variant<msg::OpAnswer, http_answer> response_in(std::string_view body, std:
   }
   if (!answer.has_txn())
     return unreadable_answer();
-  if (!answer.txn().succeeded())
+  auto* guarded = kv_conditions::result_in(*answer.mutable_txn());
+  if (guarded == nullptr)
     return error_answer(http_error::precondition_failed,
                         "The If-Match or If-None-Match condition failed; nothing was changed.");
-  if (answer.txn().responses_size() != 1)
-    return unreadable_answer();
-  return std::move(*answer.mutable_txn()->mutable_responses(0));
+  return std::move(*guarded);
 }
 
 /// "<revision>.<key in hexadecimal digits>": the last key of a page of entries.
@@ -227,7 +194,15 @@ page_result get_key(const page_request& asked, const edge_backend& node) {
     return std::move(*wrong);
   r.key = asked.name;
   r.body = bytes_for(key_value_service, q.SerializeAsString(), node);
-  return r;
+  if (!kv_conditions::present_in(asked.fields))
+    return r;
+  auto parsed = kv_conditions::parse(asked.fields);
+  if (auto* wrong = std::get_if<http_answer>(&parsed))
+    return std::move(*wrong);
+  return own_request{std::move(r),
+                     [conditions = std::get<kv_conditions>(std::move(parsed))](std::string_view body) {
+                       return conditions.apply_to_read(get_key_answer(body, {}));
+                     }};
 }
 
 http_answer get_key_answer(std::string_view body, std::string_view) {
@@ -270,19 +245,16 @@ page_result list_keys(const page_request& asked, const edge_backend& node) {
   range.set_revision(static_cast<std::int64_t>(revision));
   if (const auto* after = asked.query.find("after"); after != nullptr && !read_place(*after, range))
     return bad_parameter("The parameter \"after\" must be the \"next\" value of a previous response.");
-  for (const auto* flag : {"keys_only", "count_only"}) {
-    const auto* text = asked.query.find(flag);
-    if (text != nullptr && *text != "true" && *text != "false")
-      return bad_parameter("The parameter \"" + std::string{flag} + "\" must be \"true\" or \"false\".");
-  }
-  const auto is = [&](std::string_view name) {
-    const auto* text = asked.query.find(name);
-    return text != nullptr && *text == "true";
-  };
+  auto keys_only = false;
+  auto count_only = false;
+  if (auto fault = asked.query.read_flag("keys_only", keys_only))
+    return bad_parameter(*fault);
+  if (auto fault = asked.query.read_flag("count_only", count_only))
+    return bad_parameter(*fault);
   range.set_limit(static_cast<std::int64_t>(limit));
-  range.set_keys_only(is("keys_only"));
-  range.set_count_only(is("count_only"));
-  range.set_no_count(!is("count_only"));
+  range.set_keys_only(keys_only);
+  range.set_count_only(count_only);
+  range.set_no_count(!count_only);
   range.set_bytes_max(listed_bytes);
   client_request r;
   if (auto wrong = read_consistency(asked.query, r.kind))

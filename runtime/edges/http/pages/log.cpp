@@ -6,6 +6,7 @@
 #include "runtime/edges/http/event_stream.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/append_body.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/machines/append_log_format.hpp"
 
@@ -21,6 +22,33 @@ namespace {
 
 constexpr std::string_view no_text = "The parameter \"key\" must be valid UTF-8.";
 
+/// A SAX handler that accepts any JSON nested at most json_depth_max deep.
+struct nesting_check {
+  std::size_t depth = 0;
+
+  bool start_object(std::size_t) { return ++depth <= limits::json_depth_max; }
+  bool start_array(std::size_t size) { return start_object(size); }
+  bool end_object() { return depth-- > 0; }
+  bool end_array() { return end_object(); }
+  static bool key(const std::string&) { return true; }
+  static bool null() { return true; }
+  static bool boolean(bool) { return true; }
+  static bool number_integer(std::int64_t) { return true; }
+  static bool number_unsigned(std::uint64_t) { return true; }
+  static bool number_float(double, const std::string&) { return true; }
+  static bool string(const std::string&) { return true; }
+  static bool binary(const nlohmann::json::binary_t&) { return true; }
+  static bool parse_error(std::size_t, const std::string&, const nlohmann::json::exception&) { return false; }
+};
+
+/// Whether `text` can be copied into a response without making it unreadable. The library stops at a zero
+/// byte and skips a byte order mark, and the parsers of clients limit the nesting (RFC 8259, section 9).
+bool is_embeddable_json(std::string_view text) {
+  nesting_check check;
+  return text.find('\0') == text.npos && !text.starts_with("\xef\xbb\xbf") &&
+         nlohmann::json::sax_parse(text, &check);
+}
+
 /// {"index":…,"key":…,"value":…}
 void append_entry(std::string& out, const log_entry& entry) {
   out += R"({"index":)";
@@ -29,7 +57,7 @@ void append_entry(std::string& out, const log_entry& entry) {
   append_json_string(out, entry.key);
   out += R"(,"value":)";
   // POST /command takes any bytes.
-  if (nlohmann::json::accept(entry.value))
+  if (is_embeddable_json(entry.value))
     out += entry.value;
   else
     append_json_string(out, entry.value);

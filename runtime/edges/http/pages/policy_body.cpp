@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/pages/policy_body.hpp"
 
+#include "actors/spelling.hpp"
 #include "balancers/registry.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
@@ -21,7 +22,8 @@ std::variant<balancers::chosen_policy, append_fault> read_policy_body(std::strin
     if (name == "policy") {
       if (!value.is_string())
         return append_fault{"wrong_field", "The field \"policy\" must be a string."};
-      policy = value.get<std::string>();
+      policy =
+          spelling::resolve(value.get_ref<const std::string&>(), all_balancers(), &balancer_policy::name);
     } else if (name == "options") {
       if (auto fault = read_json_options(value, options))
         return std::move(*fault);
@@ -32,6 +34,9 @@ std::variant<balancers::chosen_policy, append_fault> read_policy_body(std::strin
   }
   if (!all.contains("policy"))
     return append_fault{"missing_field", "The field \"policy\" is missing."};
+  if (const auto* known = find_balancer(policy))
+    options =
+        spelling::respell_options(options, [&](const auto& some) { return !known->check_options(some); });
   auto chosen = choose_balancer(policy, options);
   if (const auto* wrong = std::get_if<failure>(&chosen))
     return append_fault{find_balancer(policy) ? "bad_option" : "unknown_policy", wrong->message + "."};

@@ -40,7 +40,7 @@ TEST_CASE("bad targets are refused with a message that names the parameter") {
       {"/", 404, "not_found", "Unknown endpoint \"/\""},
       {"", 404, "not_found", "Unknown endpoint \"\""},
       {"*", 404, "not_found", "Unknown endpoint \"*\""},
-      {"/log/", 404, "not_found", "\"/log/\""},
+      {"/logs/", 404, "not_found", "\"/logs/\""},
       {"/logs?from=0", 404, "not_found", "\"/logs\""},
       {"//log", 404, "not_found", "\"//log\""},
       {"/\"\\\x01\xff", 404, "not_found", "Unknown endpoint"},
@@ -66,7 +66,7 @@ TEST_CASE("bad targets are refused with a message that names the parameter") {
       {"/log?timeout_ms=0", 400, "bad_parameter", "\"timeout_ms\" must be an integer from 1 to 60000"},
       {"/log?timeout_ms=60001", 400, "bad_parameter", "\"timeout_ms\""},
       {"/log?form=1", 400, "bad_parameter", "\"form\" is not supported"},
-      {"/log?From=1", 400, "bad_parameter", "\"From\" is not supported"},
+      {"/log?From=1&from=1", 400, "bad_parameter", "\"from\" is given more than once"},
       {"/log?=1", 400, "bad_parameter", "\"\" is not supported"},
       {"/log?%ff=1", 400, "bad_parameter", "\"%ff\" has a name that cannot be decoded"},
       {"/healthz?x=1", 400, "bad_parameter", "\"x\" is not supported"},
@@ -116,14 +116,14 @@ TEST_CASE("HEAD asks for what GET asks for, and OPTIONS for what is allowed") {
 }
 
 TEST_CASE("paths are split before they are decoded, schemes and hosts are taken in any case") {
-  for (const auto* target : {"/log", "/%6Cog", "/%6c%6F%67", "http://n1/log", "HTTP://N1:8101/log",
+  for (const auto* target : {"/log", "/log/", "/%6Cog", "/%6c%6F%67", "http://n1/log", "HTTP://N1:8101/log",
                              "hTTps://[::1]:1/log", "http://a%41/log?", "http://h:/log"})
     CHECK(accepted("GET", target).page == &page_at("/log"));
   CHECK(decode_log_query(accepted("GET", "Http://n1/log?from=7").request.body.view()) ==
         log_query{7, 100, {}});
   for (const auto* target :
-       {"/%2Flog", "/log%2F", "/log/", "//log", "/log//", "/./log", "/LOG", "/log%00", "/log#x", "/lo+g",
-        "log", "%2Flog", "ftp://n1/log", "http:/log", "/%ff", "/append%5Flog/x"})
+       {"/%2Flog", "/log%2F", "//log", "/log//", "/./log", "/LOG", "/log%00", "/log#x", "/lo+g", "log",
+        "%2Flog", "ftp://n1/log", "http:/log", "/%ff", "/append%5Flog/x"})
     CHECK_MESSAGE(refusal("GET", target).status == 404, target);
   for (const auto* target : {"/%", "/log%", "/log%4", "/%zz", "/log/%4x", "/%6Cog%"})
     check_error(refusal("GET", target), {target, 400, "bad_path", "percent"});
@@ -137,7 +137,7 @@ TEST_CASE("a client says whether it waits where no majority is in sight") {
   CHECK(accepted("GET", "/log?wait=true").request.wait);
   CHECK_FALSE(accepted("GET", "/log?wait=false").request.wait);
   CHECK(accepted("POST", "/append_log?wait=true&timeout_ms=9", R"({"key":"k","value":1})").request.wait);
-  for (const auto* word : {"", "1", "yes", "True"})
+  for (const auto* word : {"", "2", "yes", "Truth"})
     check_error(refusal("GET", "/log?wait=" + std::string{word}), {word, 400, "bad_parameter", "\"wait\""});
 }
 
