@@ -30,7 +30,8 @@ std::string vote_parent_id(std::string_view trace, std::string_view node, const 
                      std::to_string(batch.number));
 }
 
-/// Source: OpenTelemetry's semantic conventions for HTTP server spans. Paths are left out, as they contain keys.
+/// Source: OpenTelemetry's semantic conventions for HTTP server spans.
+/// Paths are left out, as they contain keys.
 std::vector<std::pair<std::string, std::string>> request_attributes(const request_report& r) {
   std::vector<std::pair<std::string, std::string>> out;
   out.emplace_back(status_code_key, std::to_string(r.status));

@@ -34,8 +34,8 @@ using stage_times = std::vector<std::pair<std::string_view, duration>>;
 [[nodiscard]] stage_times stages_of(const request_report& r, const std::optional<reached_stages>& batch);
 
 /// The span of the request itself, and one for each stage. `ahead`: how far the wall clock is ahead of the one that was measured by.
-/// Every call draws new span IDs, except that a request which `owns_votes` (kept_traces::claim_votes) gets the ID that
-/// other nodes compute for the parent of their votes.
+/// Every call draws new span IDs, except that a request which `owns_votes` (kept_traces::claim_votes)
+/// gets the ID that other nodes compute for the parent of their votes.
 [[nodiscard]] std::vector<span> spans_of(const request_report& r, const stage_times& stages,
                                          const std::string& node, std::chrono::nanoseconds ahead,
                                          bool owns_votes = false);

@@ -32,8 +32,8 @@ struct certificate_request {
 /// Writes the list of revocations of `ca`, crl.pem beside it, with nobody in it; what another authority has there stays.
 [[nodiscard]] status begin_revocations(const std::string& ca);
 /// Nobody accepts this certificate any more who is given `ca`'s list of revocations, crl.pem beside it.
-/// Also revokes all earlier certificates of its identity. If `path` is a NAME.pem that no longer exists, revokes all
-/// that were issued for NAME.
+/// Also revokes all earlier certificates of its identity. If `path` is a NAME.pem that no longer exists,
+/// revokes all that were issued for NAME.
 [[nodiscard]] status revoke_certificate(const std::string& ca, const std::string& path);
 /// Whether crl.pem beside `ca` lists the certificate in `path`.
 [[nodiscard]] bool is_revoked(const std::string& ca, const std::string& path);

@@ -11,7 +11,7 @@ struct x509_store_st;
 namespace quorate {
 
 /// Verifies the certificate in `context` as its peers will: chain, dates, revocation, key strength, usage and
-/// a trial handshake. A node must be usable as a server and as a client. `trusted` holds the CAs of `ca_file`.
+/// a trial handshake. A node must be usable as a server and as a client. `trusted` has the CAs of `ca_file`.
 /// Returns the certificates of the chain, the own one first, or a message with the file, cause and remedy.
 [[nodiscard]] std::variant<std::vector<certificate_expiry>, failure>
 check_own_certificate(ssl_ctx_st* context, x509_store_st* trusted, bool is_node, const std::string& file,

@@ -87,7 +87,7 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
                                                    std::chrono::milliseconds within,
                                                    std::set<std::string>& interface) {
   static_cast<void>(network::keepalive(socket, true));
-  // CAF owns the socket and may close it at any time, so this thread aborts the handshake through a duplicate.
+  // CAF owns the socket and may close it at any time, so a duplicate is used to abort the handshake.
   const auto duplicate = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
   if (const std::lock_guard lock{mutex_}; duplicate < 0 || dials_cancelled_)
     ::shutdown(socket, SHUT_RDWR);

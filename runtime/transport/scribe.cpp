@@ -80,8 +80,8 @@ bool guarded_scribe::consume(caf::execution_unit* context, const void* bytes, st
 }
 
 void guarded_scribe::configure_read(caf::io::receive_policy::config config) {
-  // CAF 0.18.7 leaves `last_seen` of a dialled connection at 0, and would close it at its next heartbeat. The first
-  // call comes from the handler that registers the connection, so no heartbeat can come in between.
+  // CAF 0.18.7 leaves `last_seen` of a dialled connection at 0, and would close it at its next heartbeat.
+  // The first call comes from the handler that registers the connection, so no heartbeat can come in between.
   if (const auto time = std::exchange(handshake_time_, std::nullopt))
     if (auto* basp = dynamic_cast<caf::io::basp_broker*>(parent()))
       basp->ctx[hdl()].last_seen = basp->clock().now() + *time;
