@@ -57,7 +57,9 @@ address parse_address(std::string_view text) {
     authority += out.scheme == url_scheme::https ? ":443" : ":80";
   const auto parts = split_endpoint(authority);
   if (!parts || parts->first.empty())
-    throw invalid("it must be host:port or a URL, with a port from 1 to 65535");
+    throw invalid(authority.find(':') == std::string::npos
+                      ? "it must be host:port"
+                      : "it must be host:port, with a port from 1 to 65535");
   // A name stays a name, even "localhost": certificates and proxies tell it from its address.
   auto host = host_name(parts->first);
   if (!host)

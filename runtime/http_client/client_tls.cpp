@@ -133,7 +133,8 @@ private:
     if (const auto verified = SSL_get_verify_result(ssl_.get()); verified != X509_V_OK)
       return explain_verification(verified);
     const auto own = "the client certificate " + files_.certificate;
-    // With TLS 1.3, the server's verdict on the client certificate arrives after the client's handshake is complete.
+    // With TLS 1.3, the server's verdict on the client certificate arrives after the client's handshake is
+    // complete.
     switch (ERR_GET_REASON(code)) {
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
       return own + " has expired: renew it with quorate cert renew";
@@ -150,7 +151,7 @@ private:
       return "the server rejects " + own + " (" + reason_text(code) + "): check its CA, dates and key usage";
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
-      return "the server speaks plain HTTP, not TLS: use an http:// endpoint, or connect without a CA";
+      return std::string{plain_http_server};
     default:
       return ready() || handshake_was_complete() ? "" : "the TLS handshake failed: " + reason_text(code);
     }

@@ -12,6 +12,10 @@ struct ssl_ctx_st;
 
 namespace quorate::http_client {
 
+/// The rejection if the server does not speak TLS.
+inline constexpr std::string_view plain_http_server =
+    "the server speaks plain HTTP, not TLS: use an http:// endpoint, or connect without a CA";
+
 /// A TLS connection that can explain its failure.
 class explained_stream : public byte_stream {
 public:
@@ -26,7 +30,8 @@ public:
   /// Throws std::invalid_argument with the name of a file that cannot be used.
   explicit client_tls(credentials files);
 
-  /// Sends `host` as the server name (SNI) and verifies the certificate against it. Reads drive the handshake.
+  /// Sends `host` as the server name (SNI) and verifies the certificate against it. Reads drive the
+  /// handshake.
   /// \pre this object outlives the stream
   [[nodiscard]] std::unique_ptr<explained_stream> open(int descriptor, const std::string& host) const;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Beast parses the responses. The socket is driven with poll, which works with every byte_stream and spares each
-// build the compilation of Asio's event loop.
+// Beast parses the responses. The socket is driven with poll, which works with every byte_stream and spares
+// each build the compilation of Asio's event loop.
 #include "runtime/http_client/connection.hpp"
 
 #include "runtime/sockets/ip_address.hpp"

@@ -72,8 +72,8 @@ struct body_sink {
   std::function<bool(std::string_view)> data = {};
 };
 
-/// Connects on the first request, keeps the connection for the next, and never repeats a request. It raises no
-/// SIGPIPE and belongs to one thread at a time.
+/// Connects on the first request, keeps the connection for the next, and never repeats a request. It raises
+/// no SIGPIPE and belongs to one thread at a time.
 class connection {
 public:
   /// Uses TLS if and only if `tls` is given; the caller interprets the address's scheme.

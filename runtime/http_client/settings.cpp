@@ -47,7 +47,8 @@ std::string folder_of(const std::string& path) {
   return path.substr(0, path.rfind('/') + 1);
 }
 
-/// Converts text with a UTF-16 byte order mark, as PowerShell writes it. Paths and secrets need no surrogates.
+/// Converts text with a UTF-16 byte order mark, as PowerShell writes it. Paths and secrets need no
+/// surrogates.
 std::string from_utf16(const std::string& bytes) {
   const std::size_t high = bytes.front() == '\xFF' ? 1 : 0;
   std::string out;

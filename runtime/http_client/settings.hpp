@@ -20,9 +20,9 @@ struct credentials {
   [[nodiscard]] std::string authorization() const;
 };
 
-/// Reads `cacert`, `cert`, `key`, `crlfile`, `user`, `oauth2-bearer` and a bearer `header` from a config file of
-/// curl, and ignores other options. A relative path is looked up in the working directory, as curl does, and then
-/// beside the config file. Throws std::invalid_argument, also if a file that it names is unreadable.
+/// Reads `cacert`, `cert`, `key`, `crlfile`, `user`, `oauth2-bearer` and a bearer `header` from a config file
+/// of curl, and ignores other options. A relative path is looked up in the working directory, as curl does,
+/// and then beside the config file. Throws std::invalid_argument, also if a file that it names is unreadable.
 [[nodiscard]] credentials read_curl_config(const std::string& file);
 
 /// Returns the first line that is neither blank nor a comment, without white space, quotes or "Bearer ".
@@ -45,8 +45,8 @@ struct choices {
 [[nodiscard]] std::string chosen_endpoints(const choices& chosen,
                                            const std::string& fallback = "127.0.0.1:8101");
 
-/// Loads the credentials. A choice has precedence over the environment, and at the same level a curl config file
-/// has precedence over an identity. A token file adds its token to either. Throws std::invalid_argument.
+/// Loads the credentials. A choice has precedence over the environment, and at the same level a curl config
+/// file has precedence over an identity. A token file adds its token to either. Throws std::invalid_argument.
 [[nodiscard]] credentials chosen_credentials(const choices& chosen);
 
 }  // namespace quorate::http_client
