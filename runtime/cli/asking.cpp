@@ -2,15 +2,13 @@
 #include "runtime/cli/asking.hpp"
 
 #include "runtime/cli/verbs.hpp"
+#include "runtime/encoding/base64.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include <unistd.h>
-
-#include <algorithm>
+#include <cerrno>
 #include <cstdio>
-#include <iostream>
-#include <iterator>
+#include <cstring>
 
 namespace quorate::cli {
 
@@ -18,26 +16,15 @@ namespace {
 
 using nlohmann::json;
 
+/// Above the limit of a node, which then names its exact limit.
+constexpr std::size_t input_bytes_max = std::size_t{4} << 20;
+
 std::string sentence_of(const reply& r) {
   const auto body = json::parse(r.body, nullptr, false);
-  return body.is_object() && body.contains("message")
-             ? body["message"].get<std::string>()
-             : "the node returned HTTP status " + std::to_string(r.status);
-}
-
-std::string from_base64(const std::string& text) {
-  constexpr std::string_view letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  unsigned bits = 0;
-  int count = 0;
-  for (const auto c : text) {
-    if (c == '=')
-      break;
-    bits = bits << 6 | static_cast<unsigned>(letters.find(c));
-    if ((count += 6) >= 8)
-      out += static_cast<char>(bits >> (count -= 8) & 0xff);
-  }
-  return out;
+  if (!body.is_object() || !body.contains("message"))
+    return "the server returned HTTP status " + std::to_string(r.status);
+  return text_of(body, "message") +
+         (r.status == 401 ? " Check the credentials of -K, --identity or --token-file." : "");
 }
 
 }  // namespace
@@ -47,6 +34,11 @@ refused::refused(const reply& r)
                                           : r.status == 504 ? unknown
                                                             : failed) {}
 
+refused refusal(unsigned status, const std::string& message) {
+  const json body{{"message", message}};
+  return refused{reply{status, body.dump(-1, ' ', false, json::error_handler_t::replace), {}}};
+}
+
 reply ask(endpoints& to, const request& what) {
   auto answer = to.ask(what);
   if (answer.status >= 300)
@@ -54,48 +46,49 @@ reply ask(endpoints& to, const request& what) {
   return answer;
 }
 
-void print(const std::string& text) {
-  std::fwrite(text.data(), 1, text.size(), stdout);
+json parse_object(const std::string& body) {
+  auto parsed = json::parse(body, nullptr, false);
+  if (!parsed.is_object())
+    throw std::runtime_error{"the response is not a JSON object: check that the endpoint is a Quorate node"};
+  return parsed;
 }
 
-bool on_terminal() {
-  return isatty(STDOUT_FILENO) != 0;
+std::string error_code_of(const reply& r) {
+  const auto body = json::parse(r.body, nullptr, false);
+  return body.is_object() ? text_of(body, "error") : std::string{};
 }
 
-void print_value(const std::string& bytes) {
-  print(bytes);
-  if (on_terminal() && !bytes.ends_with('\n'))
-    print("\n");
+const json& list_of(const json& object, const std::string& name) {
+  static const auto none = json::array();
+  const auto found = object.find(name);
+  return found != object.end() && found->is_array() ? *found : none;
 }
 
-void print_table(const std::vector<std::vector<std::string>>& rows) {
-  std::vector<std::size_t> widths;
-  for (const auto& row : rows)
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      widths.resize(std::max(widths.size(), row.size()));
-      widths[i] = std::max(widths[i], row[i].size());
-    }
-  for (std::size_t n = on_terminal() ? 0 : 1; n < rows.size(); ++n) {
-    std::string line;
-    for (std::size_t i = 0; i < rows[n].size(); ++i) {
-      line += rows[n][i];
-      if (i + 1 < rows[n].size())
-        line += on_terminal() ? std::string(widths[i] - rows[n][i].size() + 2, ' ') : "\t";
-    }
-    print(line + "\n");
-  }
+std::string joined(const json& object, const std::string& name) {
+  std::string out;
+  for (const auto& one : list_of(object, name))
+    out.append(out.empty() ? "" : ",").append(one.is_string() ? one.get<std::string>() : one.dump());
+  return out;
 }
 
 std::string text_of(const json& object, const std::string& name) {
   if (object.contains(name))
     return object[name].is_string() ? object[name].get<std::string>() : object[name].dump();
-  return from_base64(object.value(name + "_base64", std::string{}));
+  return object.contains(name + "_base64")
+             ? encoding::from_base64(text_of(object, name + "_base64")).value_or("")
+             : "";
 }
 
 std::string read_value(const std::string& given) {
   if (given != "-")
     return given;
-  return {std::istreambuf_iterator<char>{std::cin}, {}};
+  std::string bytes(input_bytes_max + 1, '\0');
+  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), stdin));
+  if (std::ferror(stdin) != 0)
+    throw std::runtime_error{std::string{"standard input cannot be read: "} + std::strerror(errno)};
+  if (bytes.size() > input_bytes_max)
+    throw std::runtime_error{"standard input is too large: a request has at most 1.625 MiB"};
+  return bytes;
 }
 
 std::string parameters(const std::vector<std::pair<std::string, std::string>>& list) {

@@ -30,6 +30,9 @@ public:
   int code;  ///< an exit_code
 };
 
+/// Returns the error that a node would give with this HTTP status.
+[[nodiscard]] refused refusal(unsigned status, const std::string& message);
+
 /// Throws `refused` where the answer is no success.
 reply ask(endpoints& to, const request& what);
 
@@ -38,8 +41,17 @@ void print(const std::string& text);
 /// On a terminal a line of its own.
 void print_value(const std::string& bytes);
 /// Columns that stand under one another on a terminal, and between tabulators elsewhere; the first row is their heads.
+/// Control characters are escaped.
 void print_table(const std::vector<std::vector<std::string>>& rows);
 
+/// Throws std::runtime_error if `body` is not a JSON object.
+[[nodiscard]] nlohmann::json parse_object(const std::string& body);
+/// Returns the field "error" of an error response, or an empty string.
+[[nodiscard]] std::string error_code_of(const reply& r);
+/// Returns an array field, or an empty array.
+[[nodiscard]] const nlohmann::json& list_of(const nlohmann::json& object, const std::string& name);
+/// Returns the elements of an array field, separated by commas.
+[[nodiscard]] std::string joined(const nlohmann::json& object, const std::string& name);
 /// A field of an answer, to the byte.
 [[nodiscard]] std::string text_of(const nlohmann::json& object, const std::string& name);
 /// A value of the command line; "-": all of standard input.

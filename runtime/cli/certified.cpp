@@ -100,9 +100,11 @@ void make_certificates(const certificate_options& wanted, bool everything) {
   make("user", "admin", {});
   // Wherever curl is started.
   const auto whole = std::filesystem::absolute(place, ignored).lexically_normal();
-  std::ofstream{curl} << "cacert = \"" << (whole / "ca.pem").string() << "\"\ncert = \""
-                      << (whole / "admin.pem").string() << "\"\nkey = \"" << (whole / "admin.key").string()
-                      << "\"\n";
+  // A path is written in quotes, with the escapes that curl reads.
+  std::ofstream{curl} << "cacert = " << whole / "ca.pem"
+                      << "\ncert = " << whole / "admin.pem"
+                      << "\nkey = " << whole / "admin.key"
+                      << "\n";
   print("Add to the config file, inside cluster { … }:\n\n  tls { ca = \"" + ca + ".pem\", certificate = \"" +
         (place / "{node}").string() + ".pem\", key = \"" + (place / "{node}").string() + ".key\", crl = \"" +
         (place / "crl.pem").string() + "\" }\n\nThen: curl -K " + curl.string() +

@@ -1,40 +1,68 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/endpoints.hpp"
 
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/encoding/hex.hpp"
 
-#include <boost/asio/ssl.hpp>
-#include <boost/beast/core.hpp>
-#include <boost/beast/http.hpp>
-#include <openssl/evp.h>
+#include <poll.h>
 
 #include <algorithm>
-#include <array>
-#include <fstream>
-#include <limits>
 #include <optional>
 #include <random>
-#include <thread>
+#include <set>
 
 namespace quorate::cli {
 
 namespace {
 
-namespace asio = boost::asio;
-namespace beast = boost::beast;
-namespace http = beast::http;
-using clock = std::chrono::steady_clock;
-using error_code = boost::system::error_code;
+using http_client::url_scheme;
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
 
-constexpr std::size_t answer_bytes_max = std::size_t{256} << 20;
+constexpr milliseconds pause_between_rounds{100};
+/// A node sends at least a comment every 15 seconds.
+constexpr milliseconds stream_silence_max{20'000};
+/// A stream that ends sooner counts as a failed attempt.
+constexpr milliseconds stream_established_after{1'000};
 
 std::string random_key() {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::random_device random;
-  std::string out;
-  for (int i = 0; i < 32; ++i)
-    out += digits[random() % digits.size()];
-  return out;
+  std::string bytes;
+  for (int i = 0; i < 16; ++i)
+    bytes += static_cast<char>(random());
+  return encoding::to_hex(bytes);
+}
+
+bool uses_tls(const http_client::address& node, const credentials& who) {
+  return node.scheme == url_scheme::https ||
+         (node.scheme == url_scheme::unspecified && (!who.ca.empty() || !who.certificate.empty()));
+}
+
+bool has_error_code(const http_client::response& r, const std::string& code) {
+  return r.body.find(R"("error":")" + code) != std::string::npos;
+}
+
+/// Whether a write may have been executed despite this error. A proxy's 503 makes no promise.
+bool leaves_outcome_unknown(const http_client::response& r) {
+  return r.status == 500 || r.status == 502 || r.status == 504 || (r.status == 503 && !has_error_code(r, ""));
+}
+
+bool is_transient(unsigned status) {
+  return status == 429 || (status >= 502 && status <= 504);
+}
+
+/// Whether a rejection also holds for an earlier attempt whose outcome is unknown. That is so if the state
+/// machine gave it under the same idempotency key. Older nodes ignore the key on /access.
+bool covers_earlier_attempts(const request& sent, unsigned status) {
+  return sent.fields.contains("Idempotency-Key") && !sent.target.starts_with("/access") &&
+         (status == 400 || status == 404 || status == 409 || status == 410 || status == 412 || status == 416);
+}
+
+std::string summary_of(const http_client::response& r) {
+  constexpr std::string_view field = R"("message":")";
+  const auto begin = r.body.find(field);
+  if (begin == std::string::npos || !r.body.ends_with("\"}"))
+    return "HTTP status " + std::to_string(r.status);
+  return r.body.substr(begin + field.size(), r.body.size() - begin - field.size() - 2);
 }
 
 }  // namespace
@@ -56,245 +84,228 @@ std::string percent_encoded(const std::string& text) {
   return out;
 }
 
+std::string endpoint_text(const http_client::address& node) {
+  const auto* scheme = node.scheme == url_scheme::https ? "https://" : "http://";
+  return node.scheme == url_scheme::unspecified ? node.text() : scheme + node.text();
+}
+
+void credentials::add(const http_client::credentials& more) {
+  const auto take = [](std::string& field, const std::string& value) {
+    field = value.empty() ? field : value;
+  };
+  take(ca, more.ca);
+  take(certificate, more.certificate);
+  take(key, more.key);
+  take(crl, more.crl);
+  take(authorization, more.authorization());
+}
+
 void credentials::read(const std::string& file) {
-  std::ifstream in{file};
-  if (!in)
-    throw std::invalid_argument{file + " cannot be read"};
-  for (std::string line; std::getline(in, line);) {
-    const auto trimmed = [](std::string text) {
-      text.erase(0, text.find_first_not_of(" \t"));
-      text.erase(text.find_last_not_of(" \t\r") + 1);
-      if (text.size() >= 2 && text.front() == '"' && text.back() == '"')
-        text = text.substr(1, text.size() - 2);
-      return text;
-    };
-    const auto split = line.find_first_of("=:");
-    const auto name = trimmed(line.substr(0, split));
-    const auto value = split == std::string::npos ? std::string{} : trimmed(line.substr(split + 1));
-    if (name == "cacert")
-      ca = value;
-    else if (name == "cert")
-      certificate = value;
-    else if (name == "key")
-      key = value;
-    else if (name == "user")
-      use_password(value);
-    else if (name == "oauth2-bearer")
-      authorization = "Bearer " + value;
-  }
+  add(http_client::read_curl_config(file));
 }
 
 void credentials::use_password(const std::string& user) {
   if (user.find(':') == std::string::npos)
     throw std::invalid_argument{"credentials must have the form user:password"};
-  std::string encoded((user.size() + 2) / 3 * 4, '\0');
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(encoded.data()),
-                  reinterpret_cast<const unsigned char*>(user.data()), static_cast<int>(user.size()));
-  authorization = "Basic " + encoded;
+  add({.user = user});
 }
 
-struct endpoints::connection {
-  connection(clock::time_point until, const credentials& who) : authorization(who.authorization) {
-    stream.expires_at(until);
-    if (who.ca.empty())
-      return;
-    tls.load_verify_file(who.ca);
-    if (!who.certificate.empty()) {
-      tls.use_certificate_chain_file(who.certificate);
-      tls.use_private_key_file(who.key, asio::ssl::context::pem);
+/// The last failure of each node.
+class endpoints::failures {
+public:
+  explicit failures(const endpoints& owner) : owner_(owner) {}
+
+  void add(const std::string& reason) { reasons_[owner_.current_] = reason; }
+  void add(const http_client::error& error) {
+    // The deadline cuts the last attempt short, which says nothing about the node.
+    if (error.cause != http_client::error::kind::timeout || !reasons_.contains(owner_.current_))
+      add(error.message);
+    if (error.cause == http_client::error::kind::tls || error.cause == http_client::error::kind::protocol)
+      permanent_.insert(owner_.current_);
+  }
+  [[nodiscard]] bool all_permanent() const { return permanent_.size() == owner_.size(); }
+
+  [[nodiscard]] std::string text(bool retried = true) const {
+    auto out = all_permanent() || !retried
+                   ? "the request failed"
+                   : "no node responded within " + std::to_string(owner_.timeout_.count()) + " ms";
+    std::map<std::string, std::string> nodes_by_reason;
+    for (const auto& [node, reason] : reasons_) {
+      auto& names = nodes_by_reason[reason];
+      names.append(names.empty() ? "" : ", ").append(owner_.nodes_[node].text());
     }
-    tls.set_verify_mode(asio::ssl::verify_peer);
-    secure.emplace(stream, tls);
+    for (const auto& [reason, names] : nodes_by_reason)
+      out.append("; ").append(names).append(": ").append(reason);
+    return out;
   }
 
-  /// Runs what was begun, to its end or its deadline.
-  template <class Begin>
-  error_code run(Begin begin) {
-    error_code result = asio::error::would_block;
-    begin([&result](error_code e, auto&&...) { result = e; });
-    io.restart();
-    io.run();
-    return result;
-  }
-  error_code connect(const std::string& node) {
-    const auto colon = node.rfind(':');
-    auto host = node.substr(0, colon);
-    if (host.size() > 2 && host.front() == '[')
-      host = host.substr(1, host.size() - 2);
-    asio::ip::tcp::resolver resolver{io};
-    error_code failed;
-    const auto found = resolver.resolve(host, node.substr(colon + 1), failed);
-    if (failed)
-      return failed;
-    failed = run([&](auto done) { stream.async_connect(found, done); });
-    if (failed || !secure)
-      return failed;
-    secure->set_verify_callback(asio::ssl::host_name_verification{host});
-    return run([&](auto done) { secure->async_handshake(asio::ssl::stream_base::client, done); });
-  }
-  /// Runs `begin(stream, done)` over what is spoken here.
-  template <class Begin>
-  error_code talk(Begin begin) {
-    return secure ? run([&](auto done) { begin(*secure, done); })
-                  : run([&](auto done) { begin(stream, done); });
-  }
-  error_code send(const request& what, const std::string& host) {
-    http::request<http::string_body> out{http::string_to_verb(what.method), what.target, 11};
-    out.set(http::field::host, host);
-    for (const auto& [name, value] : what.fields)
-      out.set(name, value);
-    if (!authorization.empty())
-      out.set(http::field::authorization, authorization);
-    out.body() = what.body;
-    if (what.method != "GET")
-      out.prepare_payload();
-    return talk([&](auto& to, auto done) { http::async_write(to, out, done); });
-  }
-
-  asio::io_context io;
-  asio::ssl::context tls{asio::ssl::context::tls_client};
-  beast::tcp_stream stream{io};
-  std::optional<asio::ssl::stream<beast::tcp_stream&>> secure;
-  std::string authorization;
-  beast::flat_buffer buffer;
+private:
+  const endpoints& owner_;
+  std::map<std::size_t, std::string> reasons_;
+  std::set<std::size_t> permanent_;
 };
 
-endpoints::endpoints(const std::string& list, std::chrono::milliseconds timeout, credentials who)
-    : timeout_(timeout), who_(std::move(who)) {
-  for (std::size_t at = 0; at <= list.size();) {
-    const auto end = std::min(list.find(',', at), list.size());
-    const auto node = list.substr(at, end - at);
-    const auto colon = node.rfind(':');
-    const auto port = colon == std::string::npos ? std::string{} : node.substr(colon + 1);
-    if (colon == 0 || port.empty() || port.size() > 5 ||
-        !std::ranges::all_of(port, [](char c) { return c >= '0' && c <= '9'; }))
-      throw std::invalid_argument{"\"" + node + "\" is not a valid endpoint: it must be host:port"};
-    const auto host = node.substr(0, colon);
-    if (!who_.authorization.empty() && who_.ca.empty() && host != "localhost" && !is_loopback(host))
-      throw std::invalid_argument{"refusing to send a password or token to " + node +
+endpoints::endpoints(const std::string& list, milliseconds timeout, credentials who)
+    : nodes_(http_client::parse_addresses(list)), timeout_(timeout), who_(std::move(who)) {
+  for (const auto& node : nodes_) {
+    if (uses_tls(node, who_) && !tls_)
+      tls_ = std::make_shared<const http_client::client_tls>(http_client::credentials{
+          .ca = who_.ca, .certificate = who_.certificate, .key = who_.key, .crl = who_.crl});
+    if (!uses_tls(node, who_) && !who_.authorization.empty() && !node.is_local())
+      throw std::invalid_argument{"refusing to send a password or token to " + node.text() +
                                   " without TLS: specify the cluster's CA with -K (a file with cacert = …)"};
-    nodes_.push_back(node);
-    at = end + 1;
   }
-  // Many who call this at once do not all ask the same node.
+  // Spreads many concurrent invocations over the nodes.
   current_ = std::random_device{}() % nodes_.size();
 }
 
 endpoints::~endpoints() = default;
+endpoints::endpoints(endpoints&&) noexcept = default;
 
-std::chrono::milliseconds endpoints::for_one() const {
-  return timeout_ / static_cast<int>(std::max<std::size_t>(2, nodes_.size()));
+std::string endpoints::current() const {
+  return endpoint_text(nodes_[current_]);
+}
+
+milliseconds endpoints::for_one() const {
+  return std::max(timeout_ / static_cast<int>(std::max<std::size_t>(2, nodes_.size())), milliseconds{1});
+}
+
+http_client::result endpoints::attempt(const request& what, http_client::limits within,
+                                       const http_client::body_sink& sink) {
+  auto& node = nodes_[current_];
+  within.connect = nodes_.size() == 1 ? timeout_ : for_one();
+  within.cancel_descriptor = cancel_descriptor_;
+  for (;;) {
+    const auto secure = uses_tls(node, who_);
+    if (!open_)
+      open_ = std::make_unique<http_client::connection>(node, secure ? tls_ : nullptr);
+    http_client::request out{what.method, what.target, what.body, what.fields};
+    if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
+      out.fields["Authorization"] = who_.authorization;
+    auto result = open_->send(out, within, sink);
+    const auto* error = std::get_if<http_client::error>(&result);
+    if (error != nullptr && error->cause == http_client::error::kind::cancelled)
+      throw cancelled{};
+    if (error == nullptr || error->message != http_client::plain_http_server || !who_.optional_on_loopback ||
+        node.scheme != url_scheme::unspecified || !node.is_local())
+      return result;
+    node.scheme = url_scheme::http;
+    open_.reset();
+  }
+}
+
+void endpoints::advance(std::size_t attempts) {
+  open_.reset();
+  current_ = (current_ + 1) % nodes_.size();
+  pollfd cancel{cancel_descriptor_, POLLIN, 0};
+  if (attempts % nodes_.size() == 0 && ::poll(&cancel, 1, pause_between_rounds.count()) > 0)
+    throw cancelled{};
 }
 
 reply endpoints::ask(const request& what) {
-  const auto until = clock::now() + timeout_;
+  return download(what, {});
+}
+
+reply endpoints::download(const request& what, const http_client::body_sink& sink) {
+  const auto deadline = steady_clock::now() + timeout_;
+  // An attempt that the deadline cuts short at once would only turn a rejection into an unknown outcome.
+  const auto last_start = deadline - timeout_ / 10;
+  const auto is_write = what.method != "GET";
   auto sent = what;
-  if (sent.method != "GET")
+  if (is_write && sent.repeat == repetition::with_key)
     sent.fields.emplace("Idempotency-Key", random_key());
-  std::map<std::string, std::string> why;
-  std::optional<reply> refusal;
-  auto may_be_done = false;  // by somebody who has not answered
-  for (std::size_t tries = 0; clock::now() < until; ++tries, ++current_) {
-    const auto& node = nodes_[current_ % nodes_.size()];
-    if (tries > 0 && tries % nodes_.size() == 0)
-      std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    const auto reused = open_ != nullptr;
-    if (!reused) {
-      // One that hangs leaves time for the others.
-      open_ = std::make_unique<connection>(std::min(until, clock::now() + for_one()), who_);
-      if (const auto failed = open_->connect(node)) {
-        why[node] = failed.message();
-        open_.reset();
-        continue;
-      }
-    }
-    // A node that is frozen still takes connections. Asked again, a write is not executed twice.
-    open_->stream.expires_at(
-        nodes_.size() == 1 || what.long_answer ? until : std::min(until, clock::now() + for_one()));
-    http::response_parser<http::string_body> in;
-    in.body_limit(answer_bytes_max);
-    auto failed = open_->send(sent, node);
-    if (!failed)
-      failed = open_->talk([&](auto& from, auto done) { http::async_read(from, open_->buffer, in, done); });
-    if (failed) {
-      why[node] = failed.message();
-      open_.reset();
-      may_be_done = may_be_done || sent.method != "GET";
-      // It may have closed a connection that was idle: the same node again.
-      current_ -= reused ? 1 : 0;
+  // A frozen node still accepts connections, so each gets only its share of the time.
+  const auto patient = nodes_.size() == 1 || what.long_answer || what.repeat == repetition::never;
+  const http_client::limits within{.inactivity = patient ? timeout_ : for_one(),
+                                   .deadline = what.long_answer ? steady_clock::time_point::max() : deadline};
+  failures failed{*this};
+  std::optional<reply> rejection;
+  auto outcome_unknown = false;
+  for (std::size_t attempts = 1;; ++attempts) {
+    auto result = attempt(sent, within, sink);
+    if (const auto* error = std::get_if<http_client::error>(&result)) {
+      failed.add(*error);
+      outcome_unknown = outcome_unknown || (is_write && error->outcome_unknown);
+    } else if (auto& got = std::get<http_client::response>(result);
+               got.status == 400 && has_error_code(got, "not_spoken") &&
+               got.body.find("idempotency key") != std::string::npos &&
+               sent.fields.erase("Idempotency-Key") > 0) {
+      // Feature level 1 has no idempotency keys, and has rejected all attempts so far.
+      sent.repeat = repetition::never;
+      outcome_unknown = false;
       continue;
+    } else {
+      outcome_unknown = outcome_unknown || (is_write && leaves_outcome_unknown(got));
+      failed.add(summary_of(got));
+      const auto status = got.status;
+      rejection = reply{status, std::move(got.body), std::move(got.fields)};
+      if (status < 400 || covers_earlier_attempts(sent, status) ||
+          (!is_transient(status) && !outcome_unknown))
+        return *std::move(rejection);
+      if (!is_transient(status))
+        throw unanswered{"the request may have been executed; the last response was: " +
+                         summary_of({status, rejection->body, {}})};
     }
-    const auto& got = in.get();
-    reply out{got.result_int(), got.body(), {}};
-    for (const auto& f : got) {
-      std::string name{f.name_string()};
-      std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::tolower(c); });
-      out.fields[name] = std::string{f.value()};
-    }
-    if (!got.keep_alive())
-      open_.reset();
-    if (out.status != 503 && out.status != 429)
-      return out;
-    refusal = std::move(out);
-    open_.reset();
+    if (failed.all_permanent() || sent.repeat == repetition::no_retry ||
+        (outcome_unknown && sent.repeat == repetition::never))
+      break;
+    advance(attempts);
+    if (steady_clock::now() >= last_start && (!what.long_answer || attempts >= nodes_.size()))
+      break;
   }
-  if (refusal && !may_be_done)
-    return *refusal;
-  std::string message = "no node responded within " + std::to_string(timeout_.count()) + " ms";
-  for (const auto& [node, reason] : why)
-    message += "; " + node + ": " + reason;
-  if (may_be_done)
-    throw unanswered{message + "; the request may have been executed"};
-  throw unreachable{message};
+  const auto reasons = failed.text(steady_clock::now() >= last_start);
+  if (outcome_unknown)
+    throw unanswered{reasons + "; the request may have been executed"};
+  if (rejection && rejection->status != 504)
+    return *std::move(rejection);
+  throw unreachable{reasons};
 }
 
 void endpoints::follow(const std::function<request()>& again,
                        const std::function<bool(const std::string&)>& line) {
-  auto heard = clock::now();
-  std::string why;
-  for (;; ++current_) {
-    if (clock::now() - heard > timeout_)
-      throw unreachable{"no node responded within " + std::to_string(timeout_.count()) + " ms; " + why};
-    const auto& node = nodes_[current_ % nodes_.size()];
-    connection c{clock::now() + for_one(), who_};
-    error_code failed = c.connect(node);
-    if (!failed)
-      failed = c.send(again(), node);
-    http::response_parser<http::buffer_body> in;
-    in.body_limit(std::numeric_limits<std::uint64_t>::max());
-    if (!failed)
-      failed = c.talk([&](auto& from, auto done) { http::async_read_header(from, c.buffer, in, done); });
-    if (failed) {
-      why = node + ": " + failed.message();
-      std::this_thread::sleep_for(std::chrono::milliseconds{50});
-      continue;
+  auto deadline = steady_clock::now() + timeout_;
+  failures failed{*this};
+  for (std::size_t attempts = 1;; ++attempts) {
+    auto began = steady_clock::time_point::max();
+    auto wanted = true;
+    std::string partial;
+    const auto begin = [&](const http_client::response&, http_client::limits& within) {
+      began = steady_clock::now();
+      within.inactivity = stream_silence_max;
+    };
+    const auto split = [&](std::string_view bytes) {
+      for (std::size_t end = 0; wanted && (end = bytes.find('\n')) != std::string_view::npos;
+           partial.clear()) {
+        partial.append(bytes.substr(0, end));
+        bytes.remove_prefix(end + 1);
+        if (partial.ends_with('\r'))
+          partial.pop_back();
+        wanted = line(partial);
+      }
+      partial.append(bytes);
+      return wanted;
+    };
+    try {
+      const auto result = attempt(again(), {.inactivity = for_one()}, {begin, split});
+      if (!wanted)
+        return;
+      if (const auto* error = std::get_if<http_client::error>(&result))
+        failed.add(*error);
+      else if (const auto& got = std::get<http_client::response>(result); got.status / 100 == 2)
+        failed.add("the stream was closed");
+      else if (is_transient(got.status))
+        failed.add(summary_of(got));
+      else
+        throw refused_stream{got.status, got.body};
+    } catch (const stream_interrupted& e) {
+      failed.add(e.what());
     }
-    const auto fine = in.get().result_int() == 200;
-    std::string rest;
-    std::array<char, 16 * 1024> part{};
-    while (!in.is_done()) {
-      // A node says something every 15 seconds, if only that it is there.
-      c.stream.expires_after(std::chrono::seconds{40});
-      in.get().body().data = part.data();
-      in.get().body().size = part.size();
-      failed = c.talk([&](auto& from, auto done) { http::async_read_some(from, c.buffer, in, done); });
-      if (failed == http::error::need_buffer)
-        failed = {};
-      rest.append(part.data(), part.size() - in.get().body().size);
-      if (fine)
-        heard = clock::now();
-      if (failed)
-        break;
-      for (std::size_t end = 0; fine && (end = rest.find('\n')) != std::string::npos; rest.erase(0, end + 1))
-        if (!line(rest.substr(0, end)))
-          return;
-    }
-    if (fine)
-      continue;
-    if (in.get().result_int() != 503 && in.get().result_int() != 429)
-      throw refused_stream{in.get().result_int(), rest};
-    why = node + ": " + rest;
-    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    const auto now = steady_clock::now();
+    if (began < now - stream_established_after)
+      deadline = now + timeout_;
+    if (now >= deadline || failed.all_permanent())
+      throw unreachable{failed.text()};
+    advance(attempts);
   }
 }
 

@@ -2,6 +2,8 @@
 // Requests to a cluster over HTTP, from one thread.
 #pragma once
 
+#include "runtime/http_client/connection.hpp"
+
 #include <chrono>
 #include <functional>
 #include <map>
@@ -12,12 +14,21 @@
 
 namespace quorate::cli {
 
+/// How a write is repeated after an attempt whose outcome is unknown.
+enum class repetition : std::uint8_t {
+  with_key,  ///< with an idempotency key, so that it is executed once
+  harmless,  ///< as it is: executing it twice does no harm
+  never,
+  no_retry  ///< any request: one attempt at one node, whatever its result
+};
+
 struct request {
   std::string method = "GET";
   std::string target;
   std::string body = {};
   std::map<std::string, std::string> fields = {};
-  bool long_answer = false;  ///< one node may take all the time for it
+  bool long_answer = false;  ///< the timeout limits each node's inactivity, not the whole request
+  repetition repeat = repetition::with_key;
 };
 
 struct reply {
@@ -36,7 +47,12 @@ struct credentials {
   std::string certificate = {};
   std::string key = {};
   std::string authorization = {};  ///< the field's value
+  std::string crl = {};
+  /// Use plain HTTP, without these credentials, with a server on this machine that does not speak TLS.
+  bool optional_on_loopback = false;
 
+  /// Takes over the fields that are not empty.
+  void add(const http_client::credentials& more);
   /// Reads "cacert", "cert", "key", "user" and "oauth2-bearer" of a configuration file of curl's. Throws std::invalid_argument.
   void read(const std::string& file);
   /// "alice:secret".
@@ -55,6 +71,18 @@ public:
   using unreachable::unreachable;
 };
 
+/// The descriptor given to endpoints::cancel_on has become readable.
+class cancelled : public std::runtime_error {
+public:
+  cancelled() : runtime_error("interrupted") {}
+};
+
+/// Thrown by the line handler of endpoints::follow to resume at another node.
+class stream_interrupted : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+};
+
 /// What a stream was refused with.
 class refused_stream : public std::runtime_error {
 public:
@@ -66,28 +94,48 @@ public:
 /// idempotency key.
 class endpoints {
 public:
-  /// `list`: "host:port", separated by commas. Throws std::invalid_argument where it is none.
+  /// `list`: URLs or "host:port", separated by commas. Throws std::invalid_argument where it is none.
   endpoints(const std::string& list, std::chrono::milliseconds timeout, credentials who = {});
   ~endpoints();
+  endpoints(endpoints&&) noexcept;
 
   /// Throws `unreachable`. An answer 503 or 429 of one node has the next one asked, while there is time.
   [[nodiscard]] reply ask(const request& what);
   /// Calls `line` for each line of an answer that does not end, until it returns false. Goes on at another node where one is lost:
   /// `again` makes the request then. Throws `unreachable` where none has answered for the timeout.
   void follow(const std::function<request()>& again, const std::function<bool(const std::string&)>& line);
+  /// Like `ask`, but passes a successful body to `sink`. Calls `sink.begin` again if the transfer starts
+  /// over.
+  [[nodiscard]] reply download(const request& what, const http_client::body_sink& sink);
+
+  /// Makes all calls throw `cancelled` while `descriptor` is readable.
+  void cancel_on(int descriptor) { cancel_descriptor_ = descriptor; }
+  /// The endpoint that gave the last response, in a form that the constructor accepts.
+  [[nodiscard]] std::string current() const;
+  [[nodiscard]] std::size_t size() const { return nodes_.size(); }
 
 private:
-  struct connection;
+  class failures;
 
+  /// Sends one request to the current node.
+  [[nodiscard]] http_client::result attempt(const request& what, http_client::limits within,
+                                            const http_client::body_sink& sink);
+  /// Moves on to the next node, and pauses after each round.
+  void advance(std::size_t attempts);
   /// How long to wait for a connection to one node, where others may answer.
   [[nodiscard]] std::chrono::milliseconds for_one() const;
 
-  std::vector<std::string> nodes_;
+  std::vector<http_client::address> nodes_;
   std::chrono::milliseconds timeout_;
   credentials who_;
   std::size_t current_ = 0;
-  std::unique_ptr<connection> open_;
+  int cancel_descriptor_ = -1;
+  std::shared_ptr<const http_client::client_tls> tls_;
+  std::unique_ptr<http_client::connection> open_;  ///< to the current node
 };
+
+/// Returns "host:port", with the scheme if the address has one.
+[[nodiscard]] std::string endpoint_text(const http_client::address& node);
 
 /// A text as one segment of a path, or one value in a query.
 [[nodiscard]] std::string percent_encoded(const std::string& text);

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/keys.hpp"
 
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/server_events.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cstdio>
 
 namespace quorate::cli {
 
 using nlohmann::json;
 
 namespace {
+
+/// The start of a key is a lower bound for it, and keeps the request target within its limit.
+constexpr std::size_t position_bytes_max = 1024;
 
 /// The key of an entry under another name, in the form in which the node has written it: it may be any bytes.
 void name_key(json& to, const std::string& as, const json& entry) {
@@ -25,47 +30,58 @@ void name_key(json& to, const std::string& as, const json& entry) {
 void scan(const common& c, const scan_options& o) {
   auto to = c.cluster();
   std::vector<std::vector<std::string>> rows;
-  if (on_terminal())
+  const auto aligned = !c.raw && on_terminal();
+  if (aligned)
     rows.push_back({"KEY", "VALUE", "REVISION"});
   std::uint64_t seen = 0;
   for (std::string after;;) {
     const auto page = std::min<std::uint64_t>(o.limit == 0 ? 1'000 : o.limit - seen, 1'000);
-    const auto answer = ask(to, {"GET", "/kv" + parameters({{"prefix", o.prefix},
-                                                            {"from", o.from},
-                                                            {"to", o.to},
-                                                            {"after", after},
-                                                            {"limit", std::to_string(page)},
-                                                            {"keys_only", o.keys_only ? "true" : ""}})});
+    const auto answer =
+        ask(to, {"GET", "/kv" + parameters({{"prefix", o.prefix},
+                                            {"from", o.from},
+                                            {"to", o.to},
+                                            {"after", after},
+                                            {"limit", std::to_string(page)},
+                                            {"keys_only", o.keys_only ? "true" : ""},
+                                            {"revision", o.revision == 0 ? "" : std::to_string(o.revision)},
+                                            {"consistency", o.local ? "local" : ""}})});
+    const auto read = parse_object(answer.body);
     if (c.raw)
-      print(answer.body + "\n");
-    const auto read = json::parse(answer.body);
-    for (const auto& e : read["entries"]) {
+      print_json(answer.body);
+    for (const auto& e : read.at("entries")) {
       ++seen;
       if (c.raw)
         continue;
-      if (!on_terminal())
-        print(text_of(e, "key") + (o.keys_only ? "" : "\t" + text_of(e, "value")) + "\n");
+      if (aligned)
+        rows.push_back({text_of(e, "key"), text_of(e, "value"), text_of(e, "mod_revision")});
+      else if (o.keys_only)
+        print_record({text_of(e, "key")});
       else
-        rows.push_back({text_of(e, "key"), text_of(e, "value"), e["mod_revision"].dump()});
+        print_record({text_of(e, "key"), text_of(e, "value")});
     }
+    flush_output();
     after = read.value("next", std::string{});
     if (after.empty() || (o.limit != 0 && seen >= o.limit))
       break;
   }
-  if (!c.raw && on_terminal())
+  if (aligned)
     print_table(rows);
 }
 
 std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
   auto to = c.cluster();
   std::uint64_t deleted = 0;
+  progress_line progress;
+  // Listing from the start again would pass all keys deleted so far.
+  std::string from;
   // One command deletes so many keys, and fewer where they are long.
   for (std::size_t most = 10'000;;) {
-    const auto page = json::parse(ask(to, {"GET", "/kv" + parameters({{"prefix", prefix},
-                                                                      {"limit", std::to_string(most)},
-                                                                      {"keys_only", "true"}})})
-                                      .body);
-    const auto& entries = page["entries"];
+    const auto page = parse_object(ask(to, {"GET", "/kv" + parameters({{"prefix", prefix},
+                                                                       {"from", from},
+                                                                       {"limit", std::to_string(most)},
+                                                                       {"keys_only", "true"}})})
+                                       .body);
+    const auto& entries = page.at("entries");
     if (entries.empty())
       return deleted;
     json steps = json::array();
@@ -85,11 +101,13 @@ std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
     }
     if (told.status != 200)
       throw refused{told};
-    const auto answer = json::parse(told.body);
-    for (const auto& r : answer["responses"])
-      deleted += r["delete"]["deleted"].get<std::uint64_t>();
+    const auto answer = parse_object(told.body);
+    for (const auto& r : answer.at("responses"))
+      deleted += r.at("delete").at("deleted").get<std::uint64_t>();
     if (!page.contains("next"))
       return deleted;
+    from = text_of(entries.back(), "key").substr(0, position_bytes_max);
+    progress.show(std::to_string(deleted) + " keys deleted");
   }
 }
 
@@ -104,52 +122,45 @@ void show_history(const common& c, std::uint64_t revisions, std::uint64_t bytes)
   if (!wanted.empty())
     static_cast<void>(ask(to, {"PUT", "/history", wanted.dump()}));
   const auto answer = ask(to, {"GET", "/history"});
-  if (c.raw)
-    return print_value(answer.body);
-  std::vector<std::vector<std::string>> rows{{"FIELD", "VALUE"}};
-  const auto page = json::parse(answer.body);
-  for (const auto& [name, value] : page.items())
-    rows.push_back({name, value.dump()});
-  print_table(rows);
+  print_fields(c.raw, parse_object(answer.body));
 }
 
 void watch(const common& c, const watch_options& o) {
   auto to = c.cluster();
-  std::string last;
-  std::string seen;
-  const auto again = [&] {
-    request r{"GET", "/watch" + parameters({{"key", o.key},
-                                            {"prefix", o.prefix},
-                                            {"from", o.from == 0 ? "" : std::to_string(o.from)},
-                                            {"previous", o.previous ? "true" : ""}})};
-    if (!last.empty())
-      r.fields["Last-Event-ID"] = last;
-    return r;
-  };
-  std::string error;
-  to.follow(again, [&](const std::string& line) {
-    if (line.starts_with("id: "))
-      seen = line.substr(4);
-    // Only now the event is whole.
-    if (line.empty())
-      last = seen;
-    if (line == "event: error")
-      error = line;
-    if (!line.starts_with("data: "))
-      return true;
-    const auto data = json::parse(line.substr(6), nullptr, false);
-    if (!error.empty())
-      throw std::runtime_error{data.is_object() ? text_of(data, "message") : line};
-    if (c.raw) {
-      print(line.substr(6) + "\n");
-    } else {
-      for (const auto& e : data["events"])
-        print(e["type"].get<std::string>() + "\t" +
-              (e.contains("entry") ? text_of(e["entry"], "key") + "\t" + text_of(e["entry"], "value")
-                                   : text_of(e, "key")) +
-              "\n");
+  const auto target = "/watch" + parameters({{"key", o.key},
+                                             {"prefix", o.prefix},
+                                             {"from", o.from == 0 ? "" : std::to_string(o.from)},
+                                             {"previous", o.previous ? "true" : ""}});
+  // A large revision arrives in parts, and the next node sends it again from its start.
+  std::uint64_t revision = 0;
+  std::size_t printed = 0;
+  std::size_t received = 0;
+  const auto on_connect = [&] { received = 0; };
+  follow_events(to, target, on_connect, [&](const std::string& data, std::string& last_id) {
+    if (data.empty())
+      return;
+    auto part = parse_object(data);
+    if (const auto next = part.at("revision").get<std::uint64_t>(); std::exchange(revision, next) != next)
+      printed = received = 0;
+    if (part.value("more", false))
+      last_id = std::to_string(revision - 1);
+    auto& events = part.at("events");
+    const auto repeated = std::min(printed - std::min(printed, received), events.size());
+    received += events.size();
+    printed = std::max(printed, received);
+    events.erase(events.begin(), events.begin() + static_cast<std::ptrdiff_t>(repeated));
+    if (!c.raw) {
+      for (const auto& e : events)
+        if (e.contains("entry"))
+          print_record({text_of(e, "type"), text_of(e["entry"], "key"), text_of(e["entry"], "value")});
+        else
+          print_record({text_of(e, "type"), text_of(e, "key")});
+    } else if (repeated == 0) {
+      print_json(data);
+    } else if (!events.empty() || !part.value("more", false)) {
+      print_object(part);
     }
-    return std::fflush(stdout) == 0;
+    flush_output();
   });
 }
 

@@ -13,6 +13,8 @@ struct scan_options {
   std::string prefix, from, to;
   std::uint64_t limit = 0;
   bool keys_only = false;
+  std::uint64_t revision = 0;
+  bool local = false;
 };
 
 /// Prints keys and values in order.

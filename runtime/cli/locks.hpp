@@ -4,7 +4,22 @@
 
 #include "runtime/cli/asking.hpp"
 
+#include <optional>
+
 namespace quorate::cli {
+
+struct lock_options {
+  std::string name;
+  std::string value;
+  std::chrono::milliseconds ttl{10'000};
+  std::vector<std::string> program = {};               ///< empty: hold the lock until a signal arrives
+  bool announce = false;                               ///< print "elected"
+  std::optional<std::chrono::milliseconds> wait = {};  ///< for the lock; by default forever
+};
+
+/// Acquires the lock, runs the program and releases the lock. Returns the program's exit code, or `failed` if
+/// the lock was lost. Throws if it cannot be acquired.
+[[nodiscard]] int hold_lock(const common& c, const lock_options& options);
 
 /// Runs a program while nobody else does under this name. It is told to end before somebody else may begin, and is ended then.
 /// \returns its exit code

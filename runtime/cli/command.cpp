@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/command.hpp"
+
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdlib>
+
+namespace quorate::cli {
+
+namespace {
+
+/// Returns by how much a number with this suffix is multiplied, or 0.
+std::uint64_t factor_of(std::string_view suffix, value_type type) {
+  constexpr std::array<std::pair<std::string_view, std::uint64_t>, 6> units{
+      {{"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"min", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}}};
+  if (suffix.empty())
+    return 1;
+  for (const auto& [name, ms] : units)
+    if (name == suffix)
+      return type == value_type::milliseconds ? ms : type == value_type::seconds ? ms / 1'000 : 0;
+  return 0;
+}
+
+parameter changed(parameter copy, bool parameter::*field) {
+  copy.*field = true;
+  return copy;
+}
+
+}  // namespace
+
+parameter parameter::required() const {
+  return changed(*this, &parameter::is_required);
+}
+
+parameter parameter::repeated() const {
+  return changed(*this, &parameter::is_repeated);
+}
+
+parameter parameter::by_default(std::string_view value) const {
+  auto copy = *this;
+  copy.fallback = value;
+  return copy;
+}
+
+parameter parameter::between(std::uint64_t low, std::uint64_t high) const {
+  auto copy = *this;
+  copy.min = low;
+  copy.max = high;
+  return copy;
+}
+
+parameter parameter::suggest(std::string_view words) const {
+  auto copy = *this;
+  copy.suggestions = words;
+  return copy;
+}
+
+parameter parameter::one_of(std::string_view words) const {
+  return changed(suggest(words), &parameter::is_closed);
+}
+
+std::string parameter::checked(const std::string& value) const {
+  const auto invalid = [&](const std::string& cause) {
+    return std::invalid_argument{long_name() + ": \"" + value + "\" " + cause + " (see --help)"};
+  };
+  if (const auto valid = split_words(suggestions);
+      is_closed && std::ranges::find(valid, value) == valid.end())
+    throw invalid("is not one of: " + std::string{suggestions});
+  if (type == value_type::flag || type == value_type::text)
+    return value;
+  const auto negative = type == value_type::integer && value.starts_with('-');
+  const auto* begin = value.data() + (negative ? 1 : 0);
+  const auto* end = value.data() + value.size();
+  std::uint64_t magnitude = 0;
+  const auto [suffix, error] = std::from_chars(begin, end, magnitude);
+  const auto factor = factor_of({suffix, end}, type);
+  const auto is_duration = type == value_type::milliseconds || type == value_type::seconds;
+  // A leading zero might be meant as octal.
+  if (suffix == begin || factor == 0 || (*begin == '0' && suffix > begin + 1))
+    throw invalid(is_duration ? "is not a duration, such as 30s, 5m, 12h or 7d"
+                              : "is not a valid decimal integer");
+  const auto limit = type == value_type::integer ? std::uint64_t{INT64_MAX} + (negative ? 1 : 0) : UINT64_MAX;
+  if (error != std::errc{} || magnitude > limit / factor)
+    throw invalid("does not fit into 64 bits");
+  magnitude *= factor;
+  if (magnitude < min || magnitude > max)
+    throw invalid((max == UINT64_MAX ? "must be at least " + std::to_string(min)
+                                     : "must be from " + std::to_string(min) + " to " + std::to_string(max)) +
+                  (type == value_type::milliseconds ? " ms"
+                   : is_duration                    ? " s"
+                                                    : ""));
+  return (negative ? "-" : "") + std::to_string(magnitude);
+}
+
+parameter flag(std::string_view name, std::string_view help) {
+  return {name, value_type::flag, help};
+}
+
+parameter text_value(std::string_view name, std::string_view help) {
+  return {name, value_type::text, help};
+}
+
+parameter number_value(std::string_view name, std::string_view help) {
+  return {name, value_type::number, help};
+}
+
+parameter duration_value(std::string_view name, std::string_view help) {
+  return {name, value_type::milliseconds, help};
+}
+
+std::vector<std::string> invocation::list(const std::string& name) const {
+  return has(name) ? values.at(name) : std::vector<std::string>{};
+}
+
+std::string invocation::text(const std::string& name) const {
+  return has(name) ? values.at(name).back() : std::string{};
+}
+
+std::uint64_t invocation::number(const std::string& name) const {
+  return has(name) ? std::stoull(text(name)) : 0;
+}
+
+std::string invocation::utf8(const std::string& name) const {
+  if (!std::ranges::all_of(list(name), [](const std::string& value) { return is_valid_utf8(value); }))
+    throw std::invalid_argument{name + " must be UTF-8 text"};
+  return text(name);
+}
+
+std::string invocation::segment(const std::string& name) const {
+  if (text(name).empty())
+    throw std::invalid_argument{"the " + name + " must not be empty"};
+  return percent_encoded(text(name));
+}
+
+common invocation::settings() const {
+  // An unset shell variable must not select the default cluster.
+  if (has("--endpoints") && text("--endpoints").empty())
+    throw std::invalid_argument{"--endpoints must not be empty"};
+  const http_client::choices choices{text("--endpoints"), text("--config"), text("--token-file"),
+                                     text("--identity")};
+  common out{http_client::chosen_endpoints(choices), number("--timeout"), as_json()};
+  out.who.add(http_client::chosen_credentials(choices));
+  // QUORATE_IDENTITY is also set for C++ clients, whose port can use TLS where the HTTP port does not.
+  out.who.optional_on_loopback = !has("--config") && !has("--identity") && !has("--token-file") &&
+                                 std::getenv("QUORATE_CURL_CONF") == nullptr &&
+                                 std::getenv("QUORATE_TOKEN_FILE") == nullptr;
+  return out;
+}
+
+reply invocation::send(const request& what) const {
+  auto to = settings().cluster();
+  return ask(to, what);
+}
+
+int invocation::remove(const std::string& collection, const std::string& name) const {
+  const auto response = send({"DELETE", collection + segment(name)});
+  print_listing(as_json(), response.body, {{"REMOVED"}, {text(name)}});
+  return done;
+}
+
+command& command::add(std::string_view child, std::string_view child_summary, std::string_view child_example,
+                      std::initializer_list<parameter> child_accepts, int (*child_run)(const invocation&)) {
+  subcommands.push_back({child, child_summary, child_example, child_accepts, child_run});
+  return subcommands.back();
+}
+
+std::vector<std::string> split_words(std::string_view text, std::string_view separators) {
+  std::vector<std::string> out;
+  for (std::size_t at = 0; at < text.size();) {
+    const auto end = std::min(text.find_first_of(separators, at), text.size());
+    if (end > at)
+      out.emplace_back(text.substr(at, end - at));
+    at = end + 1;
+  }
+  return out;
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// CLI11 only collects the words; parameter::checked converts them. This keeps values byte for byte, and
+// avoids CLI11's conversion templates, which are slow to compile.
+#include "runtime/cli/command_parser.hpp"
+
+#include "actors/wording.hpp"
+
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+
+#include <algorithm>
+
+namespace quorate::cli {
+
+namespace {
+
+/// Precedes a word that CLI11 would interpret: it splits "[a,b]", and "++" ends a subcommand.
+constexpr char literal_mark = '\x01';
+
+/// Returns the words in the reverse order that CLI11 expects.
+std::vector<std::string> protected_words(const std::vector<std::string>& words) {
+  std::vector<std::string> out;
+  auto options_ended = false;
+  for (const auto& word : words) {
+    if (word.starts_with('[') || word == "++" || word.starts_with(literal_mark)) {
+      out.push_back(literal_mark + word);
+    } else if (!options_ended && word.starts_with("--") && word.find('=') == word.size() - 1) {
+      // CLI11 would take the next word as the value of "--option=".
+      out.push_back(word + literal_mark);
+    } else {
+      out.push_back(word);
+    }
+    options_ended = options_ended || word == "--";
+  }
+  std::ranges::reverse(out);
+  return out;
+}
+
+std::string unprotected(const std::string& word) {
+  return word.substr(word.starts_with(literal_mark) ? 1 : 0);
+}
+
+std::string label_of(const parameter& p) {
+  if (p.is_closed) {
+    std::string words{p.suggestions};
+    std::ranges::replace(words, ' ', '|');
+    return words;
+  }
+  switch (p.type) {
+  case value_type::milliseconds:
+    return "MS";
+  case value_type::seconds:
+    return "SECONDS";
+  case value_type::text:
+    return "TEXT";
+  default:
+    return "N";
+  }
+}
+
+void declare(CLI::App& app, const command& described) {
+  app.footer("Example:\n  " + std::string{described.example});
+  app.require_subcommand(described.run == nullptr ? 1 : 0, 1);
+  for (const auto& p : described.accepts) {
+    const std::string help{p.help};
+    if (p.type == value_type::flag) {
+      app.add_flag(std::string{p.name}, help)->disable_flag_override();
+      continue;
+    }
+    auto* option = app.add_option(std::string{p.name}, CLI::callback_t{}, help);
+    option->type_name(label_of(p))->default_str(std::string{p.fallback})->required(p.is_required);
+    if (p.is_option())
+      option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+    else if (p.is_repeated)
+      option->expected(1, -1)->allow_extra_args();
+  }
+  for (const auto& child : described.subcommands) {
+    auto* below = app.add_subcommand(std::string{child.name}, std::string{child.summary});
+    if (!child.alias.empty())
+      below->alias(std::string{child.alias});
+    declare(*below, child);
+  }
+}
+
+/// Returns the subcommand on the command line, or nulls.
+std::pair<const CLI::App*, const command*> chosen_below(const CLI::App& app, const command& described) {
+  for (const auto* below : app.get_subcommands())
+    for (const auto& child : described.subcommands)
+      if (child.name == below->get_name())
+        return {below, &child};
+  return {};
+}
+
+void collect(const CLI::App& app, const command& described, invocation& out) {
+  out.chosen = &described;
+  for (const auto& p : described.accepts) {
+    const auto name = p.long_name();
+    for (const auto& word : app.get_option(name)->results())
+      out.values[name].push_back(p.checked(unprotected(word)));
+    if (!out.has(name) && !p.fallback.empty())
+      out.values[name].push_back(p.checked(std::string{p.fallback}));
+  }
+  if (const auto [below, child] = chosen_below(app, described); below != nullptr)
+    collect(*below, *child, out);
+}
+
+std::string explain(const CLI::ParseError& error, const CLI::App& root_app, const command& root) {
+  std::pair at{&root_app, &root};
+  for (auto below = at; below.first != nullptr; below = chosen_below(*at.first, *at.second))
+    at = below;
+  std::vector<std::string> names;
+  names.reserve(at.second->subcommands.size());
+  for (const auto& child : at.second->subcommands)
+    names.emplace_back(child.name);
+  const auto rest = root_app.remaining(true);
+  if (!rest.empty() && rest.front().starts_with('-') && rest.front() != "--")
+    return "unknown option " + rest.front() + "; put -- before a value that starts with a dash";
+  if (at.second->run != nullptr)
+    return error.what();
+  if (rest.empty())
+    return dynamic_cast<const CLI::RequiredError*>(&error) == nullptr ? error.what()
+           : at.second == &root                                       ? "a subcommand is required"
+                                : std::string{at.second->name} + " needs a subcommand: " + listed(names);
+  const auto guess = nearest(rest.front(), names);
+  return "unknown subcommand \"" + rest.front() + "\"" +
+         (guess.empty() ? "" : "; did you mean " + guess + "?");
+}
+
+}  // namespace
+
+std::optional<invocation> parse_command_line(const command& root, const std::string& version,
+                                             const std::vector<std::string>& words) {
+  CLI::App app{std::string{root.summary}, std::string{root.name}};
+  // Global options may follow the subcommand.
+  app.fallthrough();
+  app.set_version_flag("--version", version, "Print the version and commit");
+  declare(app, root);
+  try {
+    app.parse(protected_words(words));
+  } catch (const CLI::Success& request) {
+    app.exit(request);
+    return std::nullopt;
+  } catch (const CLI::ParseError& error) {
+    auto message = explain(error, app, root);
+    std::erase(message, literal_mark);
+    throw std::invalid_argument{message + " (see --help)"};
+  }
+  invocation out{&root, &root, {}, std::ranges::find(words, "--") != words.end()};
+  collect(app, root, out);
+  return out;
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Parses a command line with CLI11.
+#pragma once
+
+#include "runtime/cli/command.hpp"
+
+#include <optional>
+
+namespace quorate::cli {
+
+/// Returns nothing if it has printed the help or `version`. Throws std::invalid_argument.
+[[nodiscard]] std::optional<invocation> parse_command_line(const command& root, const std::string& version,
+                                                           const std::vector<std::string>& words);
+
+}  // namespace quorate::cli

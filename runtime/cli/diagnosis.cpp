@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/diagnosis.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/cli/output.hpp"
+
+#include <ctime>
+
+namespace quorate::cli {
+
+namespace {
+
+using nlohmann::json;
+
+std::uint64_t count_in(const json& object, const char* name) {
+  return object.value(name, std::uint64_t{0});
+}
+
+/// Returns null if the view does not list the node.
+const json* entry_for(const json& view, const char* field, const std::string& value) {
+  for (const auto* list : {"members", "observers"})
+    for (const auto& node : list_of(view, list))
+      if (text_of(node, field) == value)
+        return &node;
+  return nullptr;
+}
+
+/// Older nodes do not report their lineage.
+bool may_share_lineage(const json& one, const json& other) {
+  return !one.contains("lineage") || !other.contains("lineage") || one["lineage"] == other["lineage"];
+}
+
+class examination {
+public:
+  examination(const std::vector<node_report>& reports, const diagnosis_limits& limits)
+      : reports_(reports), limits_(limits) {
+    const auto rank = [](const node_report* r) {
+      return std::tuple{r->view.value("member", false), r->view.value("majority", false),
+                        count_in(r->view, "epoch")};
+    };
+    for (const auto& report : reports)
+      if (report.responded() && report.view.value("founded", false) &&
+          (reference_ == nullptr || rank(&report) > rank(reference_)))
+        reference_ = &report;
+  }
+
+  std::vector<finding> run() {
+    check_membership();
+    if (reference_ != nullptr) {
+      for (const auto& member : list_of(reference_->view, "members"))
+        check_member(member);
+      check_tolerance();
+      check_coverage();
+    }
+    for (const auto* node : nodes_) {
+      check_lag(*node);
+      check_state(*node);
+      check_resources(*node);
+    }
+    check_versions();
+    check_endpoints();
+    return std::move(findings_);
+  }
+
+private:
+  [[nodiscard]] bool found(std::string_view check, const std::string& node) const {
+    return std::ranges::any_of(findings_,
+                               [&](const finding& f) { return f.check == check && f.node == node; });
+  }
+
+  void add(finding next) {
+    if (!found(next.check, next.node))
+      findings_.push_back(std::move(next));
+  }
+
+  [[nodiscard]] const node_report* report_of(const std::string& name) const {
+    const auto at = std::ranges::find_if(nodes_, [&](const node_report* r) { return r->name() == name; });
+    return at == nodes_.end() ? nullptr : *at;
+  }
+
+  /// Selects the nodes that belong to the reference node's cluster.
+  void check_membership() {
+    for (const auto& report : reports_) {
+      if (!report.responded())
+        continue;
+      const auto name = report.name();
+      if (reference_ == nullptr || !report.view.value("founded", false)) {
+        const auto is_member = reference_ != nullptr && entry_for(reference_->view, "name", name) != nullptr;
+        add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
+             is_member ? "If its data directory is new, run quorate member replace " + name + "."
+                       : "Start all first members once, or start it with --join."});
+      } else if (entry_for(reference_->view, "disk", text_of(report.view, "disk")) != nullptr &&
+                 may_share_lineage(reference_->view, report.view)) {
+        nodes_.push_back(&report);
+      } else {
+        add({"membership", name,
+             name + " is not a member of " + reference_->name() +
+                 "'s cluster: it was removed, or forms another cluster",
+             "Stop it and remove it from the endpoints, or start it with --join on an empty data "
+             "directory."});
+      }
+    }
+  }
+
+  void check_member(const json& member) {
+    const auto name = text_of(member, "name");
+    const auto* own = report_of(name);
+    std::vector<std::string> cut_off;
+    auto seen = false;
+    for (const auto* node : nodes_) {
+      const auto* entry = entry_for(node->view, "disk", text_of(member, "disk"));
+      if (entry == nullptr || node == own || !entry->contains("reachable"))
+        continue;
+      // A node that is cut off itself says nothing about the others.
+      if (!node->view.value("majority", false) && reference_->view.value("majority", false))
+        continue;
+      if (!entry->value("reachable", false)) {
+        cut_off.push_back(node->name());
+        continue;
+      }
+      seen = true;
+      if (own == nullptr)
+        check_flags(name, entry->value("quarantined", false), text_of(*entry, "room"), "");
+    }
+    if (seen || (own != nullptr && (own == reference_ || own->view.value("majority", false))))
+      ++voters_up_;
+    if (!cut_off.empty())
+      add({"unreachable", name, name + " is unreachable from " + listed(cut_off),
+           own != nullptr || seen
+               ? "It is running: check the network and the certificates between the peer ports."
+               : "Start it, or repair the network. If its disk is lost, start it on an empty directory and "
+                 "run quorate member replace " +
+                     name + "."});
+  }
+
+  /// The reports are not simultaneous, so each is compared only with itself.
+  void check_lag(const node_report& source) {
+    std::map<std::string, std::uint64_t> applied{{source.name(), count_in(source.view.at("log"), "applied")}};
+    auto newest = applied.begin()->second;
+    for (const auto& member : list_of(source.view, "members")) {
+      const auto name = text_of(member, "name");
+      const auto index = count_in(member, "applied");
+      newest = std::max(newest, index);
+      // Of a silent node, the view has only the last known index, which is outdated if the node runs
+      // elsewhere.
+      if (index > 0 && (member.value("reachable", false) || report_of(name) == nullptr))
+        applied.emplace(name, index);
+    }
+    for (const auto& [name, index] : applied)
+      if (newest - index > limits_.lag_batches)
+        add({"lag", name, name + " is " + std::to_string(newest - index) + " batches behind",
+             "It catches up by itself. If the gap does not shrink, check its disk, CPU and network."});
+  }
+
+  void check_tolerance() {
+    const auto voters = list_of(reference_->view, "members").size();
+    const auto count =
+        std::to_string(voters_up_) + " of " + std::to_string(voters) + " members are available";
+    if (voters_up_ * 2 <= voters)
+      add({"majority", "", "there is no majority, so writes fail: " + count,
+           "Start the missing members. If their disks are lost for good, recover with node_runtime "
+           "--force-new-epoch."});
+    else if ((voters_up_ - 1) * 2 <= voters)
+      add({"tolerance", "", "no failure tolerance is left: " + count + ", and the next failure stops writes",
+           voters_up_ < voters ? "Bring back or replace the missing members before any restart or upgrade."
+                               : "Grow the cluster to three members: start nodes with --join.",
+           voters == 1});
+  }
+
+  void check_coverage() {
+    for (const auto* list : {"members", "observers"})
+      for (const auto& node : list_of(reference_->view, list)) {
+        const auto name = text_of(node, "name");
+        if (std::ranges::none_of(reports_, [&](const node_report& r) { return r.name() == name; }) &&
+            !found("unreachable", name))
+          add({"unchecked", name,
+               "the version and certificate of " + name + " were not checked: its address is unknown",
+               "Add it to --endpoints.", true});
+      }
+  }
+
+  void check_flags(const std::string& name, bool quarantined, const std::string& room,
+                   const std::string& figures) {
+    if (quarantined)
+      add({"diverged", name, name + " is quarantined: its state diverged from the majority",
+           "It repairs itself from a healthy member. If it stays so, start it on an empty directory and run "
+           "quorate member replace " +
+               name + "."});
+    if (!room.empty() && room != "ok")
+      add({"disk", name, name + (room == "low" ? " is low on disk space" : " has a full disk") + figures,
+           "Enlarge the file system, or free space with quorate del, compact and trim."});
+  }
+
+  /// Nodes compare their states themselves. A majority quarantines a diverged node; without one, all keep serving.
+  void check_state(const node_report& node) {
+    const auto others = count_in(node.view.at("log"), "divergences");
+    const auto is_settled = std::ranges::any_of(
+        list_of(node.view, "members"), [](const json& member) { return member.value("quarantined", false); });
+    if (others > 0 && !is_settled && !node.view.at("log").value("quarantined", false))
+      add({"diverged", node.name(),
+           "the state of " + node.name() + " has diverged from " + std::to_string(others) +
+               " of the other members",
+           "Start all members, so that a majority can decide which state is right. Look for a "
+           "nondeterministic state machine, a different build or a faulty disk."});
+  }
+
+  void check_resources(const node_report& node) {
+    const auto name = node.name();
+    const auto& storage = node.view.at("storage");
+    const auto free = count_in(storage, "free_bytes");
+    const auto reserve = count_in(storage, "reserve_bytes");
+    const auto* entry = entry_for(node.view, "name", name);
+    const auto* estimate = free < reserve ? "full" : free / 2 < reserve ? "low" : "ok";
+    check_flags(name, node.view.at("log").value("quarantined", false),
+                entry != nullptr ? entry->value("room", estimate) : estimate,
+                ": " + size_text(free) + " free, with a reserve of " + size_text(reserve));
+    if (node.quarantines > 0)
+      add({"diverged", name, name + " has repaired a diverged state since it started",
+           "Find the cause in its log and its diverged-* folders, then delete these.", true});
+    if (node.certificate_expiry && *node.certificate_expiry < limits_.certificates_valid_until)
+      add({"certificate", name,
+           "the certificate of " + name + ", or its CA, " + expiry_text(*node.certificate_expiry),
+           "Run quorate cert renew " + name +
+               " and copy the files to the node. For the CA, run quorate cert authority first."});
+    // Anything that the other checks have not explained.
+    const auto explained = std::ranges::any_of(findings_, [&](const finding& f) {
+      return !f.is_warning && (f.node == name || f.check == "majority" ||
+                               (f.check == "disk" && text_of(node.readiness, "error") == "disk_full"));
+    });
+    if (node.readiness.is_object() && !explained)
+      add({"readiness", name, name + " is not ready: " + text_of(node.readiness, "message"),
+           "Route clients to other nodes, and read this node's log."});
+  }
+
+  void check_versions() {
+    std::map<std::string, std::vector<std::string>> by_version;
+    for (const auto* node : nodes_)
+      if (!node->version.empty())
+        by_version[node->version].push_back(node->name());
+    std::string list;
+    for (const auto& [number, names] : by_version)
+      list.append(list.empty() ? "" : "; ").append(number).append(" on ").append(listed(names));
+    if (by_version.size() > 1)
+      add({"versions", "", "the nodes run mixed versions: " + list,
+           "Finish the rolling upgrade, then raise the feature level with quorate level."});
+  }
+
+  void check_endpoints() {
+    for (const auto& report : reports_) {
+      if (report.responded())
+        continue;
+      const auto name = report.name();
+      const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
+      // The cluster may use addresses that are not meant to work from here.
+      const auto is_fine = report.discovered && entry != nullptr && entry->value("reachable", false);
+      if (report.rejected)
+        add({"credentials", name, name + " rejects this client: " + report.error,
+             "Use a user with the role admin or observer."});
+      else if (!found("unreachable", name))
+        add({is_fine ? "unchecked" : "unreachable", name,
+             name + " is unreachable from this client: " + report.error,
+             "Check that it runs, and that --endpoints has its HTTP address and the credentials fit.",
+             is_fine});
+    }
+  }
+
+  const std::vector<node_report>& reports_;
+  diagnosis_limits limits_;
+  const node_report* reference_ = nullptr;  ///< the node with the most current view
+  std::vector<const node_report*> nodes_;   ///< those of its cluster that have responded
+  std::size_t voters_up_ = 0;
+  std::vector<finding> findings_;
+};
+
+}  // namespace
+
+std::vector<finding> diagnose(const std::vector<node_report>& reports, const diagnosis_limits& limits) {
+  return examination{reports, limits}.run();
+}
+
+std::set<std::string> pending_changes(const std::vector<node_report>& reports) {
+  std::set<std::string> changes;
+  for (const auto& report : reports)
+    for (const auto& change : list_of(report.view, "changes"))
+      changes.insert(change.is_string() ? change.get<std::string>() : change.dump());
+  // A node that was admitted, but whose coordinator has given up or restarted.
+  for (const auto& report : reports)
+    for (const auto& node : list_of(report.view, "observers"))
+      if (const auto name = " " + text_of(node, "name") + ":";
+          text_of(node, "purpose") == "joining" &&
+          std::ranges::none_of(
+              changes, [&](const std::string& change) { return change.find(name) != std::string::npos; }))
+        changes.insert("add" + name + " admitted, but not yet a member");
+  return changes;
+}
+
+std::string expiry_text(std::int64_t expiry) {
+  return (expiry < std::time(nullptr) ? "expired on " : "expires on ") + time_text(expiry);
+}
+
+}  // namespace quorate::cli

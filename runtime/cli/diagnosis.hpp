@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The rules of `quorate doctor`.
+#pragma once
+
+#include "runtime/cli/cluster_survey.hpp"
+
+#include <set>
+
+namespace quorate::cli {
+
+struct finding {
+  std::string check;  ///< a stable name, for programs
+  std::string node;   ///< empty: the whole cluster
+  std::string message;
+  std::string remedy;
+  bool is_warning = false;  ///< does not affect the exit code
+};
+
+struct diagnosis_limits {
+  std::uint64_t lag_batches = 0;
+  std::int64_t certificates_valid_until = 0;  ///< in seconds since 1970
+};
+
+/// Returns the problems that the reports show, at most one per check and node.
+[[nodiscard]] std::vector<finding> diagnose(const std::vector<node_report>& reports,
+                                            const diagnosis_limits& limits);
+
+/// Returns the reconfigurations in progress, each with its current step.
+[[nodiscard]] std::set<std::string> pending_changes(const std::vector<node_report>& reports);
+
+/// "expires on …" or "expired on …".
+[[nodiscard]] std::string expiry_text(std::int64_t expiry);
+
+}  // namespace quorate::cli

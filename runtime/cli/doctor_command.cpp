@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// quorate doctor: checks all nodes and prints each problem with its remedy.
+#include "runtime/cli/certificate_expiry.hpp"
+#include "runtime/cli/command.hpp"
+#include "runtime/cli/diagnosis.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <ctime>
+#include <thread>
+
+namespace quorate::cli {
+
+namespace {
+
+using nlohmann::json;
+using std::chrono::milliseconds;
+
+void check_access(common settings, const node_report& node, std::vector<finding>& findings) {
+  settings.nodes = endpoint_text(node.address);
+  auto to = settings.cluster();
+  // Needs neither a majority nor a role.
+  const auto me = parse_object(ask(to, {"GET", "/access/me"}).body);
+  if (!me.value("judged", true))
+    findings.push_back(
+        {"access", "", "access is open: anyone who reaches a node can read, write and administer it",
+         "Configure TLS (quorate cert init), add an administrator with quorate user add, then run "
+         "quorate access mode users."});
+  if (!node.view.value("majority", false))
+    return;
+  // Older nodes and other roles get an error.
+  const auto overview = to.ask({"GET", "/access", {}, {}, false, repetition::no_retry});
+  const auto page = overview.status == 200 ? parse_object(overview.body) : json::object();
+  for (const auto& warning : list_of(page, "warnings"))
+    findings.push_back(
+        {"access", "", warning.get<std::string>(), "Review quorate role list and quorate user list.", true});
+}
+
+void check_own_certificates(const credentials& who, const diagnosis_limits& limits,
+                            std::vector<finding>& findings) {
+  if (const auto expiry = earliest_expiry(who.certificate);
+      expiry && *expiry < limits.certificates_valid_until)
+    findings.push_back({"certificate", "",
+                        "the client certificate " + who.certificate + " " + expiry_text(*expiry),
+                        "Renew it with quorate cert renew."});
+  // A bundle may hold CAs that nothing depends on any more. The nodes report their own chains.
+  if (const auto expiry = earliest_expiry(who.ca); expiry && *expiry < limits.certificates_valid_until)
+    findings.push_back({"certificate", "", "a CA in " + who.ca + " " + expiry_text(*expiry),
+                        "If it is still in use, rotate it with quorate cert authority.", true});
+}
+
+/// Watches the changes in progress, and returns those that make no progress within `patience`.
+std::set<std::string> stuck_changes(const common& settings, std::vector<node_report>& reports,
+                                    milliseconds patience, progress_line& progress) {
+  auto unchanged = pending_changes(reports);
+  const auto until = std::chrono::steady_clock::now() + patience;
+  while (!unchanged.empty() && std::chrono::steady_clock::now() < until) {
+    progress.show("watching a reconfiguration: " + *unchanged.begin());
+    std::this_thread::sleep_for(std::min(patience, milliseconds{500}));
+    reports = survey_cluster(settings);
+    const auto now = pending_changes(reports);
+    std::erase_if(unchanged, [&](const std::string& change) { return !now.contains(change); });
+  }
+  return unchanged;
+}
+
+void print_findings_as_json(const std::vector<node_report>& reports, const std::vector<finding>& findings,
+                            bool healthy) {
+  json result{{"healthy", healthy},
+              {"nodes", json::array()},
+              {"problems", json::array()},
+              {"warnings", json::array()}};
+  for (const auto& report : reports)
+    result["nodes"].push_back({{"name", report.name()},
+                               {"endpoint", report.address.text()},
+                               {"responded", report.responded()},
+                               {"version", report.version}});
+  for (const auto& f : findings)
+    result[f.is_warning ? "warnings" : "problems"].push_back(
+        {{"check", f.check}, {"node", f.node}, {"message", f.message}, {"remedy", f.remedy}});
+  print_object(result);
+}
+
+void print_findings(const std::vector<node_report>& reports, const std::vector<finding>& findings,
+                    bool healthy) {
+  for (const auto& f : findings) {
+    const std::string severity = f.is_warning ? "warning" : "problem";
+    if (on_terminal())
+      print(severity + ": " + escaped(f.message) + "\n  remedy: " + escaped(f.remedy) + "\n");
+    else
+      print_record({severity, f.check, f.node.empty() ? "-" : f.node, f.message, f.remedy});
+  }
+  const auto checked = std::ranges::count_if(reports, &node_report::responded);
+  if (healthy)
+    print("healthy: " + std::to_string(checked) + (checked == 1 ? " node" : " nodes") + " checked\n");
+}
+
+int run_doctor(const invocation& args) {
+  const auto settings = args.settings();
+  const diagnosis_limits limits{args.number("--lag-max"),
+                                std::time(nullptr) +
+                                    static_cast<std::int64_t>(args.number("--expiry-days")) * 86'400};
+  progress_line progress;
+  progress.show("checking the nodes");
+  auto reports = survey_cluster(settings);
+  const auto stuck = stuck_changes(settings, reports, milliseconds{args.number("--stuck-after")}, progress);
+  auto findings = diagnose(reports, limits);
+  for (const auto& change : pending_changes(reports))
+    if (stuck.contains(change))
+      findings.push_back(
+          {"reconfiguration", "", "a reconfiguration is stuck: " + change,
+           "Start the node that it waits for, or cancel its addition with quorate member remove."});
+    else
+      findings.push_back({"reconfiguration", "", "a reconfiguration is in progress: " + change,
+                          "Wait for it to finish.", true});
+  const auto node = std::ranges::find_if(
+      reports, [](const node_report& r) { return r.responded() && r.view.value("founded", false); });
+  try {
+    if (node != reports.end())
+      check_access(settings, *node, findings);
+  } catch (const std::runtime_error& e) {
+    findings.push_back({"unchecked", "", std::string{"access control was not checked: "} + e.what(),
+                        "Run quorate doctor again.", true});
+  }
+  check_own_certificates(settings.who, limits, findings);
+  progress.clear();
+
+  const auto healthy = std::ranges::all_of(findings, &finding::is_warning);
+  (args.as_json() ? print_findings_as_json : print_findings)(reports, findings, healthy);
+  return healthy ? done : failed;
+}
+
+}  // namespace
+
+void add_doctor_command(command& root) {
+  root.add("doctor", "Check all nodes and print each problem with its remedy; exits with 1 if there is one",
+           "quorate doctor",
+           {number_value("--lag-max", "Report a node that is more than this many batches behind")
+                .by_default("1000"),
+            number_value("--expiry-days", "Report certificates that expire within this many days")
+                .by_default("30")
+                .between(0, 36'500),
+            duration_value("--stuck-after", "Report a reconfiguration that makes no progress for this long")
+                .by_default("5s")
+                .between(0, 3'600'000)},
+           run_doctor);
+}
+
+}  // namespace quorate::cli

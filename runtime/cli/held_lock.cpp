@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/held_lock.hpp"
+
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/server_events.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <ctime>
+
+namespace quorate::cli {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// How often a waiting client reads the key if the watch reports nothing.
+constexpr milliseconds lock_poll_interval{1'000};
+constexpr milliseconds lock_retry_pause{100};
+
+}  // namespace
+
+milliseconds boot_time() {
+  timespec now{};
+  ::clock_gettime(CLOCK_BOOTTIME, &now);
+  return milliseconds{now.tv_sec * 1'000 + now.tv_nsec / 1'000'000};
+}
+
+held_lock::held_lock(const common& c, lock_options options)
+    : settings_(c), options_(std::move(options)), path_(kv(options_.name)) {}
+
+held_lock::~held_lock() {
+  stopping_.set();
+  for (auto* thread : {&watcher_, &renewer_})
+    if (thread->joinable())
+      thread->join();
+  const auto left =
+      standing_.lost.empty() && !token_.empty() ? standing_.valid_until - boot_time() : options_.ttl;
+  if (lease_.empty() || left <= milliseconds{0})
+    return;
+  try {
+    endpoints to{settings_.nodes, std::min(left, milliseconds{settings_.timeout_ms}), settings_.who};
+    static_cast<void>(to.ask({"DELETE", "/leases/" + lease_}));
+  } catch (const std::exception&) {
+    // The lease expires by itself.
+    return;
+  }
+}
+
+void held_lock::acquire(int cancel_descriptor) {
+  auto to = settings_.cluster();
+  to.cancel_on(cancel_descriptor);
+  if (!watcher_.joinable())
+    watcher_ = std::thread{[this] { keep_watching(); }};
+  const auto deadline = options_.wait ? boot_time() + *options_.wait : milliseconds::max();
+  progress_line progress;
+  std::string outage;
+  // Once the cluster has responded, an outage only prolongs the wait.
+  for (auto reached = false;; reached = true) {
+    key_changed_.clear();
+    try {
+      if (try_to_take(to))
+        break;
+      outage.clear();
+      progress.show("waiting for the holder of " + options_.name);
+    } catch (const unreachable& e) {
+      if (!reached)
+        throw unreachable{"the lock was not acquired: " + std::string{e.what()}};
+      progress.clear();
+      if (std::exchange(outage, e.what()).empty())
+        print_note("still waiting for " + options_.name + ": " + outage);
+    }
+    const auto left = deadline - boot_time();
+    if (left <= milliseconds{0})
+      throw std::runtime_error{options_.name + " was not acquired within --wait: " +
+                               (outage.empty() ? "another client holds it" : outage)};
+    wait_readable({key_changed_.descriptor(), cancel_descriptor}, std::min(left, lock_poll_interval));
+  }
+  renewer_ = std::thread{[this] { keep_renewing(); }};
+}
+
+bool held_lock::try_to_take(endpoints& to) {
+  const auto send = [&to](const request& what, std::initializer_list<unsigned> expected) {
+    auto response = to.ask(what);
+    if (response.status == 503 || response.status == 429)
+      throw unreachable{refused{response}.what()};
+    if (std::ranges::find(expected, response.status) == expected.end())
+      throw refused{response};
+    return response;
+  };
+  // The key can be this client's already, after a write whose outcome was unknown or whose response was slow.
+  for (auto attempts = 0; attempts < 3; ++attempts) {
+    const auto found = send({"GET", path_}, {200, 404});
+    if (found.status == 200 && (lease_.empty() || found.field("x-quorate-lease") != lease_))
+      return false;
+    const auto began = boot_time();
+    const auto renewed =
+        !lease_.empty() &&
+        send({"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless}, {200, 404}).status == 200;
+    if (!renewed) {
+      const request grant{"POST", "/leases", R"({"ttl_ms":)" + std::to_string(options_.ttl.count()) + "}"};
+      lease_ = text_of(parse_object(send(grant, {200}).body), "id");
+    }
+    auto token = found.field("x-quorate-create-revision");
+    if (found.status == 404 || !renewed) {
+      const auto created = send({"PUT", path_ + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}},
+                                {200, 404, 412});
+      if (created.status == 412)
+        return false;
+      if (created.status == 404)
+        continue;
+      token = text_of(parse_object(created.body), "revision");
+    }
+    if (boot_time() - began < options_.ttl / 4) {
+      token_ = token;
+      publish({began + options_.ttl, {}});
+      return true;
+    }
+  }
+  throw unreachable{"the cluster responds too slowly for this --ttl"};
+}
+
+std::string held_lock::check_key(endpoints& to) const {
+  const auto found = to.ask({"GET", path_});
+  if (found.status == 404)
+    return "its key was deleted, or its lease has ended";
+  if (found.status != 200)
+    throw refused{found};
+  const auto same =
+      found.field("x-quorate-create-revision") == token_ && found.field("x-quorate-lease") == lease_;
+  return same ? "" : "another client has written its key";
+}
+
+void held_lock::keep_renewing() {
+  auto valid_until = standing_.valid_until;
+  const auto due = [&] { return valid_until - options_.ttl * 3 / 4; };
+  // Half of the TTL passes between a renewal becoming due and the program being stopped: time to try every
+  // node.
+  std::optional<endpoints> to;
+  for (auto pause = milliseconds{0}; !wait_readable({stopping_.descriptor()}, pause);) {
+    wait_readable({stopping_.descriptor(), key_changed_.descriptor()}, due() - boot_time());
+    try {
+      if (!to) {
+        to.emplace(settings_.nodes, std::min(options_.ttl / 2, milliseconds{settings_.timeout_ms}),
+                   settings_.who);
+        to->cancel_on(stopping_.descriptor());
+      }
+      key_changed_.clear();
+      const auto began = boot_time();
+      const auto renewing = began >= due();
+      if (renewing) {
+        const auto renewal = to->ask({"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless});
+        if (renewal.status == 404)
+          return publish({{}, "its lease was revoked or has expired"});
+        if (renewal.status != 200)
+          throw refused{renewal};
+      }
+      if (auto cause = check_key(*to); !cause.empty())
+        return publish({{}, std::move(cause)});
+      if (renewing)
+        publish({valid_until = began + options_.ttl, {}});
+      pause = milliseconds{0};
+    } catch (const std::exception&) {
+      // The lock stays valid until its deadline, so the next attempt may still save it.
+      key_changed_.set();
+      pause = lock_retry_pause;
+    }
+  }
+}
+
+void held_lock::keep_watching() {
+  for (auto pause = milliseconds{0}; !wait_readable({stopping_.descriptor()}, pause);) {
+    try {
+      auto from = settings_.cluster();
+      from.cancel_on(stopping_.descriptor());
+      // The key may have changed before the stream began.
+      auto first = true;
+      follow_events(
+          from, "/watch" + parameters({{"key", options_.name}}), [&] { first = true; },
+          [&](const std::string& data, std::string&) {
+            if (std::exchange(first, false) || !data.empty())
+              key_changed_.set();
+          });
+    } catch (const std::exception&) {
+      pause = lock_poll_interval;
+    }
+  }
+}
+
+void held_lock::publish(standing now) {
+  const std::lock_guard lock{mutex_};
+  standing_ = std::move(now);
+  updated_.set();
+}
+
+held_lock::standing held_lock::current() const {
+  const std::lock_guard lock{mutex_};
+  updated_.clear();
+  return standing_;
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The subcommands for leases, locks and elections.
+#include "runtime/cli/command.hpp"
+#include "runtime/cli/locks.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace quorate::cli {
+
+namespace {
+
+int run_lease_grant(const invocation& args) {
+  print_result(args.as_json(), args.send({"POST", "/leases", R"({"ttl_ms":)" + args.text("ttl") + "}"}),
+               "id");
+  return done;
+}
+
+int send_for_lease(const invocation& args, const std::string& method, const std::string& field) {
+  print_result(args.as_json(), args.send({method, "/leases/" + args.text("id")}), field);
+  return done;
+}
+
+int run_lease_list(const invocation& args) {
+  const auto response = args.send({"GET", "/leases"});
+  const auto page = parse_object(response.body);
+  table rows{{"LEASE", "LEFT MS", "GRANTED MS"}};
+  for (const auto& lease : list_of(page, "leases"))
+    rows.push_back({text_of(lease, "id"), text_of(lease, "ttl_ms"), text_of(lease, "granted_ms")});
+  print_listing(args.as_json(), response.body, rows);
+  return done;
+}
+
+int run_lock_or_election(const invocation& args, bool election) {
+  // Otherwise the program's options would be taken for ours.
+  if (args.has("program") && !args.has_separator)
+    throw std::invalid_argument{std::string{args.chosen->name} + " needs -- before the program"};
+  lock_options options{args.text("name"), election ? args.text("value") : "held",
+                       std::chrono::milliseconds{args.number("--ttl")}, args.list("program"), election};
+  if (args.has("--wait"))
+    options.wait = std::chrono::milliseconds{args.number("--wait")};
+  return hold_lock(args.settings(), options);
+}
+
+}  // namespace
+
+void add_lease_commands(command& root) {
+  const auto id = number_value("id", "Lease ID").required();
+  auto& lease = root.add("lease", "Grant, renew, revoke and list leases", "quorate lease list");
+  lease.add("grant", "Create a lease and print its ID", "quorate lease grant 30s",
+            {duration_value("ttl", "Time to live").required()}, run_lease_grant);
+  lease.add("keep-alive", "Renew a lease once and print its TTL in milliseconds",
+            "quorate lease keep-alive 4711", {id},
+            [](const invocation& args) { return send_for_lease(args, "PUT", "ttl_ms"); });
+  lease.add("revoke", "Revoke a lease and print the number of keys deleted", "quorate lease revoke 4711",
+            {id}, [](const invocation& args) { return send_for_lease(args, "DELETE", "deleted"); });
+  lease.add("ttl", "Print the remaining TTL of a lease in milliseconds", "quorate lease ttl 4711", {id},
+            [](const invocation& args) { return send_for_lease(args, "GET", "ttl_ms"); });
+  lease.add("list", "List all leases", "quorate lease list", {}, run_lease_list);
+
+  const auto name = text_value("name", "Key that the holder creates").required();
+  const auto program =
+      text_value("program", "Program and arguments, after --; gets QUORATE_FENCING_TOKEN").repeated();
+  const auto ttl = duration_value("--ttl", "Replace a failed holder after this time")
+                       .by_default("10000")
+                       .between(2'000, 86'400'000);
+  const auto wait =
+      duration_value("--wait", "Give up after this time, or at once with 0 (default: wait forever)")
+          .between(0, 31'536'000'000);
+  root.add("lock", "Run a program while holding a lock: lock NAME -- PROGRAM...",
+           "quorate lock backup -- ./backup.sh --full", {name, program.required(), ttl, wait},
+           [](const invocation& args) { return run_lock_or_election(args, false); });
+  root.add("elect", "Campaign in an election, and lead until stopped or until a program exits",
+           "quorate elect scheduler \"$HOSTNAME\" -- ./scheduler",
+           {name, text_value("value", "Value to publish while elected").required(), program, ttl, wait},
+           [](const invocation& args) { return run_lock_or_election(args, true); });
+}
+
+}  // namespace quorate::cli

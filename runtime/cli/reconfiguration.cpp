@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/reconfiguration.hpp"
+
+#include "runtime/cli/output.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <thread>
+
+namespace quorate::cli {
+
+namespace {
+
+using nlohmann::json;
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+constexpr milliseconds change_wait_default{600'000};
+constexpr milliseconds change_poll_interval{200};
+
+/// Returns the node's report on an accepted change, or nothing if it has restarted or does not respond.
+std::optional<json> report_on_change(endpoints& node, const std::string& id) {
+  try {
+    const auto response = node.ask({"GET", "/cluster/changes/" + percent_encoded(id)});
+    return response.status == 200 ? std::optional{parse_object(response.body)} : std::nullopt;
+  } catch (const unreachable&) {
+    return std::nullopt;
+  }
+}
+
+/// Returns what the request would have returned, had it waited.
+std::string completed_change(endpoints& node) {
+  const auto view = parse_object(ask(node, {"GET", "/cluster"}).body);
+  json result{{"status", "success"}, {"state", "closed"}, {"members", json::array()}};
+  for (const auto* name : {"epoch", "protocol"})
+    result[name] = view.at(name);
+  for (const auto& member : list_of(view, "members"))
+    result["members"].push_back(text_of(member, "name"));
+  return result.dump();
+}
+
+std::string step_text(const json& report) {
+  auto step = text_of(report, "state");
+  std::ranges::replace(step, '_', ' ');
+  const auto detail = text_of(report, report.contains("detail") ? "detail" : "message");
+  return detail.empty() ? step : step + ": " + detail;
+}
+
+}  // namespace
+
+std::string reconfigure(const invocation& args, request change) {
+  const auto settings = args.settings();
+  auto cluster = settings.cluster();
+  const auto began = steady_clock::now();
+  const auto wait = args.has("--wait") ? milliseconds{args.number("--wait")} : change_wait_default;
+  // A node that has just been started needs a moment to connect, but a mistyped name should fail soon.
+  const auto wait_for_node = args.has("--wait") ? wait : milliseconds{settings.timeout_ms};
+  // The node responds with 202 well before this client would give up on it.
+  const auto slice = std::clamp<std::uint64_t>(settings.timeout_ms / 2, 1, 2'500);
+  change.target += parameters({{"timeout_ms", std::to_string(slice)},
+                               {"expect", args.text("--expect")},
+                               {"force", args.has("--force") ? "true" : ""}});
+  // Repeating a change resumes it. That is also the only way to follow it on nodes that report no change ID.
+  change.repeat = repetition::harmless;
+  change.long_answer = true;
+
+  progress_line progress;
+  std::string step;
+  std::string id;
+  std::optional<endpoints> coordinator;
+  for (;; std::this_thread::sleep_for(change_poll_interval)) {
+    const auto report = coordinator ? report_on_change(*coordinator, id) : std::nullopt;
+    if (report && text_of(*report, "status") == "success")
+      return completed_change(*coordinator);
+    if (report && text_of(*report, "status") == "failed")
+      throw refused{reply{409, report->dump(), {}}};
+    if (report) {
+      step = step_text(*report);
+    } else {
+      coordinator.reset();
+      reply response;
+      try {
+        response = cluster.ask(change);
+      } catch (const unreachable& e) {
+        if (step.empty())
+          throw;
+        throw unanswered{"the change was accepted, but its result is unknown: " + std::string{e.what()}};
+      }
+      if (response.status == 200)
+        return response.body;
+      if (response.status == 202) {
+        const auto accepted = parse_object(response.body);
+        step = step_text(accepted);
+        id = text_of(accepted, "change");
+        if (!id.empty())
+          coordinator.emplace(cluster.current(), milliseconds{settings.timeout_ms}, settings.who);
+      } else if (!step.empty()) {
+        // This rejects the repetition; the original request may still be in progress.
+        throw unanswered{"the change was accepted, but its result is unknown: " +
+                         std::string{refused{response}.what()} + "; check quorate member list"};
+      } else if (error_code_of(response) == "not_following" && steady_clock::now() - began < wait_for_node) {
+        progress.show("waiting: " + std::string{refused{response}.what()});
+        continue;
+      } else {
+        throw refused{response};
+      }
+    }
+    const auto elapsed = steady_clock::now() - began;
+    if (elapsed >= wait)
+      throw unanswered{"the change continues (" + step + "); repeat the command to wait for it"};
+    progress.show(step + " (" + std::to_string(elapsed / std::chrono::seconds{1}) + " s)");
+  }
+}
+
+}  // namespace quorate::cli
