@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The help and the shell completion of `quorate`, and `quorate dev`."""
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from cli_support import QUORATE, Terminal, environment, is_running, quorate
+from cluster import wait_until
+
+
+def subcommands(*words):
+    """Yields each command below `words` with its help text."""
+    text = quorate(*words, "--help").stdout.decode()
+    yield words, text
+    for name in re.findall(r"^  ([a-z][\w-]*)", text.partition("Subcommands:\n")[2].partition("\n\n")[0],
+                           re.M):
+        yield from subcommands(*words, name)
+
+
+class Offline(unittest.TestCase):
+    def test_every_subcommand_has_an_example_and_a_test(self):
+        source = "".join(path.read_text() for path in Path(__file__).parent.glob("cli_*test.py"))
+        source = source.replace('cert("', '"cert", "')
+        for words, text in subcommands():
+            self.assertRegex(text, r"Example:\n  .*quorate " + " ".join(words))
+            self.assertIn(", ".join(f'"{word}"' for word in words), source)
+
+    def check_completion(self, complete):
+        self.assertEqual(complete("--timeout", "5", "member", ""),
+                         ["list", "add", "remove", "replace", "set"])
+        self.assertEqual(complete("dev", "--protocol", ""), ["mencius", "paxos", "raft"])
+        self.assertIn("snapshot", complete("--json", ""))
+        self.assertLessEqual({"--forget-old", "--dir", "--json"}, set(complete("cert", "authority", "--")))
+        self.assertEqual(complete("-K", ""), [])
+
+    def test_bash_completion(self):
+        script = quorate("completion").stdout.decode()
+        self.assertEqual(json.loads(quorate("--json", "completion", "bash").stdout)["script"], script)
+        call = 'COMP_WORDS=(quorate "$@"); COMP_CWORD=$#; _quorate; echo "${COMPREPLY[@]}"'
+        self.check_completion(lambda *words: subprocess.check_output(
+            ["bash", "-c", script + call, "bash", *words], text=True).split())
+
+    @unittest.skipUnless(shutil.which("zsh"), "zsh is not installed")
+    def test_zsh_completion(self):
+        # The builtins of the completion system work only inside a line editor.
+        stubs = 'compdef() { :; }; compset() { :; }; _files() { :; }\n'
+        stubs += 'compadd() { shift; print -r -- "$@"; }\n'
+        script = stubs + quorate("completion", "zsh").stdout.decode()
+        call = 'words=(quorate "$@"); CURRENT=$#words; _quorate'
+        self.check_completion(lambda *words: subprocess.check_output(
+            ["zsh", "-fc", script + call, "zsh", *words], text=True).split())
+
+
+class Dev(unittest.TestCase):
+    def start(self, *options):
+        process = subprocess.Popen([QUORATE, "--json", "dev", *options], stdout=subprocess.PIPE,
+                                   stderr=subprocess.DEVNULL, env=environment())
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process, json.loads(process.stdout.readline())
+
+    def test_three_nodes_run_until_ctrl_c(self):
+        with Terminal("dev") as terminal:
+            terminal.type_after(b"Ctrl-C", b"")
+            screen = terminal.screen.decode()
+            nodes = [int(pid) for pid in re.findall(r"pid (\d+)", screen)]
+            self.assertEqual(len(nodes), 3)
+            os.kill(nodes[0], signal.SIGKILL)
+            terminal.type_after(b"n1 has exited", b"")
+            endpoints = re.search(r"export QUORATE_ENDPOINTS=(\S+)", screen)[1]
+            self.assertEqual(quorate("put", "k", "v", "--timeout=60s", QUORATE_ENDPOINTS=endpoints).stdout,
+                             b"2\n")
+            terminal.type_after(b"", b"\x03")
+            self.assertEqual(terminal.finish(), 0)
+        self.assertFalse(any(map(is_running, nodes)))
+        self.assertFalse(Path(re.search(r"Data and logs: (\S+)", screen)[1]).exists())
+
+    def test_data_can_be_kept_and_no_node_survives_a_kill(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        kept = f"--dir={folder}/kept"
+        for options, expected in ((["--nodes=1", "--tls"], b"1\n"), ([], b"2\n")):
+            process, cluster = self.start(kept, *options)
+            self.assertEqual(quorate("incr", "n", "--timeout=60s", QUORATE_ENDPOINTS=cluster["endpoints"],
+                                     QUORATE_CURL_CONF=cluster["curl_config"]).stdout, expected)
+            self.assertIn(b"in use", quorate("dev", kept).stderr)
+            self.assertIn(b"not available",
+                          quorate("dev", "--port", cluster["endpoints"].split(":")[2]).stderr)
+            process.kill()
+            process.wait()
+            wait_until("the node to end", lambda: not is_running(cluster["nodes"][0]["pid"]))
+        self.assertIn(b"not empty", quorate("dev", f"--dir={folder}").stderr)
