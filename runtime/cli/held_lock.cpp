@@ -17,6 +17,8 @@ using std::chrono::milliseconds;
 /// How often a waiting client reads the key if the watch reports nothing.
 constexpr milliseconds lock_poll_interval{1'000};
 constexpr milliseconds lock_retry_pause{100};
+/// Other programs may release a lock by deleting its key, and keep their lease.
+constexpr milliseconds predecessor_wait_max{10'000};
 
 }  // namespace
 
@@ -91,7 +93,14 @@ bool held_lock::try_to_take(endpoints& to) {
   // The key can be this client's already, after a write whose outcome was unknown or whose response was slow.
   for (auto attempts = 0; attempts < 3; ++attempts) {
     const auto found = send({"GET", path_}, {200, 404});
-    if (found.status == 200 && (lease_.empty() || found.field("x-quorate-lease") != lease_))
+    if (found.status == 200 && (lease_.empty() || found.field("x-quorate-lease") != lease_)) {
+      predecessor_lease_ = found.field("x-quorate-lease");
+      predecessor_seen_ = boot_time();
+      return false;
+    }
+    // If only the key was deleted, its holder is still stopping its program, and revokes the lease afterwards.
+    if (!predecessor_lease_.empty() && boot_time() - predecessor_seen_ < predecessor_wait_max &&
+        to.ask({"GET", "/leases/" + percent_encoded(predecessor_lease_)}).status == 200)
       return false;
     const auto began = boot_time();
     const auto renewed =

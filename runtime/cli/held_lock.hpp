@@ -55,6 +55,8 @@ private:
   std::string path_;
   std::string lease_;
   std::string token_;
+  std::string predecessor_lease_;  ///< of the holder that this client has last seen
+  std::chrono::milliseconds predecessor_seen_{0};
   wakeup key_changed_;
   wakeup updated_;
   wakeup stopping_;

@@ -10,7 +10,7 @@ import time
 import unittest
 
 from cli_support import QUORATE, Terminal, environment, error, quorate, response, scripted_server, sign_again
-from cluster import TIMEOUT_SECONDS, Cluster, wait_until
+from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, wait_until
 
 WRITTEN = response(200, {"revision": 7})
 STREAM = b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
@@ -149,6 +149,7 @@ class WithNode(Case):
             self.assert_ends(at(address, "snapshot", "save", folder / "link"), 0)
         self.assertEqual((folder / "b").read_bytes(), self.snapshot)
 
+    @unittest.skipUnless(FULL_RUN, "outlasts a timeout")
     def test_a_backup_may_take_longer_than_the_timeout(self):
         whole = response(200, self.snapshot)
 
@@ -237,6 +238,7 @@ class WithScriptedServer(Case):
 
 
 class WithCluster(Case):
+    @unittest.skipUnless(FULL_RUN, "restarts nodes")
     def test_a_watch_fails_over_from_a_killed_node(self):
         with Cluster(tls=False) as cluster:
             first, second, third = cluster.start()

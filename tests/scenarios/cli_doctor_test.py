@@ -98,6 +98,7 @@ class Doctor(unittest.TestCase):
             first.kill()
             self.expect(cluster, [("unreachable", first.address), ("certificate", "")], only_first)
 
+    @unittest.skipUnless(FULL_RUN, "waits for a repair")
     def test_diverged_state(self):
         with Cluster() as cluster:
             first, second, third = cluster.start()
@@ -110,10 +111,9 @@ class Doctor(unittest.TestCase):
             second.start()
             self.expect(cluster,
                         [("diverged", "n1"), ("diverged", "n2"), ("unreachable", "n3"), ("tolerance", "")])
-            if FULL_RUN:
-                third.start()
-                wait_until("the repair", lambda: self.expect(cluster, [])["warnings"])
-                self.assertEqual(self.expect(cluster, [])["warnings"][0]["check"], "diverged")
+            third.start()
+            wait_until("the repair", lambda: self.expect(cluster, [])["warnings"])
+            self.assertEqual(self.expect(cluster, [])["warnings"][0]["check"], "diverged")
 
     @unittest.skipUnless(FULL_RUN, "copies the node's program")
     def test_mixed_versions_and_a_lost_disk(self):

@@ -86,6 +86,15 @@ class Locks(unittest.TestCase):
             self.assertIn(cause, self.cluster.log(name))
             self.assertFalse(any(map(is_running, processes)))
 
+    def test_a_waiting_contender_lets_the_holder_of_a_deleted_key_stop(self):
+        _, processes, _, _ = self.hold("taken", "1h")
+        with Terminal("--timeout=60s", "lock", "taken", "--ttl=5m", "--", "sh", "-c", SUCCESSOR, "sh",
+                      *processes, **self.cluster.client_environment()) as contender:
+            contender.type_after(b"waiting for the holder", b"")
+            self.nodes[0].ok("DELETE", "/kv/taken?wait=true")
+            self.assertEqual(contender.finish(), 0)
+        self.assertRegex(contender.screen, rb"\x1b\[K\d+\r\n$")
+
     def test_a_leader_notices_that_its_key_is_deleted(self):
         leader = self.cluster.spawn("leader", QUORATE, "--timeout=60s", "elect", "e", "me", "--ttl=1h",
                                     **self.cluster.client_environment())
@@ -102,6 +111,7 @@ class Locks(unittest.TestCase):
         holders["frozen"][0].send_signal(signal.SIGCONT)
         self.assertEqual(holders["frozen"][0].wait(TIMEOUT_SECONDS), 1)
 
+    @unittest.skipUnless(FULL_RUN, "waits for a TTL and a restart")
     def test_the_program_of_a_holder_that_is_cut_off_ends_before_the_next_begins(self):
         holder, processes, _, token = self.hold("cut", "3s", QUORATE_ENDPOINTS=self.nodes[2].address)
         self.nodes[2].kill()

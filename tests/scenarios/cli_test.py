@@ -93,11 +93,12 @@ class Subcommands(unittest.TestCase):
         [[outcome]] = self.plain("txn", '{"compare":[{"key":"p/0/0","is":"=","version":0}]}', code=1)
         self.assertFalse(json.loads(outcome)["succeeded"])
         # A page has at most 1 MiB, so these take several.
-        for batch in range(3):
+        long_batches = 3 if FULL_RUN else 0
+        for batch in range(long_batches):
             puts = [{"put": {"key": f"p/long/{batch}/{n}/" + "é" * 2000, "value": ""}} for n in range(120)]
             self.json("txn", "-", stdin=json.dumps({"success": puts}, ensure_ascii=False).encode())
         self.number("put", "p0", "stays")
-        self.assertEqual(self.number("del", "--prefix", "p/"), (batches + 3) * 120)
+        self.assertEqual(self.number("del", "--prefix", "p/"), (batches + long_batches) * 120)
         self.assertEqual(self.json("del", "--prefix", "p/", code=3), {"deleted": 0})
         self.assertEqual(self.plain("scan", "p"), [["p0", "stays"]])
 
