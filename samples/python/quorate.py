@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A client of Quorate in one file, with nothing but Python's standard library.
+"""A Quorate client in one file that needs only the standard library.
 
     cluster = Cluster("127.0.0.1:8101", "127.0.0.1:8102")
     cluster.append("k", {"any": "JSON"})          # the entry's index
@@ -8,182 +8,706 @@
     cluster.get("greeting")                       # b"hello", or None
     for entry in cluster.log(): ...               # (index, key, value)
     for revision, events in cluster.watch("conf/"): ...
+    with cluster.lock("nightly") as lock: ...     # lock.held, lock.token
 
-Any node answers. What one node has refused, or may have lost, is asked of the next one, until `patience` is over: writes go under an
-idempotency key, so that none is executed twice.
+A request that fails at one node is retried at the next. Writes carry an idempotency key, so none is executed
+twice.
 """
+from __future__ import annotations
+
+import argparse
 import base64
+import contextlib
+import copy
 import http.client
+import ipaddress
 import json
+import logging
 import os
+import re
+import select
+import signal
 import ssl
+import sys
+import threading
 import time
 import urllib.parse
 import uuid
+from collections.abc import Callable, Generator, Iterator, Mapping
+from typing import Any
+
+__all__ = ["Cluster", "Lock", "LockLost", "Refused", "UnknownOutcome", "Unreachable"]
+__version__ = "0.2.0"
+
+_log = logging.getLogger("quorate")
+_FROM_ENVIRONMENT: Any = object()
+_STREAM_SILENCE_SECONDS = 20  # A node writes to an idle stream at least every 15 s.
+_LOCK_CHECK_SECONDS = 0.25
+_LOCK_RETRY_SECONDS = 0.1
+_LEASE_MARGIN = 0.2  # The fraction of the TTL that a holder has left to stop its work.
+# Stream errors that another node would repeat, with their HTTP status.
+_FINAL_STREAM_ERRORS = {"invalid_command": 400, "unauthenticated": 401, "forbidden": 403, "compacted": 410,
+                        "future_revision": 416}
+# The cluster stores these results under the idempotency key, so they also hold for earlier attempts.
+_STORED_ERRORS = {"invalid_command", "no_such_key", "no_such_lease", "lease_exists", "compacted",
+                  "precondition_failed", "future_revision", "idempotency_mismatch"}
 
 
 class Refused(Exception):
-    """The cluster has said no; `status` and `error` say how."""
+    """The request was rejected and not executed. `status` is the HTTP status and `error` the error code."""
 
-    def __init__(self, status, answer):
+    def __init__(self, status: int, answer: Mapping[str, Any]) -> None:
         self.status, self.error = status, answer.get("error", "")
         super().__init__(answer.get("message", str(status)))
 
 
 class Unreachable(Exception):
-    """Nobody has answered in time. A write may have been executed, or may still be."""
+    """No node served the request in time. It was not executed, unless this is an `UnknownOutcome`."""
+
+
+class UnknownOutcome(Unreachable):
+    """The write may have been executed, or may be later."""
+
+
+class LockLost(Exception):
+    """The lock was lost, so another client may hold it."""
+
+
+def _read_text(path: str) -> str:
+    """Reads a text file with any line ends, in UTF-8 or, after a byte order mark, UTF-16."""
+    try:
+        with open(path, "rb") as file:
+            content = file.read()
+    except OSError as error:
+        raise type(error)(f"{path} cannot be read: {error.strerror}") from None
+    utf16 = content[:2] in (b"\xff\xfe", b"\xfe\xff")
+    return content.decode("utf-16" if utf16 else "utf-8-sig", "replace")
+
+
+def _unquote(text: str) -> str:
+    """Removes quotes or a trailing comment."""
+    if match := re.match(r'"((?:\\.|[^"\\])*)"', text):
+        escapes = {"t": "\t", "n": "\n", "r": "\r", "v": "\v"}
+        return re.sub(r"\\(.)", lambda escape: escapes.get(escape[1], escape[1]), match[1])
+    if match := re.match(r"'([^']*)'", text):
+        return match[1]
+    return re.split(r"\s#", text)[0].strip()
+
+
+def _read_curl_config(path: str) -> dict[str, str]:
+    """Returns the options of a curl config file by their long names."""
+    options = {}
+    for line in _read_text(path).splitlines():
+        if line.startswith("-----BEGIN"):
+            raise ValueError(f"{path} is a PEM file, not a curl config file such as certs/curl.conf")
+        if match := re.match(r"\s*-{0,2}([\w-]+)[\s=:]+(\S.*)", line):
+            name = {"E": "cert", "u": "user", "H": "header"}.get(match[1], match[1])
+            value = _unquote(match[2])
+            if name == "header" and re.match(r"(?i)authorization:\s*bearer\s", value):
+                name, value = "oauth2-bearer", value.split()[-1]
+            if name in ("cacert", "cert", "key"):
+                value = os.path.expanduser(value)
+                beside = os.path.join(os.path.dirname(path), value)
+                value = beside if not os.path.exists(value) and os.path.exists(beside) else value
+            options[name] = value
+    return options
+
+
+def _read_token(path: str) -> str:
+    for line in _read_text(path).splitlines():
+        if line.strip() and not line.strip().startswith("#"):
+            return re.sub(r"(?i)^bearer\s+", "", _unquote(line.strip()))
+    raise ValueError(f"{path} contains no token")
+
+
+def _read_identity(identity: str, with_token: bool) -> dict[str, str]:
+    """Returns the equivalent curl options."""
+    if not any(os.path.exists(identity + extension) for extension in (".pem", ".token")):
+        identity = re.sub(r"\.(pem|key|token|)$", "", identity)
+    options = {"cacert": os.path.join(os.path.dirname(identity), "ca.pem")}
+    if with_token:
+        return options
+    if os.path.exists(identity + ".token") and not os.path.exists(identity + ".pem"):
+        return {**options, "oauth2-bearer": _read_token(identity + ".token")}
+    return {**options, "cert": identity + ".pem", "key": identity + ".key"}
+
+
+def _tls_context(ca: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
+    for path in filter(None, (ca, certificate, key)):
+        _read_text(path)  # The ssl module does not say which file is missing.
+    try:
+        context = ssl.create_default_context(cafile=ca)
+    except ssl.SSLError as error:
+        raise ValueError(f"{ca} contains no CA certificate in PEM format: {error.reason}") from None
+    # The CA file may hold an intermediate CA, which OpenSSL's X509_V_FLAG_PARTIAL_CHAIN allows.
+    context.verify_flags |= getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)
+    if certificate:
+        try:
+            # The empty password prevents a prompt.
+            context.load_cert_chain(certificate, key, password="")
+        except ssl.SSLError as error:
+            raise ValueError(f"{certificate} and {key or certificate} are not a certificate and its "
+                             f"unencrypted key in PEM format: {error.reason or error}") from None
+    return context
+
+
+def _split_endpoint(text: str) -> tuple[str, str, int]:
+    """Returns the scheme, which may be empty, the host and the port."""
+    with contextlib.suppress(ValueError):
+        url = urllib.parse.urlsplit(text if "://" in text else "//" + text)
+        port = {"http": 80, "https": 443}.get(url.scheme) if url.port is None else url.port
+        extra = url.path.strip("/") or url.query or url.fragment or "@" in url.netloc
+        if url.scheme in ("", "http", "https") and url.hostname and port and not extra:
+            return url.scheme, url.hostname, port
+    with contextlib.suppress(ValueError):
+        host, _, digits = text.rpartition(":")
+        if 0 < int(digits) < 65536:
+            return "", str(ipaddress.IPv6Address(host)), int(digits)
+    raise ValueError(f"{text!r} is not a valid endpoint: use host:port or https://host:port")
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return host == "localhost" or ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
+def _error_in(status: int, content: bytes) -> dict[str, Any]:
+    """Returns a node's error object, or a substitute without "error" for a proxy's response."""
+    with contextlib.suppress(ValueError):
+        error = json.loads(content)
+        if isinstance(error, dict) and isinstance(error.get("error"), str) and "message" in error:
+            if error["error"] == "tls_required":
+                error["message"] += " Set QUORATE_CURL_CONF or QUORATE_IDENTITY."
+            return error
+    return {"message": f"HTTP status {status} {http.client.responses.get(status, '')}".strip()}
+
+
+def _tls_rejection(error: Exception) -> str | None:
+    """Explains a failed TLS handshake, which a retry would not fix. Returns None for other errors."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"the node's TLS certificate is not accepted: {error.verify_message}"
+    reason = (error.reason or "") if isinstance(error, ssl.SSLError) else ""
+    if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
+        return "the node rejected the client's TLS certificate: " + reason.lower().replace("_", " ")
+    if reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return "this port does not use TLS"
+    return None
+
+
+def _server_sent_events(response: http.client.HTTPResponse) -> Iterator[dict[str, str]]:
+    """Yields the fields of each complete event. A keep-alive comment has none."""
+    event: dict[str, str] = {}
+    for line in response:
+        name, _, value = line.decode(errors="replace").rstrip("\r\n").partition(":")
+        if name:
+            event[name] = event.get(name, "") + value.strip()
+        elif line in (b"\n", b"\r\n"):
+            yield event
+            event = {}
 
 
 class Cluster:
-    def __init__(self, *nodes, patience=10.0, timeout=2.0, identity=os.environ.get("QUORATE_IDENTITY"), token=None):
-        """identity="certs/alice": alice.pem and alice.key, with ca.pem beside them. token="qt_...": speaks for a user."""
-        self.nodes, self.patience, self.timeout = list(nodes), patience, timeout
-        self.token, self.tls = token, None
-        if identity:
-            self.tls = ssl.create_default_context(cafile=os.path.join(os.path.dirname(identity), "ca.pem"))
-            if not token:
-                self.tls.load_cert_chain(identity + ".pem", identity + ".key")
-        self.at = 0  # the node that has answered last
-        self.open = None
+    """A connection to a cluster, for use by one thread at a time. Watches and locks have their own."""
 
-    def _connection(self, timeout):
-        host, _, port = self.nodes[self.at].rpartition(":")
-        if self.tls:
-            return http.client.HTTPSConnection(host, int(port), timeout=timeout, context=self.tls)
-        return http.client.HTTPConnection(host, int(port), timeout=timeout)
+    def __init__(self, *nodes: str, patience: float = 10.0, timeout: float = 2.0,
+                 identity: str | None = _FROM_ENVIRONMENT, token: str | None = None,
+                 config: str | None = None, token_file: str | None = None) -> None:
+        """Raises ValueError or OSError if a setting or file is unusable. Connects on first use.
 
-    def ask(self, method, path, body=None, fields={}):
-        """One request, of as many nodes as it takes. Returns status, fields and body of an answer that is final."""
-        fields = dict(fields)
-        if self.token:
-            fields["Authorization"] = "Bearer " + self.token
-        if method != "GET":
-            fields.setdefault("Idempotency-Key", str(uuid.uuid4()))
-        end = time.monotonic() + self.patience
-        why = "no node was contacted"
-        while time.monotonic() < end:
-            try:
-                self.open = self.open or self._connection(self.timeout + 1)
-                where = path + ("&" if "?" in path else "?") + f"timeout_ms={int(self.timeout * 1000)}"
-                self.open.request(method, where, body, fields)
-                answer = self.open.getresponse()
-                content = answer.read()
-                # 429 and 503: not executed. 504: nobody knows, and the idempotency key makes it safe to ask again.
-                if answer.status not in (429, 503, 504):
-                    return answer.status, answer.headers, content
-                why = json.loads(content).get("message", "")
-            except (OSError, http.client.HTTPException) as e:
-                why = str(e) or type(e).__name__
-            self._next()
-            time.sleep(0.02)
-        raise Unreachable(why)
+        nodes: HTTP endpoints as URLs or host:port. Default: QUORATE_ENDPOINTS, or 127.0.0.1:8101.
+        patience: Seconds after which a request is no longer retried.
+        timeout: Seconds that one node gets for a request.
+        config: A curl config file. Default: QUORATE_CURL_CONF.
+        identity: "certs/alice" means alice.pem and alice.key, or alice.token, and ca.pem in that folder.
+            Default: QUORATE_IDENTITY. None ignores all credentials in the environment.
+        token, token_file: A token to use instead of a certificate. Default: QUORATE_TOKEN_FILE.
+        """
+        listed = ",".join(nodes) or os.environ.get("QUORATE_ENDPOINTS") or "127.0.0.1:8101"
+        self.nodes = listed.replace(",", " ").split() or [listed]
+        self.patience, self.timeout = patience, timeout
+        self.at = 0  # The index of the node to try first.
+        self.open: http.client.HTTPConnection | None = None
+        self._streamed = False  # Whether a node has accepted this copy's watch.
 
-    def _next(self):
+        if identity is _FROM_ENVIRONMENT:
+            identity = None if config else os.environ.get("QUORATE_IDENTITY")
+            # The shell's other variables must not turn a program with an identity into another user.
+            if not identity:
+                config = config or os.environ.get("QUORATE_CURL_CONF")
+                token_file = token_file or os.environ.get("QUORATE_TOKEN_FILE")
+        options = _read_curl_config(config) if config else {}
+        if identity and not config:
+            options = _read_identity(identity, with_token=bool(token or token_file))
+        self.token = token or (_read_token(token_file) if token_file else options.get("oauth2-bearer"))
+        if self.token and not re.fullmatch(r"\s*[!-~]+\s*", self.token):
+            raise ValueError("the token contains spaces or characters that are not ASCII")
+        self._password = options.get("user")
+        certificate = None if self.token else options.get("cert")
+
+        endpoints = [_split_endpoint(node) for node in self.nodes]
+        self._tls_by_default = bool(options.get("cacert") or certificate)
+        self.tls = None
+        if self._tls_by_default or any(scheme == "https" for scheme, _, _ in endpoints):
+            key = options.get("key") if certificate else None
+            self.tls = _tls_context(options.get("cacert"), certificate, key)
+        for scheme, host, _ in endpoints:
+            if (self.token or self._password) and not self._uses_tls(scheme) and not _is_loopback(host):
+                raise ValueError(f"refusing to send a password or token to {host} without TLS: "
+                                 "use an https:// endpoint and the cluster's CA")
+
+    def close(self) -> None:
+        """Closes the connection. The next request opens a new one."""
         if self.open:
             self.open.close()
-        self.open, self.at = None, (self.at + 1) % len(self.nodes)
+        self.open = None
 
-    def _json(self, method, path, body=None, fields={}):
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _copy(self) -> Cluster:
+        other = copy.copy(self)
+        other.open = None
+        return other
+
+    def _uses_tls(self, scheme: str) -> bool:
+        return scheme == "https" if scheme else self._tls_by_default
+
+    def _next(self) -> None:
+        self.close()
+        self.at = (self.at + 1) % len(self.nodes)
+
+    def _connect(self) -> http.client.HTTPConnection:
+        if self.open and self.open.sock:
+            # An idle connection is readable if the node has closed it. A write on it would be in doubt.
+            poll = select.poll() if hasattr(select, "poll") else None
+            if poll:
+                poll.register(self.open.sock, select.POLLIN)
+            if not (poll.poll(0) if poll else select.select([self.open.sock], [], [], 0)[0]):
+                return self.open
+        self.close()
+        scheme, host, port = _split_endpoint(self.nodes[self.at])
+        # The node reports its own timeout first.
+        seconds = self.timeout + min(self.timeout, 1)
+        if self._uses_tls(scheme):
+            self.open = http.client.HTTPSConnection(host, port, timeout=seconds, context=self.tls)
+        else:
+            self.open = http.client.HTTPConnection(host, port, timeout=seconds)
+        self.open.connect()
+        return self.open
+
+    def _send(self, connection: http.client.HTTPConnection, method: str, path: str, body: bytes | None,
+              fields: Mapping[str, str]) -> http.client.HTTPResponse:
+        headers = dict(fields)
+        if self.token:
+            headers["Authorization"] = "Bearer " + self.token.strip()
+        elif self._password:
+            headers["Authorization"] = "Basic " + base64.b64encode(self._password.encode()).decode()
+        # A node that rejects a request early closes the connection, and its response says why.
+        with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
+            connection.request(method, path, body, headers)
+        return connection.getresponse()
+
+    def ask(self, method: str, path: str, body: bytes | str | None = None,
+            fields: Mapping[str, str] = {}) -> tuple[int, http.client.HTTPMessage, bytes]:
+        """Sends a request to one node after another. Returns the final status, headers and body."""
+        writes = method not in ("GET", "HEAD", "OPTIONS")
+        if writes:
+            fields = {"Idempotency-Key": str(uuid.uuid4()), **fields}
+        path += ("&" if "?" in path else "?") + f"timeout_ms={min(max(int(self.timeout * 1000), 1), 60_000)}"
+        payload = body.encode() if isinstance(body, str) else body
+        deadline = time.monotonic() + self.patience
+        reasons: dict[str, str] = {}
+        rejected_by: set[str] = set()
+        in_doubt = False
+        while True:
+            node, sent = self.nodes[self.at], False
+            try:
+                connection = self._connect()
+                sent = True
+                response = self._send(connection, method, path, payload, fields)
+                status, content = response.status, response.read()
+            except (OSError, http.client.HTTPException) as failure:
+                rejection = _tls_rejection(failure)
+                reasons[node] = rejection or f"{type(failure).__name__}: {failure}"
+                if rejection:
+                    rejected_by.add(node)
+                in_doubt = in_doubt or (writes and sent and not rejection)
+            except BaseException:
+                self.close()  # The response would be mistaken for that of the next request.
+                raise
+            else:
+                error = _error_in(status, content) if status >= 300 else {}
+                reasons[node] = error.get("message", "")
+                if status not in (429, 500, 502, 503, 504):
+                    if not (in_doubt and error) or error.get("error") in _STORED_ERRORS:
+                        return status, response.headers, content
+                    break  # This attempt was rejected, but an earlier one may have been executed.
+                # Only a node can promise that a request was not executed; a proxy cannot.
+                in_doubt = in_doubt or (writes and status != 429 and not (status == 503 and "error" in error))
+            self._next()
+            if time.monotonic() >= deadline or rejected_by.issuperset(self.nodes):
+                break
+            time.sleep(0.02)
+        details = "; ".join(f"{node}: {reason}" for node, reason in reasons.items())
+        if in_doubt:
+            raise UnknownOutcome(f"the request may have been executed, or may be later; {details}")
+        raise Unreachable(f"no node served the request; {details}")
+
+    def _json(self, method: str, path: str, body: bytes | str | None = None,
+              fields: Mapping[str, str] = {}) -> Any:
         status, _, content = self.ask(method, path, body, fields)
-        answer = json.loads(content)
-        if status != 200:
-            raise Refused(status, answer)
-        return answer
+        if status >= 300:
+            raise Refused(status, _error_in(status, content))
+        try:
+            return json.loads(content)
+        except ValueError:
+            kind = Unreachable if method == "GET" else UnknownOutcome
+            raise kind(f"{self.nodes[self.at]} did not respond with JSON; is it a Quorate node?") from None
 
-    def append(self, key, value):
-        return self._json("POST", "/append_log", json.dumps({"key": key, "value": value}))["index"]
+    def append(self, key: str, value: Any) -> int:
+        """Appends a JSON value to the log and returns its index."""
+        return int(self._json("POST", "/append_log", json.dumps({"key": key, "value": value}))["index"])
 
-    def log(self, start=None):
-        """All entries that there are now."""
+    def log(self, start: int | None = None) -> Iterator[tuple[int, str, Any]]:
+        """Yields the index, key and value of each entry, up to the current end."""
         while True:
             page = self._json("GET", "/log?limit=1000" + ("" if start is None else f"&from={start}"))
-            for e in page["entries"]:
-                yield e["index"], e["key"], e["value"]
+            for entry in page["entries"]:
+                yield entry["index"], self._text(entry, "key"), self._text(entry, "value")
             start = page["next"]
             if start >= page["end"]:
                 return
 
     @staticmethod
-    def _text(entry, name):
-        """Bytes that are no text come as such."""
+    def _text(entry: Mapping[str, Any], name: str) -> Any:
+        """Returns a field, as bytes if it is not UTF-8."""
         return entry[name] if name in entry else base64.b64decode(entry.get(name + "_base64", ""))
 
     @staticmethod
-    def _path(key):
+    def _path(key: str | bytes) -> str:
         return "/kv/" + urllib.parse.quote(key, safe="")
 
-    def put(self, key, value, content_type="application/octet-stream", revision=None):
-        """With `revision`: only where that was its last change, and 0 means that it is not there; else Refused, status 412."""
+    def put(self, key: str | bytes, value: bytes | str, content_type: str = "application/octet-stream",
+            revision: int | None = None) -> int:
+        """Sets a key and returns the new revision.
+
+        With `revision`, raises Refused (412) unless the key last changed then; 0 means that it is absent.
+        """
         fields = {"Content-Type": content_type}
         if revision is not None:
             fields.update({"If-Match": f'"{revision}"'} if revision else {"If-None-Match": "*"})
-        return self._json("PUT", self._path(key), value, fields)["revision"]
+        return int(self._json("PUT", self._path(key), value, fields)["revision"])
 
-    def get(self, key):
+    def get(self, key: str | bytes) -> bytes | None:
+        """Returns the value, or None if the key does not exist."""
         status, _, content = self.ask("GET", self._path(key))
-        if status not in (200, 404):
-            raise Refused(status, json.loads(content))
-        return content if status == 200 else None
+        if status == 200:
+            return content
+        error = _error_in(status, content)
+        if error.get("error") != "no_such_key":
+            raise Refused(status, error)
+        return None
 
-    def delete(self, key):
-        return self._json("DELETE", self._path(key))["deleted"]
+    def delete(self, key: str | bytes) -> int:
+        """Returns the number of keys deleted."""
+        return int(self._json("DELETE", self._path(key))["deleted"])
 
-    def keys(self, prefix=""):
-        """Pairs of key and value at one moment, in order."""
+    def txn(self, transaction: Mapping[str, Any]) -> Any:
+        """Runs a transaction in the format of POST /txn and returns the response."""
+        return self._json("POST", "/txn", json.dumps(transaction))
+
+    def keys(self, prefix: str | bytes = "") -> Iterator[tuple[str | bytes, str | bytes]]:
+        """Yields the keys and values of one revision, in order."""
         after = ""
         while after is not None:
             query = {"prefix": prefix, "limit": 1000, **({"after": after} if after else {})}
-            page = self._json("GET", "/kv?" + urllib.parse.urlencode(query))
-            for e in page["entries"]:
-                yield self._text(e, "key"), self._text(e, "value")
+            page = self._json("GET", "/kv?" + urllib.parse.urlencode(query, quote_via=urllib.parse.quote))
+            for entry in page["entries"]:
+                yield self._text(entry, "key"), self._text(entry, "value")
             after = page.get("next")
 
-    def watch(self, prefix="", start=None):
-        """(revision, events) as they happen, each revision once, whichever node is lost. Does not end."""
-        last = None if start is None else start - 1
+    def watch(self, prefix: str | bytes = "", start: int | None = None) -> Iterator[tuple[int, list[Any]]]:
+        """Yields (revision, events) for each change from revision `start` on, by default from this call on.
+
+        Each event comes once and in order, across node failures; a very large revision comes in several
+        parts. An outage is logged and waited out. Raises Refused if access is denied or the history is
+        compacted, and Unreachable if no node serves the watch in the first place.
+        """
+        encoded = urllib.parse.quote(prefix, safe="")
+        own = self._copy()
+        if start is None:
+            with own:
+                start = own._json("GET", f"/kv?prefix={encoded}&limit=1&keys_only=true")["revision"] + 1
+        return own._follow(f"/watch?prefix={encoded}", max(start, 1))
+
+    def _follow(self, path: str, start: int) -> Iterator[tuple[int, list[Any]]]:
+        delivered = (0, 0)  # A revision, and the number of its events that were yielded.
+        served_at, warned = time.monotonic(), False
         while True:
-            query = {"prefix": prefix, **({"from": last + 1} if last is not None else {})}
+            node, reason = self.nodes[self.at], "the stream ended"
+            received = (0, 0)  # Likewise for this stream, which repeats a partly yielded revision.
             try:
-                stream = self._connection(20)  # a comment comes every 15 s
-                stream.request("GET", "/watch?" + urllib.parse.urlencode(query))
-                answer = stream.getresponse()
-                if answer.status in range(400, 500) and answer.status != 429:
-                    raise Refused(answer.status, json.loads(answer.read()))
-                error, seen = False, last
-                for line in answer:
-                    line = line.decode().rstrip("\r\n")
-                    if line.startswith("id: "):
-                        seen = int(line[4:])
-                    if not line:  # only now the event is whole
-                        last = seen
-                    error = error or line == "event: error"
-                    if line.startswith("data: "):
-                        data = json.loads(line[6:])
-                        if error and data.get("error") == "compacted":
-                            raise Refused(410, data)
-                        if error:
-                            break
-                        last = seen
-                        yield data["revision"], data["events"]
-            except (OSError, http.client.HTTPException):
-                pass
+                with contextlib.closing(self._stream(f"{path}&from={start}")) as events:
+                    for event in events:
+                        data = json.loads(event.get("data", "{}"))
+                        if event.get("event") == "error":
+                            if data.get("error") in _FINAL_STREAM_ERRORS:
+                                raise Refused(_FINAL_STREAM_ERRORS[data["error"]], data)
+                            raise Unreachable(data.get("message"))
+                        if data.get("events"):
+                            revision = data["revision"]
+                            before = received[1] if received[0] == revision else 0
+                            skipped = delivered[1] - before if delivered[0] == revision else 0
+                            received = (revision, before + len(data["events"]))
+                            if received > delivered:
+                                delivered = received
+                                yield revision, data["events"][skipped:]
+                        start = max(start, int(event.get("id") or 0) + 1)
+                        served_at, warned = time.monotonic(), False
+            except (OSError, ValueError, http.client.HTTPException, Unreachable) as failure:
+                reason = _tls_rejection(failure) or str(failure) or type(failure).__name__
             self._next()
+            if time.monotonic() - served_at > self.patience and not warned:
+                if not self._streamed:
+                    raise Unreachable(f"no node served the watch; {node}: {reason}")
+                _log.warning("quorate: the watch is interrupted and keeps trying; %s: %s", node, reason)
+                warned = True
             time.sleep(0.05)
+
+    def _stream(self, path: str) -> Generator[dict[str, str], None, None]:
+        connection = self._connect()
+        socket = connection.sock
+        with self, self._send(connection, "GET", path, None, {}) as response:
+            if response.status != 200:
+                error = _error_in(response.status, response.read())
+                if response.status < 500 and response.status not in (408, 429):
+                    raise Refused(response.status, error)
+                raise Unreachable(error["message"])
+            self._streamed = True
+            socket.settimeout(_STREAM_SILENCE_SECONDS)
+            yield from _server_sent_events(response)
+
+    def lock(self, name: str, ttl: float = 10.0, timeout: float | None = None,
+             on_lost: Callable[[str], object] | None = None) -> Lock:
+        """Waits for the lock `name` and returns it. See `elect` for the arguments."""
+        return self.elect(name, "held", ttl, timeout, on_lost)
+
+    def elect(self, name: str, value: bytes | str, ttl: float = 10.0, timeout: float | None = None,
+              on_lost: Callable[[str], object] | None = None) -> Lock:
+        """Waits to become the leader and publishes `value`, which others read with `get(name)`.
+
+        ttl: Seconds until a dead holder loses the key, from 2 to 86400.
+        timeout: Seconds until TimeoutError is raised. By default, waits for the holder and through outages.
+        on_lost: Called once with the reason, on another thread, if the lock is lost.
+        """
+        if not 2 <= ttl <= 86_400:
+            raise ValueError(f"the TTL must be from 2 to 86400 seconds, not {ttl}")
+        deadline = None if timeout is None else time.monotonic() + timeout
+        reached = warned = False
+        with self._copy() as own:
+            # One silent node must not use up the lease.
+            own.timeout = min(self.timeout, ttl / 8)
+            while True:
+                try:
+                    free = self.get(name) is None
+                    reached, warned = True, False
+                    if free and (lock := Lock._try_acquire(own._copy(), name, value, ttl, on_lost)):
+                        return lock
+                except Unreachable as failure:
+                    if not reached:
+                        raise
+                    if not warned:
+                        _log.warning("quorate: still waiting for the lock %r; %s", name, failure)
+                    warned = True
+                if deadline is not None and time.monotonic() >= deadline:
+                    raise TimeoutError(f"the lock {name!r} was not acquired within {timeout} s")
+                time.sleep(_LOCK_RETRY_SECONDS)
+
+
+def _lease_clock() -> float:
+    """Unlike time.monotonic on Linux, this includes the time for which the machine was suspended."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME) if sys.platform == "linux" else time.monotonic()
+
+
+class Lock:
+    """A held lock or leadership: a key with a lease, which background threads renew and check.
+
+    `token` is the fencing token, which is greater than that of every earlier holder. Leaving a `with` block
+    releases the lock, and raises LockLost if it was lost before.
+
+    Invariant: `held` turns false, for good, a fifth of the TTL before the lease can expire.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, lease: int, token: int, ttl: float, granted_at: float,
+                 on_lost: Callable[[str], object] | None) -> None:
+        self.name, self.lease, self.token = name, lease, token
+        self.loss: str | None = None  # The reason, once the lock is lost.
+        self._cluster, self._ttl, self._on_lost = cluster, ttl, on_lost
+        self._valid_until = granted_at + ttl * (1 - _LEASE_MARGIN)
+        self._failure = "no response"
+        self._mutex = threading.Lock()
+        self._ended = threading.Event()
+        # A request may block beyond the deadline, so a second thread watches the clock.
+        threading.Thread(target=self._renew, args=(granted_at,), daemon=True).start()
+        threading.Thread(target=self._report_loss, daemon=True).start()
+
+    @classmethod
+    def _try_acquire(cls, cluster: Cluster, name: str, value: bytes | str, ttl: float,
+                     on_lost: Callable[[str], object] | None) -> Lock | None:
+        with cluster:
+            granted_at = _lease_clock()
+            lease = cluster._json("POST", "/leases", json.dumps({"ttl_ms": int(ttl * 1000)}))["id"]
+            lock = None
+            try:
+                path = f"{cluster._path(name)}?lease={lease}"
+                token = cluster._json("PUT", path, value, {"If-None-Match": "*"})["revision"]
+                # After a slow response, too little of the lease is left to renew it in time.
+                if _lease_clock() - granted_at < ttl / 2:
+                    lock = cls(cluster._copy(), name, lease, token, ttl, granted_at, on_lost)
+            except Refused as refused:
+                if refused.error not in ("precondition_failed", "no_such_lease"):
+                    raise
+            finally:
+                if not lock:
+                    cls._revoke(cluster, lease, ttl)
+            return lock
+
+    @staticmethod
+    def _revoke(cluster: Cluster, lease: int, ttl: float) -> None:
+        # If this fails, the lease expires.
+        with cluster._copy() as own, contextlib.suppress(Refused, Unreachable):
+            own.patience = min(own.patience, ttl)
+            own._json("DELETE", f"/leases/{lease}")
+
+    def _end(self, loss: str | None) -> None:
+        with self._mutex:
+            if not self._ended.is_set():
+                self.loss = loss
+                self._ended.set()
+
+    @property
+    def held(self) -> bool:
+        if _lease_clock() >= self._valid_until:
+            self._end(f"the lease was not renewed in time: {self._failure}")
+        return not self._ended.is_set()
+
+    def check(self) -> None:
+        """Raises LockLost unless the lock is held."""
+        if not self.held:
+            raise LockLost(f"the lock {self.name!r} is no longer held: {self.loss or 'it was released'}")
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lock is lost or released. Returns False if it is still held after `timeout`."""
+        self._ended.wait(timeout)
+        return not self.held
+
+    def release(self) -> None:
+        """Lets the next client acquire the lock. Never affects a later holder."""
+        if self.held:
+            self._end(None)
+        self._revoke(self._cluster, self.lease, self._ttl)
+
+    def __enter__(self) -> Lock:
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        self.release()
+        if self.loss and not failure:
+            self.check()
+
+    def _renew(self, renewed_at: float) -> None:
+        with self._cluster._copy() as cluster:
+            cluster.patience = 0
+            while self.held:
+                try:
+                    if (sent_at := _lease_clock()) - renewed_at >= self._ttl / 5:
+                        cluster._json("PUT", f"/leases/{self.lease}")
+                        renewed_at = sent_at
+                    self._verify_key(cluster)
+                    if self.held:
+                        self._valid_until = renewed_at + self._ttl * (1 - _LEASE_MARGIN)
+                    self._ended.wait(min(_LOCK_CHECK_SECONDS, self._ttl / 20))
+                except (Refused, Unreachable) as failure:
+                    self._failure = str(failure)
+                    if isinstance(failure, Refused) and failure.error == "no_such_lease":
+                        self._end("its lease expired or was revoked")
+                    self._ended.wait(0.02)
+
+    def _verify_key(self, cluster: Cluster) -> None:
+        status, headers, content = cluster.ask("GET", cluster._path(self.name))
+        if status != 200 and (error := _error_in(status, content)).get("error") != "no_such_key":
+            raise Refused(status, error)
+        owner = headers["X-Quorate-Create-Revision"], headers["X-Quorate-Lease"]
+        if owner != (str(self.token), str(self.lease)):
+            self._end("its key was deleted or replaced")
+
+    def _report_loss(self) -> None:
+        while self.held:
+            self._ended.wait(min(_LOCK_CHECK_SECONDS, self._valid_until - _lease_clock()))
+        if self.loss and self._on_lost:
+            self._on_lost(self.loss)
+
+
+def _print_record(*fields: object) -> None:
+    """Prints one line, with control characters escaped."""
+    line = " ".join(str(field) for field in fields)
+    print(re.sub(r"[\x00-\x1f\x7f-\x9f]", lambda control: repr(control[0])[1:-1], line), flush=True)
+
+
+def _run(cluster: Cluster, command: str, words: list[str]) -> None:
+    if command == "append":
+        print(cluster.append(words[0], json.loads(words[1])))
+    elif command == "put":
+        print(cluster.put(os.fsencode(words[0]), os.fsencode(words[1])))
+    elif command == "get":
+        sys.stdout.buffer.write(cluster.get(os.fsencode(words[0])) or b"")
+    elif command == "log":
+        for entry in cluster.log(*map(int, words)):
+            _print_record(*entry)
+    else:
+        prefix = os.fsencode(words[0]) if words else b""
+        start = int(words[1]) if words[1:] else None
+        for record in cluster.keys(prefix) if command == "keys" else cluster.watch(prefix, start):
+            _print_record(*record)
+
+
+def main() -> int:
+    """Returns 0 on success, 1 on a failure, 2 on a usage error and 4 if the outcome is unknown."""
+    word_counts = {"append": (2, 2), "put": (2, 2), "get": (1, 1), "log": (0, 1), "keys": (0, 1),
+                   "watch": (0, 2)}
+    parser = argparse.ArgumentParser(
+        usage="%(prog)s [OPTIONS] append KEY JSON | log [INDEX] | put KEY VALUE | get KEY | keys [PREFIX] | "
+              "watch [PREFIX [REVISION]]  [HOST:PORT,...]", allow_abbrev=False)
+    parser.add_argument("--endpoints", help="URLs or host:port, separated by commas (QUORATE_ENDPOINTS)")
+    parser.add_argument("-K", "--config", help="a curl config file with credentials (QUORATE_CURL_CONF)")
+    parser.add_argument("--token-file", help="a file with a token (QUORATE_TOKEN_FILE)")
+    parser.add_argument("--identity", default=_FROM_ENVIRONMENT, help="e.g. certs/alice (QUORATE_IDENTITY)")
+    parser.add_argument("command", choices=word_counts)
+    parser.add_argument("words", nargs=argparse.REMAINDER, help="its arguments, which may start with -")
+    arguments = parser.parse_args()
+    words, endpoints = arguments.words, arguments.endpoints
+    fewest, most = word_counts[arguments.command]
+    if not endpoints and len(words) > fewest and re.search(r":\d+/?$|^https?://", words[-1]):
+        endpoints = words.pop()
+    if not fewest <= len(words) <= most:
+        parser.error(f"wrong number of arguments for {arguments.command}; options go before it")
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    try:
+        with Cluster(endpoints or "", identity=arguments.identity, config=arguments.config,
+                     token_file=arguments.token_file) as cluster:
+            _run(cluster, arguments.command, words)
+        return 0
+    except BrokenPipeError:
+        os._exit(1)  # Flushing the output at exit would fail again.
+    except (Refused, Unreachable, OSError, ValueError) as failure:
+        print(f"{parser.prog}: {failure}", file=sys.stderr)
+        return 4 if isinstance(failure, UnknownOutcome) else 2 if isinstance(failure, ValueError) else 1
 
 
 if __name__ == "__main__":
-    import sys
-
-    if len(sys.argv) < 3 or sys.argv[1] not in ("append", "log", "put", "get", "keys", "watch"):
-        sys.exit("usage: quorate.py append KEY JSON | log | put KEY VALUE | get KEY | keys [PREFIX] | watch [PREFIX]  HOST:PORT,...")
-    *words, nodes = sys.argv[2:]
-    cluster = Cluster(*nodes.split(","))
-    if sys.argv[1] == "append":
-        print(cluster.append(words[0], json.loads(words[1])))
-    elif sys.argv[1] == "put":
-        print(cluster.put(words[0], words[1].encode()))
-    elif sys.argv[1] == "get":
-        sys.stdout.buffer.write(cluster.get(words[0]) or b"")
-    else:
-        for one in {"log": cluster.log, "keys": cluster.keys, "watch": cluster.watch}[sys.argv[1]](*words):
-            print(*one, flush=True)
+    sys.exit(main())
