@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/span_export.hpp"
 
-#include <netdb.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include "runtime/http_client/connection.hpp"
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <iterator>
 #include <mutex>
+#include <random>
 #include <thread>
 
 namespace quorate {
@@ -23,7 +23,37 @@ using namespace std::chrono_literals;
 constexpr auto gathered_for = 1s;
 constexpr auto again_after = 1s;  // twice as long each time
 constexpr auto again_after_max = 60s;
-constexpr timeval answer_within{2, 0};
+constexpr auto export_timeout = 10s;
+constexpr int export_attempts_max = 6;
+
+struct export_result {
+  bool accepted = false;
+  bool retryable = false;
+  std::chrono::seconds retry_after{};  ///< the collector's wish; zero if it has none
+};
+
+/// Source: OpenTelemetry Protocol specification, "OTLP/HTTP Response".
+export_result export_batch(http_client::connection& collector, const http_client::request& request) {
+  export_result out;
+  // The status decides, even if the body never ends.
+  const auto result = collector.send(
+      request,
+      {.deadline = std::chrono::steady_clock::now() + export_timeout, .body_bytes_max = std::size_t{1} << 20},
+      {[&out](const http_client::response&, http_client::limits&) { out.accepted = true; },
+       [](std::string_view) { return true; }});
+  if (const auto* failed = std::get_if<http_client::error>(&result)) {
+    out.retryable = failed->cause == http_client::error::kind::network ||
+                    failed->cause == http_client::error::kind::timeout;
+    return out;
+  }
+  const auto& response = std::get<http_client::response>(result);
+  out.retryable = response.status == 429 || (response.status >= 502 && response.status <= 504);
+  const auto delay = response.field("retry-after");
+  std::uint32_t seconds = 0;
+  std::from_chars(delay.data(), delay.data() + delay.size(), seconds);
+  out.retry_after = std::chrono::seconds{seconds};
+  return out;
+}
 
 }  // namespace
 
@@ -41,7 +71,6 @@ struct span_export::shared {
   bool stopped = false;
 
   void run();
-  [[nodiscard]] bool send(const std::string& body) const;
 };
 
 span_export::span_export(collector_place to, std::function<std::string(const std::vector<span>&)> text)
@@ -72,6 +101,10 @@ void span_export::add(std::vector<span> spans) {
 }
 
 void span_export::shared::run() {
+  std::uint16_t port = 0;
+  std::from_chars(to.port.data(), to.port.data() + to.port.size(), port);
+  http_client::connection collector{{to.host, port}};
+  std::minstd_rand random{std::random_device{}()};
   std::chrono::seconds patience = again_after;
   std::unique_lock lock{mutex};
   while (!stopped) {
@@ -83,60 +116,28 @@ void span_export::shared::run() {
                             std::make_move_iterator(waiting.begin() + count));
     waiting.erase(waiting.begin(), waiting.begin() + count);
     lock.unlock();
-    const auto sent = send(text(batch));
+    const http_client::request request{"POST", to.path, text(batch), {{"Content-Type", "application/json"}}};
     lock.lock();
-    if (sent) {
-      patience = again_after;
-      continue;
-    }
-    dropped += batch.size();
-    changed.wait_for(lock, patience, [&] { return stopped; });
-    patience = std::min<std::chrono::seconds>(2 * patience, again_after_max);
-  }
-}
-
-bool span_export::shared::send(const std::string& body) const {
-  addrinfo wanted = {};
-  wanted.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(to.host.c_str(), to.port.c_str(), &wanted, &found) != 0)
-    return false;
-  auto open = -1;
-  for (auto* one = found; one != nullptr && open < 0; one = one->ai_next) {
-    open = ::socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, one->ai_protocol);
-    if (open < 0)
-      continue;
-    ::setsockopt(open, SOL_SOCKET, SO_SNDTIMEO, &answer_within, sizeof answer_within);
-    ::setsockopt(open, SOL_SOCKET, SO_RCVTIMEO, &answer_within, sizeof answer_within);
-    if (::connect(open, one->ai_addr, one->ai_addrlen) != 0) {
-      ::close(open);
-      open = -1;
+    for (auto attempt = 1; !stopped; ++attempt) {
+      lock.unlock();
+      const auto result = export_batch(collector, request);
+      lock.lock();
+      if (result.accepted) {
+        patience = again_after;
+        break;
+      }
+      const auto gives_up = !result.retryable || attempt == export_attempts_max;
+      if (gives_up)
+        dropped += batch.size();
+      // The jitter keeps the nodes from returning to a recovering collector together.
+      const auto pause = std::clamp<std::chrono::seconds>(result.retry_after, patience, again_after_max) +
+                         std::chrono::milliseconds{random() % 250};
+      changed.wait_for(lock, pause, [&] { return stopped; });
+      patience = std::min<std::chrono::seconds>(2 * patience, again_after_max);
+      if (gives_up)
+        break;
     }
   }
-  ::freeaddrinfo(found);
-  if (open < 0)
-    return false;
-  const auto request = "POST " + to.path + " HTTP/1.1\r\nHost: " + to.host + ":" + to.port +
-                       "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: " +
-                       std::to_string(body.size()) + "\r\n\r\n" + body;
-  std::size_t gone = 0;
-  while (gone < request.size()) {
-    const auto now = ::send(open, request.data() + gone, request.size() - gone, MSG_NOSIGNAL);
-    if (now <= 0)
-      break;
-    gone += static_cast<std::size_t>(now);
-  }
-  // "HTTP/1.1 2": that it was taken.
-  char status[10] = {};
-  std::size_t come = 0;
-  while (gone == request.size() && come < sizeof status) {
-    const auto now = ::recv(open, status + come, sizeof status - come, 0);
-    if (now <= 0)
-      break;
-    come += static_cast<std::size_t>(now);
-  }
-  ::close(open);
-  return come == sizeof status && status[9] == '2';
 }
 
 }  // namespace quorate

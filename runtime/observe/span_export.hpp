@@ -15,6 +15,7 @@ namespace quorate {
 
 /// A thread that sends spans in batches. A collector that hangs, fails or is not there holds up nobody: 4,096 spans wait at the most,
 /// and what comes on top is dropped and counted. The end does not wait for it either.
+/// A batch is sent up to six times, with exponential backoff, after a connection failure or the status 429, 502, 503 or 504.
 class span_export {
 public:
   static constexpr std::size_t waiting_max = 4'096;

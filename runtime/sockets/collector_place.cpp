@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/sockets/collector_place.hpp"
 
+#include "runtime/sockets/ip_address.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -11,20 +13,12 @@ std::optional<collector_place> read_collector(std::string_view url) {
     return std::nullopt;
   url.remove_prefix(scheme.size());
   const auto slash = url.find('/');
-  const auto colon = url.substr(0, slash).rfind(':');
-  if (slash == std::string_view::npos || colon == std::string_view::npos || colon == 0)
-    return std::nullopt;
-  auto host = url.substr(0, colon);
-  const auto port = url.substr(colon + 1, slash - colon - 1);
-  const auto path = url.substr(slash);
-  if (host.starts_with('[') && host.ends_with(']'))
-    host = host.substr(1, host.size() - 2);
+  const auto place = split_endpoint(url.substr(0, slash));
   const auto is_visible = [](char c) { return c > ' ' && c < '\x7f'; };
-  if (port.empty() || port.size() > 5 ||
-      !std::ranges::all_of(port, [](char c) { return c >= '0' && c <= '9'; }) ||
-      !std::ranges::all_of(host, is_visible) || !std::ranges::all_of(path, is_visible))
+  if (slash == std::string_view::npos || !place || place->first.empty() ||
+      !std::ranges::all_of(url, is_visible))
     return std::nullopt;
-  return collector_place{std::string{host}, std::string{port}, std::string{path}};
+  return collector_place{place->first, std::to_string(place->second), std::string{url.substr(slash)}};
 }
 
 }  // namespace quorate

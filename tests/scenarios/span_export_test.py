@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A node's OTLP/HTTP exporter."""
+import unittest
+
+from cluster import Cluster, wait_until
+from scripted_server import ScriptedServer
+
+
+class SpanExportTest(unittest.TestCase):
+    def test_only_retryable_responses_repeat_a_batch(self):
+        responses = [(429, ""), (200, "{}"), (400, ""), (200, "{}")]
+        try:
+            collector = ScriptedServer(*responses, host="::1")
+        except OSError:
+            collector = ScriptedServer(*responses)
+        settings = f'observe {{ traces = "http://{collector.address}/v1/traces" }}'
+        with collector, Cluster(1, settings=settings, tls=False) as cluster:
+            node, = cluster.start()
+            for digit, request_count in (("a", 2), ("b", 3), ("c", 4)):
+                node.ok("PUT", "/kv/k", "v", {"traceparent": f"00-{digit * 32}-{'1' * 16}-01"})
+                wait_until("the export", lambda: len(collector.requests) >= request_count)
+            for digit, (path, headers, body) in zip("aabc", collector.requests):
+                self.assertEqual((path, headers["Host"]), ("/v1/traces", collector.address))
+                self.assertIn(digit.encode() * 32, body)
