@@ -2,8 +2,13 @@
 #include "runtime/command_line.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/http_client/address.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/version_report.hpp"
+
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
 
 #include <map>
 #include <optional>
@@ -13,32 +18,12 @@ namespace quorate {
 
 namespace {
 
-constexpr std::string_view help = R"(node_runtime: run one node of a leaderless replicated cluster.
+constexpr const char* summary = R"(node_runtime: run one node of a leaderless replicated cluster.
 
   node_runtime --config-file=cluster.conf --node=n1 --data-dir=data/n1 [--log-level=info]
+)";
 
-Options (--option=value or --option value):
-  --config-file=FILE  Read the cluster configuration from FILE, the same on every machine; required
-  --node=NAME         Run as the node with this name in the config file; required
-  --data-dir=DIR      Store data in DIR, which is created if missing and permanently tied to
-                      this node and cluster; required
-  --join=HOST:PORT    Join a cluster through a member's HTTP address instead of bootstrapping
-                      one; takes effect if the data directory is new
-  --restore=FILE      Start a single-node cluster from a snapshot saved with GET /snapshot;
-                      the data directory must be new
-  --show              Print a summary of the data directory and exit; use with --data-dir only
-  --force-new-epoch   Recover from the permanent loss of a majority by making this node the only
-                      member; asks for confirmation; use with --data-dir only
-  --log-level=LEVEL   Set the log level: trace, debug, info, warn, error or off; default info;
-                      trace logs every message that a role receives and every action it takes
-  --log-format=FORMAT Log as text or json (one object per line); default text
-  --log-file=FILE     Log to FILE instead of stderr, rotating through five files of 64 MiB;
-                      SIGHUP reopens the file if it was moved
-  --core-dumps        Allow core dumps even with cluster.tls; they contain the private keys
-  --help              Print this help
-  --version           Print the version
-
-Config file keys (* required):
+constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.name*                       cluster name: a-z, 0-9, - and _
   cluster.protocol                    consensus protocol; default "mencius"
   cluster.<protocol>.<option>         options for that protocol; see its documentation
@@ -86,70 +71,114 @@ Exit codes:
 Signals:
   SIGTERM, SIGINT  shut down cleanly
 
-The log goes to stderr unless --log-file is set.
-)";
+The log goes to stderr unless --log-file is set.)";
 
-const std::vector<std::string> valued = {"--config-file", "--node",      "--data-dir",   "--join",
-                                         "--restore",     "--log-level", "--log-format", "--log-file"};
-const std::vector<std::string> all = {
-    "--config-file", "--node",       "--data-dir", "--join", "--restore",
-    "--log-level",   "--log-format", "--log-file", "--show", "--force-new-epoch",
-    "--core-dumps",  "--help",       "--version"};
+void declare_options(CLI::App& app) {
+  app.set_help_flag();
+  app.allow_extras();
+  app.footer(help_footer);
+  app.get_formatter()->column_width(24);
+  app.option_defaults()->group("Options (--option=value or --option value)");
+  const auto option = [&app](const char* name, const char* value, const char* description) {
+    app.add_option(name)->description(description)->type_name(value)->take_last();
+  };
+  const auto flag = [&app](const char* name, const char* description) {
+    app.add_flag(name)->description(description);
+  };
+  option("--config-file", "FILE",
+         "Read the cluster configuration from FILE, the same on every machine; required");
+  option("--node", "NAME", "Run as the node with this name in the config file; required");
+  option("--data-dir", "DIR",
+         "Store data in DIR, which is created if missing and permanently tied to\n"
+         "this node and cluster; required");
+  option("--join", "HOST:PORT",
+         "Join a cluster through a member's HTTP address or URL instead of bootstrapping\n"
+         "one; takes effect if the data directory is new");
+  option("--restore", "FILE",
+         "Start a single-node cluster from a snapshot saved with GET /snapshot;\n"
+         "the data directory must be new");
+  flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
+  flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
+                            "member; asks for confirmation; use with --data-dir only");
+  option("--log-level", "LEVEL",
+         "Set the log level: trace, debug, info, warn, error or off; default info;\n"
+         "trace logs every message that a role receives and every action it takes");
+  option("--log-format", "FORMAT", "Log as text or json (one object per line); default text");
+  option("--log-file", "FILE",
+         "Log to FILE instead of stderr, rotating through five files of 64 MiB;\n"
+         "SIGHUP reopens the file if it was moved");
+  flag("--core-dumps", "Allow core dumps even with cluster.tls; they contain the private keys");
+  flag("--help", "Print this help");
+  flag("--version", "Print the version");
+}
 
 failure wrong(std::string what) {
   return {errc::bad_config, std::move(what) + " (see --help)"};
 }
 
-bool is_valued(const std::string& name) {
-  for (const auto& known : valued)
-    if (known == name)
-      return true;
-  return false;
-}
-
-/// The options' values, or the first mistake.
-std::variant<std::map<std::string, std::string>, failure> values_of(std::span<const char* const> arguments) {
-  std::map<std::string, std::string> values;
+/// CLI11 would accept "--show=no", and would take the next option as the value of "--node=" or "--node".
+status check_values(const CLI::App& app, std::span<const char* const> arguments) {
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string argument = arguments[i];
-    if (!argument.starts_with('-') || argument == "-" || argument == "--")
-      return wrong("unexpected argument " + quoted(argument));
-    const auto equals = argument.find('=');
-    const auto name = argument.substr(0, equals);
-    const auto alone = name == "--show" || name == "--force-new-epoch" || name == "--core-dumps";
-    if ((name == "--help" || name == "--version" || alone) && equals != std::string::npos)
-      return wrong(name + " takes no value");
-    if (alone) {
-      values.emplace(name, "yes");
+    const auto name = argument.substr(0, argument.find('='));
+    const auto* option = name.starts_with("--") ? app.get_option_no_throw(name) : nullptr;
+    if (option == nullptr)
       continue;
-    }
-    if (!is_valued(name)) {
-      const auto close = nearest(name, all);
-      return wrong("unknown option " + quoted(name) + (close.empty() ? "" : "; did you mean " + close + "?"));
-    }
-    std::optional<std::string> value;
-    if (equals != std::string::npos)
-      value = argument.substr(equals + 1);
-    else if (i + 1 < arguments.size() && !std::string_view{arguments[i + 1]}.starts_with("--"))
-      value = arguments[++i];
-    if (!value || value->empty())
+    const std::string_view next = i + 1 < arguments.size() ? arguments[i + 1] : "";
+    if (option->get_expected_max() == 0 && argument != name)
+      return wrong(name + " takes no value");
+    if (option->get_expected_max() > 0 &&
+        (argument == name ? next.empty() || next.starts_with("--") : argument == name + "="))
       return wrong(name + " needs a value");
-    if (!values.emplace(name, std::move(*value)).second)
-      return wrong(name + " is given twice");
   }
+  return std::nullopt;
+}
+
+failure unknown_argument(const CLI::App& app, const std::string& argument) {
+  if (!argument.starts_with('-') || argument == "-" || argument == "--")
+    return wrong("unexpected argument " + quorate::quoted(argument));
+  std::vector<std::string> names;
+  for (const auto* option : app.get_options())
+    names.push_back(option->get_name());
+  const auto name = argument.substr(0, argument.find('='));
+  const auto close = nearest(name, names);
+  return wrong("unknown option " + quorate::quoted(name) +
+               (close.empty() ? "" : "; did you mean " + close + "?"));
+}
+
+/// The options' values, or a mistake.
+std::variant<std::map<std::string, std::string>, failure> values_of(CLI::App& app,
+                                                                    std::span<const char* const> arguments) {
+  if (auto problem = check_values(app, arguments))
+    return *std::move(problem);
+  try {
+    // CLI11 expects the last argument first.
+    app.parse(std::vector<std::string>{arguments.rbegin(), arguments.rend()});
+  } catch (const CLI::ParseError& error) {
+    return wrong(error.what());
+  }
+  if (const auto extra = app.remaining(); !extra.empty())
+    return unknown_argument(app, extra.front());
+  std::map<std::string, std::string> values;
+  for (const auto* option : app.parse_order())
+    if (!values.emplace(option->get_name(), option->results().front()).second &&
+        option->get_expected_max() > 0)
+      return wrong(option->get_name() + " is given twice");
   return values;
 }
 
 }  // namespace
 
 std::variant<options, help_text, failure> parse_command_line(std::span<const char* const> arguments) {
+  CLI::App app{summary, "node_runtime"};
+  declare_options(app);
   for (const std::string_view argument : arguments) {
     if (argument == "--help")
-      return help_text{std::string{help}};
+      return help_text{app.help()};
     if (argument == "--version")
       return help_text{version_report()};
   }
-  auto parsed = values_of(arguments);
+  auto parsed = values_of(app, arguments);
   if (auto* problem = std::get_if<failure>(&parsed))
     return std::move(*problem);
   auto& values = std::get<0>(parsed);
@@ -173,25 +202,22 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
   if (!out.restore.empty() && values.contains("--join"))
     return wrong("--restore and --join cannot be used together");
   if (const auto found = values.find("--join"); found != values.end()) {
-    const auto colon = found->second.rfind(':');
-    const auto port = colon == std::string::npos ? "" : found->second.substr(colon + 1);
-    const auto host = found->second.substr(0, colon);
-    if (host.empty() || host == "[]" || host.find('/') != std::string::npos || port.empty() ||
-        port.size() > 5 || port.find_first_not_of("0123456789") != std::string::npos ||
-        std::stoul(port) == 0 || std::stoul(port) > 65'535)
-      return wrong("--join: " + quoted(found->second) + " is not a valid HOST:PORT");
-    out.join = found->second;
+    try {
+      out.join = http_client::parse_address(found->second).text();
+    } catch (const std::invalid_argument&) {
+      return wrong("--join: " + quorate::quoted(found->second) + " is not a valid HOST:PORT");
+    }
   }
   out.log.file = values["--log-file"];
   if (const auto found = values.find("--log-format"); found != values.end()) {
     if (found->second != "text" && found->second != "json")
-      return wrong("--log-format: " + quoted(found->second) + " is neither text nor json");
+      return wrong("--log-format: " + quorate::quoted(found->second) + " is neither text nor json");
     out.log.format = found->second == "json" ? log_format::json : log_format::text;
   }
   if (const auto found = values.find("--log-level"); found != values.end()) {
     const auto level = log_level_of(found->second);
     if (!level)
-      return wrong("--log-level: " + quoted(found->second) +
+      return wrong("--log-level: " + quorate::quoted(found->second) +
                    " is not one of trace, debug, info, warn, error, off");
     out.level = *level;
   }

@@ -48,6 +48,30 @@ TEST_CASE("options are taken with an equals sign or as the next word") {
   }
 }
 
+TEST_CASE("values reach the node unchanged") {
+  for (const std::string value : {"-d", "[a,b]", "a b", "\"a\"", "++", "{}"}) {
+    const auto result =
+        parse({"--config-file=--c", "--node=n1", "--data-dir", value.c_str(), "--core-dumps"});
+    REQUIRE(std::holds_alternative<options>(result));
+    CHECK(std::get<options>(result).config_file == "--c");
+    CHECK(std::get<options>(result).data_dir == value);
+    CHECK(std::get<options>(result).core_dumps);
+  }
+  CHECK(told({"--node=", "n1"}) == "--node needs a value");
+  CHECK(told({"--data-dir=d", "--show=false"}) == "--show takes no value");
+  CHECK(told({"--data-dir=d", "--show", "--show"}) == "valid");
+}
+
+TEST_CASE("the member to join is an address or a URL") {
+  for (const auto* member : {"[::1]:8101", "https://[::1]:8101/"}) {
+    const auto result = parse({"--config-file=c", "--node=n1", "--data-dir=d", "--join", member});
+    REQUIRE(std::holds_alternative<options>(result));
+    CHECK(std::get<options>(result).join == "[::1]:8101");
+  }
+  CHECK(told({"--config-file=c", "--node=n1", "--data-dir=d", "--join=n2"}) ==
+        "--join: \"n2\" is not a valid HOST:PORT");
+}
+
 TEST_CASE("the log level is info unless it is given") {
   const auto result = parse({"--config-file=c", "--node=n1", "--data-dir=d"});
   REQUIRE(std::holds_alternative<options>(result));
