@@ -22,15 +22,13 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <cstdlib>
+#include <cstdio>
 #include <future>
 #include <mutex>
 #include <random>
 #include <stdexcept>
 #include <thread>
 #include <utility>
-
-#include <unistd.h>
 
 namespace quorate {
 
@@ -139,6 +137,7 @@ struct client::shared {
   std::size_t reads = 0;       ///< without an answer
   std::mutex refused_mutex;
   std::string refused;                     ///< why TLS has ended a connection last
+  std::atomic<std::uint64_t> refusals{0};  ///< how often `refused` was set
   std::atomic<bool> never_reached{false};  ///< and why is known of all nodes
   std::vector<stream_request> fresh_streams;
   std::map<token, std::shared_ptr<followed>> followers;
@@ -152,6 +151,12 @@ struct client::shared {
     // Whoever found it empty wakes the actor, for all.
     if (fresh.size() == 1)
       caf::anon_send(actor, client_wake{});
+  }
+  void warn(const std::string& message) const {
+    if (options.on_warning)
+      options.on_warning(message);
+    else
+      static_cast<void>(std::fputs(("quorate: " + message + "\n").c_str(), stderr));
   }
   void set_connected(std::size_t node, bool yes) {
     {
@@ -294,15 +299,21 @@ private:
   void follow(const client_members& now);
 
   void know_why(std::size_t node, std::string why, duration holds_after = {}) {
-    if (why_[node].why != why)
-      why_[node] = {std::move(why), now() + holds_after};
+    // A reason that keeps changing must not postpone the report for ever.
+    auto& known = why_[node];
+    if (known.why.empty() || (known.may_start && holds_after != starts_within))
+      known.from = now() + holds_after;
+    else
+      known.from = std::min(known.from, now() + holds_after);
+    known.may_start = holds_after == starts_within && (known.may_start || known.why.empty());
+    known.why = std::move(why);
     give_up_if_hopeless();
   }
 
   /// What all nodes have said, where none was ever reached; empty where there is hope.
   [[nodiscard]] std::string hopeless() const {
     std::string all;
-    for (const auto& [why, from] : why_) {
+    for (const auto& [why, from, may_start] : why_) {
       if (reached_ || why.empty() || now() < from)
         return {};
       all += (all.empty() ? "" : "; ") + why;
@@ -422,6 +433,11 @@ private:
         enqueue(services_[o.node],
                 client_follow{shared_.number, o.id, static_cast<client_follow::step>(o.what),
                               o.wanted.service, o.wanted.from, o.wanted.only_new, o.credits});
+    for (auto& refusal : todo.stalls) {
+      if (refusal.empty())
+        refusal = reached_ || hopeless().empty() ? "no node responds" : hopeless();
+      shared_.warn("a watch is interrupted and keeps trying: " + refusal);
+    }
     for (auto& part : todo.parts) {
       std::shared_ptr<followed> to;
       {
@@ -463,7 +479,8 @@ private:
   client_streams streams_;
   struct reason {
     std::string why;
-    time_point from{};  ///< counts from then on: a node may be starting
+    time_point from{};       ///< counts from then on: a node may be starting
+    bool may_start = false;  ///< its port has only been closed so far
   };
   std::vector<reason> why_;  ///< each node's, for not serving us; empty: none is known
   std::uint64_t epoch_ = 0;  ///< of the members that are followed
@@ -490,13 +507,18 @@ void keep_dialling(client::shared& shared, std::size_t node) {
       continue;
     }
     lock.unlock();
+    const auto refusals = shared.refusals.load();
     auto dialled = dial_peer(*shared.system, *shared.guard, address.host, address.port);
     attempt += nodes_max;
     auto* failed = std::get_if<failure>(&dialled);
-    if (failed != nullptr) {
+    if (failed != nullptr && failed->code == errc::bad_config) {
       const std::lock_guard refusal{shared.refused_mutex};
-      if (const auto why = std::exchange(shared.refused, {}); !why.empty())
-        failed->message = endpoint(address.host, address.port) + ": " + why;
+      if (shared.refusals != refusals)
+        failed->message = endpoint(address.host, address.port) + ": " + shared.refused;
+      else if (shared.options.tls.any())
+        failed->message += ", or it does not use TLS";
+      else
+        failed->message += ", or it requires TLS: set QUORATE_CURL_CONF or QUORATE_IDENTITY";
     }
     const auto handshake = failed != nullptr ? nullptr : std::get<caf::strong_actor_ptr>(std::move(dialled));
     caf::anon_send(shared.actor, client_dialled{attempt, handshake, failed != nullptr ? failed->message : "",
@@ -574,6 +596,7 @@ client::client(client_options options) {
                    [&s](const std::string&, const std::string& why) {
                      const std::lock_guard lock{s.refused_mutex};
                      s.refused = why;
+                     ++s.refusals;
                    })](int descriptor, stream_side side) {
       // New files count without a restart; such as do not fit together do not.
       static_cast<void>(tls->renew());
@@ -597,29 +620,8 @@ client::~client() {
 /// As those that come over HTTP: behind who has sent them, and nobody has said.
 constexpr std::string_view nobody_known = "\n";
 
-client_options client_options::to(std::string cluster, std::string_view nodes, std::string identity) {
-  client_options out{.cluster = std::move(cluster), .nodes = {}, .limits = {}};
-  if (const auto* usual = std::getenv("QUORATE_IDENTITY"); identity.empty() && usual != nullptr)
-    identity = usual;
-  if (!identity.empty()) {
-    const auto folder = identity.substr(0, identity.rfind('/') + 1);
-    out.tls = {folder + "ca.pem", identity + ".pem", identity + ".key"};
-    if (::access(out.tls.certificate.c_str(), F_OK) != 0 &&
-        ::access((identity + ".token").c_str(), F_OK) == 0)
-      out.tls = {.ca = out.tls.ca, .certificate = {}, .key = {}, .token = identity + ".token"};
-    if (::access((folder + "crl.pem").c_str(), F_OK) == 0)
-      out.tls.crl = folder + "crl.pem";
-  }
-  for (std::size_t at = 0; at <= nodes.size();) {
-    const auto end = std::min(nodes.find(',', at), nodes.size());
-    const auto one = split_endpoint(nodes.substr(at, end - at));
-    if (!one)
-      throw std::invalid_argument{quoted(nodes.substr(at, end - at)) +
-                                  " is not a valid node address: it must be host:port"};
-    out.nodes.push_back({one->first, one->second});
-    at = end + 1;
-  }
-  return out;
+void client::warn(const std::string& message) const {
+  shared_->warn(message);
 }
 
 void client::submit(std::string key, payload body, std::string idempotency, callback done) {
@@ -641,6 +643,7 @@ void client::submit(std::string key, payload body, std::string idempotency, call
 client::answer client::settle(const std::string& key, const payload& body, std::string idempotency) {
   if (idempotency.empty())
     idempotency = "settle-" + std::to_string(random_number()) + "-" + std::to_string(random_number());
+  auto in_doubt = false;  // whether an earlier attempt may have been executed
   for (const auto until = std::chrono::steady_clock::now() + settled_within;;) {
     std::promise<answer> told;
     submit(key, body, idempotency, [&told](const answer& a) { told.set_value(a); });
@@ -650,13 +653,15 @@ client::answer client::settle(const std::string& key, const payload& body, std::
     // No node has ever been reached, and each has said why: that is no outage.
     if (shared_->never_reached)
       return a;
-    if (!open || a.code == errc::shutting_down)
+    // These two are decided before the idempotency key is looked up, so they say nothing about earlier attempts.
+    const auto rejected = a.code == errc::shutting_down || a.code == errc::forbidden;
+    if (rejected ? in_doubt : open && std::chrono::steady_clock::now() > until)
+      return {errc::unknown_outcome,
+              payload{"the command may or may not have been executed; the last attempt failed: " +
+                      std::string{a.body.view()}}};
+    if (rejected || !open)
       return a;
-    if (std::chrono::steady_clock::now() > until) {
-      // It may have been executed by an earlier try.
-      a.code = errc::unknown_outcome;
-      return a;
-    }
+    in_doubt = in_doubt || a.code == errc::unknown_outcome;
     std::this_thread::sleep_for(milliseconds{50});
   }
 }
@@ -687,13 +692,15 @@ client::answer client::ask(service_id service, std::string_view request, consist
 }
 
 void client::check() {
-  for (;;) {
+  for (auto warned = false;; std::this_thread::sleep_for(backoff_min)) {
     // Whatever is answered to it: somebody was there.
     const auto a = ask(key_value_service, {}, consistency::local);
     if (a.code == errc::shutting_down || shared_->never_reached)
       throw std::runtime_error{std::string{a.body.view()}};
     if (!never_ordered(a.code))
       return;
+    if (!std::exchange(warned, true))
+      warn("still waiting for a node: " + std::string{a.body.view()});
   }
 }
 

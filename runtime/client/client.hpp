@@ -4,6 +4,7 @@
 
 #include "actors/service.hpp"
 #include "runtime/client/client_core.hpp"
+#include "runtime/http_client/settings.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/tls/tls_context.hpp"
 
@@ -20,10 +21,19 @@ struct client_node {
   std::uint16_t port = 0;  ///< where the node listens for other nodes
 };
 
+/// The settings that all clients share, and those for connecting to peer ports directly.
+struct connection_settings : http_client::choices {
+  std::string nodes = {};    ///< peer addresses as host:port, or HTTP endpoints as URLs; replaces `endpoints`
+  std::string cluster = {};  ///< by default the name that the endpoints report, or else "demo"
+};
+
 struct client_options {
-  /// `nodes`: "host:port" of each, with commas. Throws std::invalid_argument where one is none. `identity`: "certs/alice" has
-  /// alice.pem and alice.key, or alice.token, which the cluster has given to her, with ca.pem beside them; where it is empty, the
-  /// environment's QUORATE_IDENTITY.
+  /// Fills empty settings from the environment, loads the credentials, and asks the HTTP endpoints for the peer addresses.
+  /// Without nodes or endpoints, uses the peer address 127.0.0.1:7101. Throws std::invalid_argument for an unusable setting
+  /// or file, and std::runtime_error if no endpoint responds within about 5 s.
+  static client_options from(const connection_settings& settings = {});
+  /// The same with these three settings. The identity "certs/alice" means alice.pem and alice.key, or alice.token, with
+  /// ca.pem in the same folder.
   static client_options to(std::string cluster, std::string_view nodes, std::string identity = {});
 
   std::string cluster;  ///< its name; nodes of another one refuse
@@ -32,6 +42,9 @@ struct client_options {
   std::vector<client_node> nodes;
   client_limits limits;
   tls_files tls = {};  ///< where the nodes want it; a user's certificate or his token
+  /// Receives a message when a watch, lease or lock starts to wait out an outage; by default it goes to stderr. Called on any
+  /// thread; must not block or throw.
+  std::function<void(const std::string&)> on_warning = {};
 };
 
 /// Commands for the state machine, from outside and without HTTP: asynchronous, many at once, each executed
@@ -101,6 +114,8 @@ public:
                            consistency wanted = consistency::linearizable);
   /// Waits until a node serves this client; throws std::runtime_error with what each has said where none ever will.
   void check();
+  /// Passes a message to client_options::on_warning.
+  void warn(const std::string& message) const;
   /// Whatever has no answer gets one now: unknown_outcome, or shutting_down where it was certainly not
   /// executed. Waits until all callbacks have returned. Afterwards every submission is answered with
   /// shutting_down. Not from a callback.

@@ -8,6 +8,10 @@ namespace quorate {
 namespace {
 
 constexpr std::uint64_t credits = 256 * 1024;  // bytes that may be on their way; one row may be longer
+constexpr duration confirmation_timeout = std::chrono::seconds{2};
+constexpr duration stall_timeout = std::chrono::seconds{5};
+/// A node's access rules may lag behind a new grant for this long.
+constexpr duration forbidden_timeout = std::chrono::seconds{2};
 
 /// Whether this is said of the stream, and not of the node.
 bool is_final(errc code) {
@@ -43,19 +47,18 @@ void client_streams::stop(token owner) {
 
 void client_streams::subscribe(token owner, stream& s, time_point now) {
   const auto last = std::exchange(s.node, nobody);
-  for (std::size_t i = 0; i < connected_.size(); ++i) {
-    const auto node = (current_ + i) % connected_.size();
-    if (!connected_[node])
-      continue;
-    s.node = node;
-    // Rather not the one that has just sent it away.
-    if (node != last)
-      break;
-  }
+  s.confirmed = false;
+  s.unserved_since = s.unserved_since.value_or(now);
+  // In turn, so that every node is tried.
+  const auto first = last == nobody ? 0 : last + 1;
+  for (std::size_t i = 0; i < connected_.size() && s.node == nobody; ++i)
+    if (const auto node = (first + i) % connected_.size(); connected_[node])
+      s.node = node;
   if (s.node == nobody) {
     s.again_at = now + retry_after_;
     return;
   }
+  s.again_at = now + confirmation_timeout;
   s.id = token{++count_};
   owners_[s.id] = owner;
   auto wanted = s.wanted;
@@ -68,6 +71,7 @@ void client_streams::subscribe(token owner, stream& s, time_point now) {
 void client_streams::leave(stream& s, time_point again_at) {
   owners_.erase(s.id);
   s.id = {};
+  s.confirmed = false;
   s.again_at = again_at;
 }
 
@@ -95,11 +99,21 @@ void client_streams::on(std::size_t node, feed_part part, time_point now) {
   auto& s = streams_.at(owner);
   if (s.node != node)
     return;
-  if (part.code != errc::ok && !is_final(part.code)) {
+  if (part.code == errc::forbidden && !s.forbidden_since)
+    s.forbidden_since = now;
+  const auto denied =
+      part.code == errc::forbidden && now - s.forbidden_since.value_or(now) >= forbidden_timeout;
+  if (part.code != errc::ok && !is_final(part.code) && !denied) {
     // Another one may serve it.
+    s.refusal = part.why.view();
     leave(s, now + retry_after_);
     return;
   }
+  s.confirmed = true;
+  s.unserved_since.reset();
+  s.forbidden_since.reset();
+  s.stall_reported = false;
+  s.refusal.clear();
   std::uint64_t taken = 0;
   for (const auto& row : part.rows)
     taken += row.bytes.size() + 16;
@@ -123,9 +137,18 @@ void client_streams::on(std::size_t node, feed_part part, time_point now) {
 }
 
 void client_streams::tick(time_point now) {
-  for (auto& [owner, s] : streams_)
-    if (s.id == token{} && s.again_at <= now)
-      subscribe(owner, s, now);
+  for (auto& [owner, s] : streams_) {
+    if (s.unserved_since && now - *s.unserved_since >= stall_timeout &&
+        !std::exchange(s.stall_reported, true))
+      effects_.stalls.push_back(s.refusal);
+    if (s.confirmed || s.again_at > now)
+      continue;
+    if (s.id != token{}) {
+      effects_.orders.push_back({s.node, order::kind::stop, s.id});
+      leave(s, now);
+    }
+    subscribe(owner, s, now);
+  }
 }
 
 void client_streams::close(errc code) {

@@ -35,6 +35,8 @@ public:
   struct effects {
     std::vector<order> orders;
     std::vector<feed_part> parts;  ///< their ids are the owners'; one whose code is not ok is the last
+    /// One entry for each stream that no node has served for 5 s, once per outage: the last refusal, if there was one.
+    std::vector<std::string> stalls;
   };
 
   /// Nodes are numbered from 0. Who refuses is asked again after `retry_after`, if nobody else is there.
@@ -63,8 +65,13 @@ private:
     wish wanted;
     std::optional<std::string> last;  ///< key of the last row that has come
     std::size_t node = nobody;
-    token id;  ///< of the subscription there
-    time_point again_at{};
+    token id;                ///< of the subscription there
+    time_point again_at{};   ///< when to try another node, unless the subscription is confirmed
+    bool confirmed = false;  ///< the node has responded to the subscription
+    std::optional<time_point> unserved_since;
+    std::optional<time_point> forbidden_since;
+    bool stall_reported = false;
+    std::string refusal;
   };
 
   void subscribe(token owner, stream& s, time_point now);
@@ -72,7 +79,6 @@ private:
 
   std::vector<bool> connected_;
   duration retry_after_;
-  std::size_t current_ = 0;
   std::map<token, stream> streams_;  ///< by owner
   std::map<token, token> owners_;    ///< by id of a subscription
   std::uint64_t count_ = 0;

@@ -2,6 +2,7 @@
 #include "runtime/client/kv.hpp"
 
 #include "actors/service.hpp"
+#include "runtime/machines/kv/read_only.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"
 
@@ -54,8 +55,9 @@ void kv::finish(const std::string& command, const client::answer& a, callback<kv
   client_.query(request_of(again), [done = std::move(done)](const client::answer& whole) {
     auto out = read_answer<kvs::msg::Answer>(whole);
     // That nobody has answered this question says nothing of the command.
-    if (never_ordered(out.code))
-      out.code = errc::unknown_outcome;
+    if (never_ordered(out.code) || out.code == errc::forbidden)
+      out = {
+          errc::unknown_outcome, "the command was executed, but its result cannot be read: " + out.why, {}};
     done(std::move(out));
   });
 }
@@ -113,6 +115,8 @@ std::optional<std::string> kv::value(std::string_view key) {
 std::map<std::string, std::string> kv::values(std::string_view prefix) {
   std::map<std::string, std::string> out;
   auto range = under(prefix);
+  // Each page has to arrive within the client's deadline.
+  range.set_bytes_max(std::uint64_t{8} << 20);
   for (auto more = true; more;) {
     const auto page = read(range);
     if (!page.ok())
@@ -141,6 +145,20 @@ kv::answer<kvs::msg::Answer> kv::del(std::string_view key) {
 }
 
 kv::answer<kvs::msg::Answer> kv::txn(const kvs::msg::Txn& txn) {
+  if (kvs::is_read_only(txn)) {
+    kvs::msg::Query q;
+    *q.mutable_txn() = txn;
+    auto found = read_answer<kvs::msg::TxnAnswer>(client_.ask(key_value_service, q.SerializeAsString()));
+    // The result of an empty branch does not have the revision, so that case goes through the log.
+    if (!found.ok() || found.value.responses_size() > 0) {
+      answer<kvs::msg::Answer> out{found.code, std::move(found.why), {}};
+      if (found.ok()) {
+        out.value.set_revision(found.value.responses(0).revision());
+        *out.value.mutable_txn() = std::move(found.value);
+      }
+      return out;
+    }
+  }
   kvs::msg::Command c;
   *c.mutable_txn() = txn;
   return execute(c);
@@ -252,8 +270,12 @@ kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
   if (range.revision() <= 0) {
     // From now on: whatever is acknowledged after this is told, at whichever node the stream begins.
     kvs::msg::Range newest;
-    newest.set_key(std::string(1, '\0'));
-    newest.set_count_only(true);
+    // The user may have no access outside the watched range.
+    newest.set_key(range.key());
+    newest.set_range_end(range.range_end());
+    newest.set_limit(1);
+    newest.set_keys_only(true);
+    newest.set_no_count(true);
     const auto at = kv{through}.read(newest);
     if (!at.ok()) {
       own->told({at.code, at.why});

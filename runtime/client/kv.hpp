@@ -87,6 +87,7 @@ public:
   /// By what stands behind the prefix.
   [[nodiscard]] std::map<std::string, std::string> values(std::string_view prefix);
 
+  /// A transaction that only reads is sent as a linearizable query.
   [[nodiscard]] answer<kvs::msg::Answer> txn(const kvs::msg::Txn& txn);
   /// Waits until it is known what has become of it: see client::settle, also for the codes.
   [[nodiscard]] answer<kvs::msg::Answer> settle(const kvs::msg::Txn& txn);

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <thread>
 
 namespace quorate {
@@ -23,34 +24,90 @@ public:
   kv_lease& operator=(const kv_lease&) = delete;
 
   [[nodiscard]] std::int64_t id() const { return id_; }
-  [[nodiscard]] bool held() const { return clock::now() < until_.load(); }
+  [[nodiscard]] bool held() const { return remaining() > duration{}; }
+  /// The time before which the lease cannot expire; zero or negative if it may have.
+  [[nodiscard]] duration remaining() const { return until_.load() - now(); }
 
 private:
-  using clock = std::chrono::steady_clock;
+  friend class kv_lock;
 
+  static constexpr std::chrono::milliseconds ttl_min = std::chrono::seconds{2};
+
+  /// Takes over a lease whose grant was sent at `sent_at`.
+  kv_lease(client& through, std::chrono::milliseconds ttl, std::int64_t id, duration sent_at);
+
+  /// Unlike steady_clock, this includes the time for which the machine was suspended.
+  [[nodiscard]] static duration now();
+  /// Whether a request that failed with this code is worth repeating.
+  [[nodiscard]] static bool is_transient(errc code);
   void renew();
 
   kv store_;
   std::chrono::milliseconds ttl_;
   std::int64_t id_ = 0;
-  std::atomic<clock::time_point> until_{};
+  std::atomic<duration> until_{};
+  std::atomic<bool> ended_{false};  ///< the cluster has reported that the lease no longer exists
   std::atomic<bool> stop_{false};
   std::thread renewer_;
 };
 
-/// Holds a key while it lives: nobody else who uses this class gets it. Whoever holds it must look at `held` before it does what only one
-/// may do.
-/// Invariant: while `held` says so on one machine, it says so on no other one, as long as no clock runs 25 % too fast.
+struct kv_lock_options {
+  /// The time until a dead holder loses the lock; at least 2 s.
+  std::chrono::milliseconds ttl = std::chrono::seconds{5};
+  /// Stored in the key. In an election, other clients read or watch it to find the leader.
+  std::string value = {};
+  /// Gives up after this time, plus that of the requests in flight. Zero tries once; by default there is no limit.
+  std::optional<std::chrono::milliseconds> timeout = {};
+  /// Called once with the reason if the lock is lost, on the lock's thread. It must not throw or destroy the lock.
+  std::function<void(const std::string&)> on_lost = {};
+};
+
+class kv_lock_timeout : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+};
+
+/// A lock or leadership: a key with a lease, held until this object is destroyed or the lock is lost.
+/// Invariant: `held` turns false, for good, a fifth of the TTL before the lease can expire. If another client deletes the key or
+/// revokes the lease, the next holder may start before this one notices, which takes up to 250 ms and a read; use `token` to
+/// reject the work of a former holder.
 class kv_lock {
 public:
-  /// Waits until it is free. `ttl`: when one that is gone has lost it, 2 s at the least.
+  /// Waits until the lock is free, also through outages. `through` outlives it. Throws std::runtime_error if a request is
+  /// rejected or no node was ever reached, and kv_lock_timeout after the timeout.
   kv_lock(client& through, const std::string& key, std::chrono::milliseconds ttl = std::chrono::seconds{5});
+  kv_lock(client& through, const std::string& key, kv_lock_options options);
+  /// Releases the lock. Never affects a later holder.
+  ~kv_lock();
+  kv_lock(const kv_lock&) = delete;
+  kv_lock& operator=(const kv_lock&) = delete;
 
-  [[nodiscard]] bool held() const { return lease_->held(); }
+  [[nodiscard]] bool held() const;
+  /// Why the lock was lost; empty while it is held.
+  [[nodiscard]] std::string loss() const;
+  /// Returns true as soon as the lock is lost, and false after `timeout`.
+  [[nodiscard]] bool wait_lost(std::chrono::milliseconds timeout) const;
+  /// The fencing token: the revision that created the key, which is greater than that of every earlier holder.
+  [[nodiscard]] std::int64_t token() const { return token_; }
   [[nodiscard]] std::int64_t lease() const { return lease_->id(); }
 
 private:
-  std::optional<kv_lease> lease_;
+  struct state;
+
+  /// Sets `lease_` on success. Returns no failure if another client holds the key.
+  [[nodiscard]] status try_acquire(client& through);
+  /// How long the lock is still safe. Records the loss when that reaches zero. \pre the state's mutex is held
+  [[nodiscard]] duration validity() const;
+  void check_key();
+  void monitor();
+
+  kv store_;
+  std::string key_;
+  kv_lock_options options_;
+  std::shared_ptr<state> state_;
+  std::unique_ptr<kv_lease> lease_;
+  std::int64_t token_ = 0;
+  std::thread monitor_;
 };
 
 }  // namespace quorate

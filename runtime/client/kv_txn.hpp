@@ -32,6 +32,15 @@ public:
     return *this;
   }
 
+  /// The key was created at this revision. With a lock's key and token, the transaction runs only while the lock is held.
+  kv_txn& created_at(std::string key, std::int64_t revision) {
+    auto& c = *txn_.add_compare();
+    c.set_key(std::move(key));
+    c.set_target(kvs::msg::Compare::CREATE);
+    c.set_create_revision(revision);
+    return *this;
+  }
+
   kv_txn& put(std::string key, std::string value, std::int64_t lease = 0) {
     auto& put = *txn_.add_success()->mutable_put();
     put.set_key(std::move(key));

@@ -97,6 +97,23 @@ TEST_CASE("few commands leave in one message, many in several, all of them once 
   }
 }
 
+TEST_CASE("a node's denial of a retry does not decide a command that another node may have executed") {
+  for (const auto first : {errc::ok, errc::forbidden, errc::unknown_outcome}) {
+    fixture d;
+    d.open(77);
+    d.submit(1);
+    const auto sent = d.handed.at(0);
+    d.tick(110ms);
+    d.core.on(d.handed.at(0).node, {{sent.list[0].id, errc::forbidden, {}}}, 110ms);
+    d.turn();
+    CHECK(d.answers.codes.empty());
+    if (first != errc::unknown_outcome)
+      d.core.on(sent.node, {{sent.list[0].id, first, {}}}, 120ms);
+    d.tick(1s);
+    CHECK(d.answers.codes.at(token{1}) == first);
+  }
+}
+
 TEST_CASE("a command without an outcome is asked of another node under the same id") {
   fixture d;
   d.open(77);

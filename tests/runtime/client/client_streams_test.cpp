@@ -152,4 +152,48 @@ TEST_CASE("what the service itself says ends a stream, and a stopped one gets no
   CHECK(streams.take().parts.empty());
 }
 
+TEST_CASE("a stream tries every node in turn, whether the others refuse or stay silent") {
+  client_streams streams{3, 50ms};
+  for (std::size_t node = 0; node < 3; ++node)
+    streams.connected(node, 0ns);
+  streams.begin(token{1}, {1, 5, false}, 0ns);
+  streams.on(0, {streams.take().orders.at(0).id, {}, errc::moved, {}}, 0ns);
+  streams.tick(50ms);
+  CHECK(streams.take().orders.at(0).node == 1);
+  streams.tick(3s);
+  const auto orders = streams.take().orders;
+  REQUIRE(orders.size() == 2);
+  CHECK(orders[0].what == client_streams::order::kind::stop);
+  CHECK(orders[1].node == 2);
+  // An idle stream stays with a node that has responded.
+  streams.on(2, {orders[1].id, {}, errc::ok, {}}, 3s);
+  streams.tick(1h);
+  const auto later = streams.take();
+  CHECK(later.orders.empty());
+  CHECK(later.stalls.empty());
+}
+
+TEST_CASE("a stream that stays forbidden ends, and one that stays unserved is reported once") {
+  for (const auto code : {errc::forbidden, errc::no_quorum}) {
+    client_streams streams{1, 50ms};
+    streams.connected(0, 0ns);
+    streams.begin(token{1}, {1, 5, false}, 0ns);
+    std::vector<errc> ends;
+    std::vector<std::string> stalls;
+    for (time_point now{}; now < 20s; now += 10ms) {
+      streams.tick(now);
+      const auto todo = streams.take();
+      for (const auto& order : todo.orders)
+        streams.on(0, {order.id, {}, code, payload{"the reason"}}, now);
+      for (const auto& part : todo.parts) {
+        CHECK(now > 1s);
+        ends.push_back(part.code);
+      }
+      stalls.insert(stalls.end(), todo.stalls.begin(), todo.stalls.end());
+    }
+    CHECK(ends == std::vector<errc>(code == errc::forbidden ? 1 : 0, code));
+    CHECK(stalls == std::vector<std::string>(code == errc::forbidden ? 0 : 1, "the reason"));
+  }
+}
+
 }  // namespace client_streams_test
