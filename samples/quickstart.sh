@@ -71,7 +71,11 @@ read_spec() {
 make_certificates() {
   [[ -n "$certs" && ! -e "$certs/ca.pem" ]] || return 0
   step "Creating certificates"
-  "$(dirname "$runtime")/quorate" cert --dir="$certs" init "$cluster" "${nodes[@]}" >"$data/certificates" ||
+  # A node program of one's own has no quorate command beside it.
+  local quorate
+  quorate=$(PATH="$(dirname "$runtime"):build/release/runtime:$PATH" command -v quorate) ||
+    die "The quorate command is needed for the certificates: cmake --build --preset release --target quorate_command"
+  "$quorate" cert --dir="$certs" init "$cluster" "${nodes[@]}" >"$data/certificates" ||
     die "The certificates could not be created; the reason is above."
   say "The CA and the certificates for each node and the user admin are in ${certs#"$PWD"/}."
 }
@@ -385,6 +389,8 @@ Try:
    $ask '$scheme://$three/log?key=k&consistency=local'
    $ask $scheme://$one/healthz
    $ask $scheme://$two/cluster
+Connect the quorate command, the client libraries and the samples:
+   export QUORATE_ENDPOINTS=$one,$two,$three${certs:+ QUORATE_CURL_CONF=$(printf %q "$certs/curl.conf")}
 Stop it:
    kill$pids
    rm -r ${data}

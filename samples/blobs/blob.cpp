@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stores files of any kind in a cluster of blob_nodes, and gets them back.
 #include "blobs.hpp"
+#include "runtime/client/connection_flags.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 
@@ -107,8 +108,10 @@ void get(quorate::client& cluster, const std::string& name, const std::string& f
     out << piece;
     show("got", at += length, size);
   }
-  if (!out.is_open())
+  if (!out.is_open()) {
+    std::ofstream{file, std::ios::app}.close();
     std::filesystem::resize_file(file, at);
+  }
   if (out.is_open() && !out.flush())
     throw std::runtime_error{file + " cannot be written"};
 }
@@ -123,9 +126,9 @@ void collect(quorate::client& cluster) {
 
 int main(int argc, char** argv) try {
   CLI::App app{"Store files in a blob_node cluster. GET /blobs/NAME serves them."};
-  std::string nodes = "127.0.0.1:7101", cluster = "demo", name, file, type = "application/octet-stream", tags;
-  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
-  app.add_option("--cluster", cluster)->capture_default_str();
+  std::string name, file, type = "application/octet-stream", tags;
+  quorate::connection_settings connection;
+  quorate::add_connection_flags(app, connection);
   app.require_subcommand(1)->fallthrough();
   auto* store = app.add_subcommand("put", "Store a file under a name");
   auto* load = app.add_subcommand("get", "Download a blob to a file, resuming a partial download");
@@ -143,7 +146,7 @@ int main(int argc, char** argv) try {
   for (const auto& word : {name, type, tags})
     if (word.find_first_of(" \t\n") != std::string::npos)
       throw std::invalid_argument{"whitespace in \"" + word + "\": not allowed in names, types or tags"};
-  quorate::client through{quorate::client_options::to(cluster, nodes)};
+  quorate::client through{quorate::client_options::from(connection)};
   if (store->parsed())
     put(through, file, name, type, tags);
   if (load->parsed())

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "actors/service.hpp"
+#include "runtime/encoding/hex.hpp"
 
 #include <openssl/evp.h>
 
@@ -22,9 +23,5 @@ inline std::string hash_of(std::string_view bytes) {
   unsigned char sum[EVP_MAX_MD_SIZE];
   unsigned size = 0;
   EVP_Digest(bytes.data(), bytes.size(), sum, &size, EVP_sha256(), nullptr);
-  std::string out;
-  for (unsigned i = 0; i < size; ++i)
-    for (const auto half : {sum[i] >> 4, sum[i] & 15})
-      out += "0123456789abcdef"[half];
-  return out;
+  return quorate::encoding::to_hex({reinterpret_cast<const char*>(sum), size});
 }

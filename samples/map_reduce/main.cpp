@@ -4,19 +4,22 @@
 //   mr-jobs/JOB           function, parts, ms to wait, and the files, a line each
 //   mr/JOB/owner/TASK     who works on it; ends with the worker's lease
 //   mr/JOB/tries/TASK     how often it has failed
-//   mr/JOB/done/TASK      the attempt that counts; mr/JOB/data/ATTEMPT/P: what it has made for part P
+//   mr/JOB/done/TASK      the attempt that counts; mr/JOB/data/ATTEMPT/P/OFFSET: its output for part P, in chunks
 //   mr/JOB/failed         why the job will not be finished
 #include "actors/hash.hpp"
+#include "runtime/client/connection_flags.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>
 
+#include <array>
 #include <fstream>
 #include <iostream>
 #include <sstream>
 #include <unordered_map>
+#include <utility>
 
 using namespace std::chrono_literals;
 using quorate::kv;
@@ -30,11 +33,20 @@ struct function {
   std::function<std::string(const std::string& a, const std::string& b)> reduce;
 };
 
-std::unordered_map<std::string, long> counted(const std::string& text) {
-  std::unordered_map<std::string, long> out;
-  std::istringstream in{text};
-  for (std::string word; in >> word;)
-    ++out[word];
+/// Words are separated by ASCII white space. A byte order mark, which concatenated files also have inside, is no part of one.
+std::unordered_map<std::string_view, long> counted(std::string_view text) {
+  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+  const auto is_space = [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); };
+  std::unordered_map<std::string_view, long> out;
+  for (auto at = text.begin(); at != text.end();) {
+    const auto end = std::find_if(at, text.end(), is_space);
+    std::string_view word{at, end};
+    if (word.starts_with(byte_order_mark))
+      word.remove_prefix(byte_order_mark.size());
+    if (!word.empty())
+      ++out[word];
+    at = std::find_if_not(end, text.end(), is_space);
+  }
   return out;
 }
 
@@ -47,7 +59,7 @@ const std::map<std::string, function> functions{
      {[](const std::string&, const std::string& text) {
         pairs out;
         for (const auto& [word, count] : counted(text))
-          out[word] = std::to_string(count);
+          out[std::string{word}] = std::to_string(count);
         return out;
       },
       sum}},
@@ -56,7 +68,7 @@ const std::map<std::string, function> functions{
      {[](const std::string& name, const std::string& text) {
         pairs out;
         for (const auto& [word, count] : counted(text))
-          out[word + " " + name] = std::to_string(count);
+          out[std::string{word} + " " + name] = std::to_string(count);
         return out;
       },
       sum}},
@@ -65,9 +77,14 @@ const std::map<std::string, function> functions{
 
 pairs map_file(const function& f, const std::string& file) {
   std::ifstream in{file, std::ios::binary};
-  if (!in)
+  std::string text;
+  for (std::array<char, 65'536> block{}; in.read(block.data(), block.size()) || in.gcount() > 0;)
+    text.append(block.data(), static_cast<std::size_t>(in.gcount()));
+  if (!in.eof())
     throw std::runtime_error{"the file cannot be read"};
-  return f.map(file, {std::istreambuf_iterator<char>{in}, {}});
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
+    throw std::runtime_error{"the file is in UTF-16; save it as UTF-8"};
+  return f.map(file, text);
 }
 
 void merge(const function& f, pairs& into, const pairs& more) {
@@ -91,6 +108,43 @@ pairs pairs_of(const std::string& text) {
   return out;
 }
 
+/// A value has at most 1.5 MiB, so the text is stored in chunks whose keys sort by offset.
+void write_pairs(kv& store, const kv_txn& guard, const std::string& prefix, const pairs& list) {
+  constexpr std::size_t chunk_bytes = std::size_t{512} * 1024;
+  const auto text = text_of(list);
+  for (std::size_t at = 0; at < text.size(); at += chunk_bytes) {
+    const auto offset = std::to_string(at);
+    store.commit(kv_txn{guard}.put(prefix + std::string(20 - offset.size(), '0').append(offset),
+                                   text.substr(at, chunk_bytes)));
+  }
+}
+
+pairs read_pairs(kv& store, const std::string& prefix) {
+  std::string text;
+  for (const auto& [offset, chunk] : store.values(prefix))
+    text += chunk;
+  return pairs_of(text);
+}
+
+/// One command deletes at most 32 MiB. Returns false as soon as the guard's comparisons fail.
+bool erase_in_steps(kv& store, const kv_txn& guard, const std::string& prefix) {
+  auto range = kv::under(prefix);
+  range.set_keys_only(true);
+  range.set_limit(16);
+  for (;;) {
+    const auto page = store.read(range);
+    if (!page.ok())
+      throw std::runtime_error{page.why};
+    auto step = guard;
+    for (const auto& entry : page.value.entries())
+      step.erase(entry.key());
+    if (!store.commit(step).succeeded())
+      return false;
+    if (!page.value.more())
+      return true;
+  }
+}
+
 // --- jobs ---
 
 struct job {
@@ -111,7 +165,7 @@ job job_of(const std::string& text) {
 
 /// Does one task, and writes its pairs under the attempt's own name.
 void run(kv& store, const std::string& place, const job& j, bool maps, std::size_t number,
-         const std::string& attempt) {
+         const std::string& attempt, const kv_txn& guard) {
   const auto& f = functions.at(j.function);
   std::vector<pairs> parts(j.parts);
   if (maps) {
@@ -120,12 +174,10 @@ void run(kv& store, const std::string& place, const job& j, bool maps, std::size
       parts[quorate::jump_hash(quorate::hash_bytes(0, key), j.parts)][key] = value;
   } else {
     for (const auto& [task, by] : store.values(place + "done/map-"))
-      merge(f, parts[number],
-            pairs_of(store.value(place + "data/" + by + "/" + std::to_string(number)).value_or("")));
+      merge(f, parts[number], read_pairs(store, place + "data/" + by + "/" + std::to_string(number) + "/"));
   }
   for (std::size_t p = 0; p < j.parts; ++p)
-    if (!parts[p].empty())
-      store.commit(kv_txn{}.put(place + "data/" + attempt + "/" + std::to_string(p), text_of(parts[p])));
+    write_pairs(store, guard, place + "data/" + attempt + "/" + std::to_string(p) + "/", parts[p]);
 }
 
 /// Takes one task that is free. \returns whether there was any
@@ -148,7 +200,7 @@ bool take_one(kv& store, const std::string& name, const std::string& text, std::
     const auto attempt =
         task + "." + me + "." + std::to_string(std::chrono::steady_clock::now().time_since_epoch().count());
     try {
-      run(store, place, j, maps, i, attempt);
+      run(store, place, j, maps, i, attempt, open().equals(owner, me));
       // Who has lost the task since has worked in vain.
       store.commit(open().equals(owner, me).absent(end).put(end, attempt).erase(owner));
     } catch (const std::exception& e) {
@@ -184,38 +236,52 @@ int submit(quorate::client& cluster, const std::string& name, const job& j, bool
   for (const auto& file : j.files)
     text += file + "\n";
   const auto place = "mr/" + name + "/";
-  if (!store.commit(kv_txn{}.absent("mr-jobs/" + name).erase_all(place).put("mr-jobs/" + name, text))
-           .succeeded())
+  const auto entry = "mr-jobs/" + name;
+  // Workers write nothing for a job without an entry.
+  const auto erase_data = [&] { return erase_in_steps(store, kv_txn{}.absent(entry), place); };
+  if (!erase_data() || !store.commit(kv_txn{}.absent(entry).put(entry, text)).succeeded())
     throw std::runtime_error{"job \"" + name + "\" already exists; quorate del mr-jobs/" + name +
                              " cancels it"};
   const auto begun = std::chrono::steady_clock::now();
   const auto all = j.files.size() + j.parts;
+  auto busy_at = begun;
+  auto warned = false;
   for (std::size_t done = 0; done < all; std::this_thread::sleep_for(100ms)) {
     done = store.values(place + "done/").size();
+    if (store.value(entry) != text)
+      throw std::runtime_error{"the job was cancelled"};
+    if (!store.values(place + "owner/").empty())
+      busy_at = std::chrono::steady_clock::now();
+    else if (done == 0 && std::chrono::steady_clock::now() - busy_at > 5s && !std::exchange(warned, true))
+      std::cerr << "map_reduce: waiting for a worker; start one with \"map_reduce work\"\n";
     if (::isatty(2))
       std::cerr << "\r[" << std::string(40 * done / all, '#') << std::string(40 - 40 * done / all, '.')
                 << "] " << done << " of " << all << (done == all ? "\n" : "") << std::flush;
     if (const auto why = store.value(place + "failed")) {
-      store.commit(kv_txn{}.erase("mr-jobs/" + name));
+      store.commit(kv_txn{}.erase(entry));
+      erase_data();
       throw std::runtime_error{"the job failed at " + *why};
     }
   }
   pairs result;
   for (const auto& [task, by] : store.values(place + "done/reduce-"))
-    result.merge(pairs_of(store.value(place + "data/" + by + "/" + task).value_or("")));
+    result.merge(read_pairs(store, place + "data/" + by + "/" + task + "/"));
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
   std::cout << (json ? "{\"keys\":" + std::to_string(result.size()) +
                            ",\"seconds\":" + std::to_string(took.count()) + "}\n"
                      : text_of(result));
-  store.commit(kv_txn{}.erase_all(place).erase("mr-jobs/" + name));
+  store.commit(kv_txn{}.erase(entry));
+  erase_data();
+  if (!std::cout.flush())
+    throw std::runtime_error{"the result cannot be written to standard output"};
   return 0;
 }
 
 int main(int argc, char** argv) try {
   CLI::App app{"Count words or build an inverted index with any number of workers."};
-  std::string nodes = "127.0.0.1:7101", cluster = "demo", name;
-  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
-  app.add_option("--cluster", cluster, "Set the cluster name")->capture_default_str();
+  std::string name;
+  quorate::connection_settings connection;
+  quorate::add_connection_flags(app, connection);
   app.require_subcommand(1)->fallthrough();
   auto json = false;
   job j;
@@ -233,8 +299,11 @@ int main(int argc, char** argv) try {
   run->add_option("--wait-ms", j.wait_ms, "Delay each map step by this many milliseconds");
   run->add_flag("--json", json, "Print the elapsed time instead of the result");
   CLI11_PARSE(app, argc, argv);
-  for (auto& file : j.files)
+  for (auto& file : j.files) {
     file = std::filesystem::absolute(file);
+    if (file.find_first_of("\t\n") != std::string::npos)
+      throw std::invalid_argument{"a file name contains a tab or a line break; rename the file"};
+  }
   if (alone->parsed()) {
     pairs all;
     for (const auto& file : j.files)
@@ -242,7 +311,7 @@ int main(int argc, char** argv) try {
     std::cout << text_of(all);
     return 0;
   }
-  quorate::client through{quorate::client_options::to(cluster, nodes)};
+  quorate::client through{quorate::client_options::from(connection)};
   return worker->parsed() ? work(through) : submit(through, name, j, json);
 } catch (const std::exception& e) {
   std::cerr << "map_reduce: " << e.what() << "\n";

@@ -2,6 +2,7 @@
 // Places jobs on workers, and learns how fast each worker is at each kind of job. `simulate` compares it with the policies of the
 // product; `work` and `run` do the same with processes: jobs and results are keys.
 #include "balancers/registry.hpp"
+#include "runtime/client/connection_flags.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 
@@ -223,9 +224,9 @@ double run(client& cluster, const std::string& name, std::uint64_t jobs) {
 
 int main(int argc, char** argv) try {
   CLI::App app{"Schedule jobs on workers, learning each worker's speed for each job type."};
-  std::string nodes = "127.0.0.1:7101", cluster = "demo", name;
-  app.add_option("--nodes", nodes, "Connect to these peer addresses (host:port,...)")->capture_default_str();
-  app.add_option("--cluster", cluster)->capture_default_str();
+  std::string name;
+  connection_settings connection;
+  add_connection_flags(app, connection);
   app.require_subcommand(1)->fallthrough();
   std::uint64_t seeds = 50, first = 1'000, jobs = 200, slow = 1;
   auto* simulated =
@@ -240,7 +241,7 @@ int main(int argc, char** argv) try {
   CLI11_PARSE(app, argc, argv);
   if (simulated->parsed())
     return compare(seeds, first);
-  client through{client_options::to(cluster, nodes)};
+  client through{client_options::from(connection)};
   if (worker->parsed())
     return work(through, name, slow);
   for (const auto* policy : {"round_robin", "least_connections", "learner"})

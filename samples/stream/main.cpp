@@ -7,6 +7,7 @@
 //   stream/GROUP/state/P        how far it was read, the newest event's time, and the windows that are open
 //   stream/GROUP/window/START/P what was counted in a window that is closed
 #include "actors/hash.hpp"
+#include "runtime/client/connection_flags.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 #include "runtime/machines/append_log_format.hpp"
@@ -23,7 +24,7 @@ using quorate::kv;
 using quorate::kv_txn;
 
 struct settings {
-  std::string nodes = "127.0.0.1:7101", cluster = "demo", group = "words";
+  std::string group = "words";
   std::uint32_t partitions = 4;
   std::uint64_t window_ms = 1'000, late_ms = 500;
 };
@@ -111,6 +112,8 @@ bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::
   const auto before = c.next;
   const auto answer = cluster.ask(quorate::append_log_service,
                                   encode(quorate::log_query{c.next, 1'000, "p" + partition, before == 0}));
+  if (answer.code != quorate::errc::ok && !quorate::never_ordered(answer.code))
+    throw std::runtime_error{std::string{answer.body.view()}};
   const auto page = quorate::decode_log_page(answer.body.view());
   if (answer.code != quorate::errc::ok || !page || page->next == before)
     return false;
@@ -138,8 +141,9 @@ bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::
   kv store{cluster};
   const auto place = "stream/" + s.group + "/";
   std::mutex mutex;
-  std::condition_variable news;
-  cluster.follow(quorate::append_log_service, {}, [&](const quorate::feed_part&) { news.notify_all(); });
+  // The stream lasts as long as the client, which outlives this function if it throws.
+  const auto news = std::make_shared<std::condition_variable>();
+  cluster.follow(quorate::append_log_service, {}, [news](const quorate::feed_part&) { news->notify_all(); });
   for (;;) {
     const quorate::kv_lease lease{cluster, 2s};
     const auto me = std::to_string(lease.id());
@@ -164,7 +168,7 @@ bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::
       }
       std::unique_lock lock{mutex};
       if (!any)
-        news.wait_for(lock, 200ms);
+        news->wait_for(lock, 200ms);
     }
   }
 }
@@ -198,9 +202,8 @@ void print(const std::map<std::uint64_t, std::map<std::string, long>>& all) {
 int main(int argc, char** argv) try {
   CLI::App app{"Count words by event time, with any number of producers and consumers."};
   settings s;
-  app.add_option("--nodes", s.nodes, "Connect to these peer addresses (host:port,...)")
-      ->capture_default_str();
-  app.add_option("--cluster", s.cluster)->capture_default_str();
+  quorate::connection_settings connection;
+  quorate::add_connection_flags(app, connection);
   app.add_option("--group", s.group, "Join this consumer group, whose members share the work")
       ->capture_default_str();
   app.add_option("--partitions", s.partitions)->check(CLI::Range(1, 64))->capture_default_str();
@@ -229,7 +232,7 @@ int main(int argc, char** argv) try {
     print(c.windows);
     return 0;
   }
-  quorate::client cluster{quorate::client_options::to(s.cluster, s.nodes)};
+  quorate::client cluster{quorate::client_options::from(connection)};
   kv store{cluster};
   if (producer->parsed())
     for (const auto& name : names)
