@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/sockets/ip_address.hpp"
 
+#include "runtime/sockets/host_port.hpp"
+
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
@@ -85,18 +87,15 @@ std::string endpoint(std::string_view address, std::uint16_t port) {
 }
 
 std::optional<std::pair<std::string, std::uint16_t>> split_endpoint(std::string_view text) {
-  const auto colon = text.rfind(':');
-  if (colon == std::string_view::npos)
+  const auto parts = split_host_port(text);
+  if (!parts)
     return std::nullopt;
-  const auto digits = text.substr(colon + 1);
+  const auto digits = parts->port;
   std::uint16_t port = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
   if (end != digits.data() + digits.size() || error != std::errc{} || port == 0)
     return std::nullopt;
-  auto host = text.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']'))
-    host = host.substr(1, host.size() - 2);
-  return std::pair{std::string{host}, port};
+  return std::pair{std::string{parts->host}, port};
 }
 
 std::optional<socket_address> socket_address::of(const std::string& address, std::uint16_t port) {
