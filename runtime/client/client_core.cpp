@@ -260,9 +260,8 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
         if (std::ranges::any_of(nodes_, [](const peer& other) { return other.connected && !other.silent; }))
           ask_others.push_back(one.id.number);
       }
-    } else if (one.code == errc::forbidden && one.body.empty() && e->possible > 1) {
-      // The node has turned this copy away without consulting the log, where an earlier copy may be. A denial that
-      // went through the log has a reason, and holds for all copies.
+    } else if (one.code == errc::forbidden && e->possible > 1) {
+      // A node may deny a copy without consulting the log, where an earlier copy may be. Only the last response decides.
       e->refusal = one.code;
       --e->possible;
     } else if (one.code == errc::unknown_outcome) {

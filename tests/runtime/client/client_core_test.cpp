@@ -104,7 +104,7 @@ TEST_CASE("a node's denial of a retry does not decide a command that another nod
     d.submit(1);
     const auto sent = d.handed.at(0);
     d.tick(110ms);
-    d.core.on(d.handed.at(0).node, {{sent.list[0].id, errc::forbidden, {}}}, 110ms);
+    d.core.on(d.handed.at(0).node, {{sent.list[0].id, errc::forbidden, payload{"denied"}}}, 110ms);
     d.turn();
     CHECK(d.answers.codes.empty());
     if (first != errc::unknown_outcome)
