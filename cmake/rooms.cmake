@@ -5,6 +5,7 @@
 set(external_actors protobuf::libprotobuf)
 set(external_actors_shell CAF::core Threads::Threads)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
+set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 # Debian has no CMake files for it; its headers and the library are where the compiler looks.
 set(external_runtime_secrets sodium)
 set(external_runtime_log spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads)
@@ -16,7 +17,8 @@ set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
-set(external_runtime_cli Boost::headers nlohmann_json::nlohmann_json OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
+set(external_runtime_client nlohmann_json::nlohmann_json)
 set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto)
 
 # quorate_library(<name> SOURCES <file>... [LINK <target>...]): a library of ours, installed with the others.
@@ -71,7 +73,7 @@ file(STRINGS "${PROJECT_SOURCE_DIR}/cmake/arrows" rows REGEX "^[a-z].*:")
 list(FILTER rows EXCLUDE REGEX "^tests/")
 set(all_generated "")
 foreach(row IN LISTS rows)
-  string(REGEX MATCH "^([a-z/]+): *(.*)$" matched "${row}")
+  string(REGEX MATCH "^([a-z_/]+): *(.*)$" matched "${row}")
   set(room "${CMAKE_MATCH_1}")
   string(REGEX REPLACE " +pure$" "" below "${CMAKE_MATCH_2}")
   separate_arguments(below)
@@ -110,7 +112,10 @@ foreach(row IN LISTS rows)
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
 
-quorate_compile_quickly(quorate_runtime_cli)
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client)
+# These run once per process, and CLI11 and the JSON parser are slow to optimize.
+set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
 
 # The program has the console's files in it.
 set(QUORATE_CONSOLE_LIBRARIES "" CACHE PATH "The console's libraries; by default where cmake/setup.sh puts them")

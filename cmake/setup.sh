@@ -57,7 +57,7 @@ packages=(
 # Clang is needed only for the fuzz targets.
 [[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
 if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
-  packages+=(git lld openssl jq flake8 mypy shellcheck lintian)
+  packages+=(git lld openssl jq flake8 mypy shellcheck lintian zsh python3-pip python3-setuptools python3-wheel)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
   # The format and lint checks need version 14, which later releases do not have.
   if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then

@@ -4,7 +4,7 @@
 #include "actors/members.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
-#include "runtime/edges/http/http_access.hpp"
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"

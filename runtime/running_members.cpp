@@ -5,7 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
-#include "runtime/edges/http/http_access.hpp"
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/joining.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/logging.hpp"
@@ -72,12 +72,15 @@ std::uint64_t random_number() {
 
 status running_node::join(const std::string& at) {
   member_to_ask host{at};
+  stream_factory for_waiting_clients = plain_streams;
   if (auto made = tls_context_of(spec, self.name); auto* failed = std::get_if<failure>(&made))
     return std::move(*failed);
-  else if (const auto& tls = std::get<std::shared_ptr<tls_context>>(made); tls && spec.tls.clients)
+  else if (const auto& tls = std::get<std::shared_ptr<tls_context>>(made); tls && spec.tls.clients) {
+    for_waiting_clients = tls->streams_for_anybody([](const std::string&, const std::string&) {});
     host.streams = tls->streams([&](const std::string&, const std::string& why) {
       log(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
     });
+  }
   const auto place = lasting_role(founding::kind);
   const auto saved = founding::saved_in(*journal->view(place));
   if (!saved || saved->phase() == wire::Hello::CONFIRMED)
@@ -105,7 +108,7 @@ status running_node::join(const std::string& at) {
   }
   log(severity::info, "node", "contacting " + at + " to join its cluster");
   const auto joined = [&] {
-    waiting_room waits{for_clients.share(), spec_facts()};
+    waiting_room waits{for_clients.share(), spec_facts(), for_waiting_clients};
     return join_cluster(host, spec.name, own, go_on_for, [&](const std::string& why) {
       log(severity::warning, "node", why);
       waits.say(why);

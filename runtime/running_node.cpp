@@ -5,7 +5,6 @@
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/console_files.hpp"
-#include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/founded_spec.hpp"
 #include "runtime/log/last_line.hpp"
@@ -15,13 +14,12 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
+#include "runtime/node_storage.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/process.hpp"
-#include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "runtime/route_support.hpp"
-#include "runtime/secrets/passwords.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/sockets/refusals.hpp"
@@ -90,6 +88,7 @@ void running_node::watch_disks() {
   disk_watch_setup w;
   w.directories = {disk->journal_path(), disk->state_path()};
   w.reserve = spec.limits.disk_reserve;
+  w.state_bytes = [this] { return state->disk_bytes(); };
   w.tell = [this](disk_level level) { node->tell_room(level); };
   w.log = [](severity level, const std::string& line) { log(level, "disk", line); };
   room = std::make_unique<disk_watch>(std::move(w));
@@ -113,20 +112,10 @@ status running_node::open_disk() {
     return failed;
   if (auto failed = disk->begin())
     return failed;
-  const auto presence = disk->fresh() ? database::may_be_new : database::must_exist;
-  // The state's database has a lock of its own, and what is not ours is left as it was.
   rocks_store::tuning sizes;
   sizes.memory = staggered(sizes.memory, self.id);
-  auto s = rocks_store::open(disk->state_path(), presence, sizes);
-  if (auto* failed = std::get_if<failure>(&s))
-    return *failed;
-  state = std::move(std::get<std::unique_ptr<rocks_store>>(s));
-  auto j = segment_journal::open(disk->journal_path(), presence, journal_sizes(spec));
-  if (auto* failed = std::get_if<failure>(&j))
-    return *failed;
-  journal = std::move(std::get<std::unique_ptr<segment_journal>>(j));
-  for (const auto& note : journal->notes())
-    log(severity::warning, "journal", note);
+  if (auto failed = open_storage(*this, sizes))
+    return failed;
   if (disk->fresh())
     return disk->mark_initialized();
   return std::nullopt;
@@ -231,7 +220,8 @@ status running_node::start() {
   if (auto* failed = std::get_if<failure>(&made))
     return std::move(*failed);
   const auto& tls = std::get<std::shared_ptr<tls_context>>(made);
-  audit = std::make_shared<audit_log>((disk->path() / "audit.log").string(), self.name);
+  machine = find_machine(spec.machine)->make();
+  start_access_control();
   const auto refused = [this](std::string_view part) {
     const auto all =
         std::make_shared<refusals>([part](const std::string& line) { log(severity::warning, part, line); });
@@ -250,13 +240,8 @@ status running_node::start() {
                                  },
                                  [](const std::string& line) { log(severity::warning, "node", line); }});
   if (tls)
-    t.streams = tls->streams(refused("transport"), [known = rules](std::string_view text) -> std::string {
-      const auto token = read_token(text);
-      const auto all = known->get();
-      const auto who =
-          token && all ? all->owner_of(token->number, token->hash, wall_clock_ms()) : std::nullopt;
-      return who ? who->name + "#" + std::to_string(who->token) : std::string{};
-    });
+    t.streams =
+        tls->streams(refused("transport"), [this](std::string_view text) { return identity_of_token(text); });
   if (auto failed = watch_history(t))
     return failed;
   network = std::make_unique<transport>(*system, std::move(t));
@@ -266,6 +251,7 @@ status running_node::start() {
   options.restricted = is_restricted(spec, self);
   options.lineage = lineage == 0 ? "" : hexadecimal(lineage);
   options.connections_max = files.connections;
+  options.streams_max = spec.limits.streams;
   options.turned_away_max = files.turned_away;
   options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
   const auto answers = options.answers;
@@ -295,8 +281,8 @@ status running_node::start() {
   h.node.state = state.get();
   h.node.saved = journal.get();
   h.node.answers = answers;
-  h.node.rules_changed = [board = rules](shared_rules now) { board->set(std::move(now)); };
-  h.rules = [board = rules] { return board->get(); };
+  h.node.rules_changed = rules_listener();
+  h.access = access;
   h.loop = transport::loop(*system);
   h.alarms = transport::alarms(*system);
   h.links = links;
@@ -341,7 +327,6 @@ status running_node::start() {
 }
 
 edge_backend running_node::backend() {
-  machine = find_machine(spec.machine)->make();
   edge_backend out;
   out.submit = [this](std::vector<client_request> requests) { submit(std::move(requests)); };
   out.welcome = [this](disk_id newcomer) { return welcome(newcomer); };
@@ -366,20 +351,14 @@ edge_backend running_node::backend() {
   out.cluster = [this] { return cluster_page(facts(), node->figures()); };
   out.balance = [this](balancers::chosen_policy chosen) { return node->change_policy(std::move(chosen)); };
   out.warn = [](const std::string& line) { log(severity::warning, "gateway", line); };
-  out.rules = [board = rules] { return board->get(); };
-  out.needs = [machine = machine](const client_request& r) {
-    if (r.kind != request_kind::write)
-      return needs_of_query(*machine, r.body.view());
-    command_view command;
-    command.key = r.key;
-    command.body = r.body.view();
-    return needs_of_command(*machine, command);
+  out.access = access;
+  out.rules = access->setup().rules;
+  out.needs = access->setup().needs;
+  out.audit = access->setup().audit;
+  out.sample = [this](const http_traffic& now) {
+    sample(now);
+    audit->flush();
   };
-  out.audit = [this](const audit_entry& entry) {
-    show(entry);
-    return audit->write(entry);
-  };
-  out.sample = [this](const http_traffic& now) { sample(now); };
   out.report = [this](const request_report& what) { reported(what); };
   out.trace = [known = traces](const std::string& trace) -> std::optional<std::string> {
     const auto spans = known->find(trace);
@@ -432,6 +411,7 @@ page_facts running_node::spec_facts() const {
   f.sync = spec.sync;
   f.machine = spec.machine;
   f.lineage = lineage;
+  f.peer_address = address_of(self);
   return f;
 }
 

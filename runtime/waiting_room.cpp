@@ -8,9 +8,11 @@
 
 namespace quorate {
 
-waiting_room::waiting_room(listening_socket socket, page_facts facts) : facts_(std::move(facts)) {
+waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
+    : facts_(std::move(facts)) {
   http_options options;
   options.node = facts_.name;
+  options.streams = std::move(streams);
   options.pages = http_pages();
   edge_backend backend;
   backend.submit = [this](std::vector<client_request> requests) {

@@ -16,7 +16,7 @@ namespace quorate {
 class waiting_room {
 public:
   /// `facts`: of the node, as its page shows them.
-  waiting_room(listening_socket socket, page_facts facts);
+  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
   ~waiting_room();
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;

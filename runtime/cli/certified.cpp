@@ -100,9 +100,11 @@ void make_certificates(const certificate_options& wanted, bool everything) {
   make("user", "admin", {});
   // Wherever curl is started.
   const auto whole = std::filesystem::absolute(place, ignored).lexically_normal();
-  std::ofstream{curl} << "cacert = \"" << (whole / "ca.pem").string() << "\"\ncert = \""
-                      << (whole / "admin.pem").string() << "\"\nkey = \"" << (whole / "admin.key").string()
-                      << "\"\n";
+  // A path is written in quotes, with the escapes that curl reads.
+  std::ofstream{curl} << "cacert = " << whole / "ca.pem"
+                      << "\ncert = " << whole / "admin.pem"
+                      << "\nkey = " << whole / "admin.key"
+                      << "\n";
   print("Add to the config file, inside cluster { … }:\n\n  tls { ca = \"" + ca + ".pem\", certificate = \"" +
         (place / "{node}").string() + ".pem\", key = \"" + (place / "{node}").string() + ".key\", crl = \"" +
         (place / "crl.pem").string() + "\" }\n\nThen: curl -K " + curl.string() +
@@ -121,9 +123,13 @@ void renew_certificates(const certificate_options& wanted) {
 void revoke_certificates(const certificate_options& wanted) {
   const std::filesystem::path place{wanted.directory};
   for (const auto& name : wanted.names) {
-    const auto file = std::filesystem::exists(name) ? std::filesystem::path{name} : place / (name + ".pem");
+    const auto file =
+        std::filesystem::is_regular_file(name) ? std::filesystem::path{name} : place / (name + ".pem");
     must(revoke_certificate(place / "ca", file));
-    print(file.string() + ": " + describe_certificate(file) + " is revoked\n");
+    const auto what = describe_certificate(file);
+    print(what.empty()
+              ? name + ": all certificates of this name are revoked\n"
+              : file.string() + ": " + what + " is revoked, with all earlier certificates of this name\n");
     // Who renews a certificate because its key was stolen, and revokes it then, means this one.
     const auto earlier = file.string() + ".old";
     if (std::filesystem::exists(earlier) && !revoke_certificate(place / "ca", earlier))
@@ -153,7 +159,7 @@ void change_authority(const certificate_options& wanted, bool forget) {
     for (const auto& file : std::filesystem::directory_iterator{place}) {
       const auto name = file.path().stem().string();
       if (file.path().extension() == ".pem" && name != "ca" && name != "ca.old" && name != "crl" &&
-          !is_signed_by_newest(ca, file.path()))
+          !is_signed_by_newest(ca, file.path()) && !is_revoked(ca, file.path()))
         left += " " + name;
     }
     if (!left.empty())

@@ -2,6 +2,7 @@
 #include "runtime/client/kv.hpp"
 
 #include "actors/service.hpp"
+#include "runtime/machines/kv/read_only.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"
 
@@ -40,6 +41,28 @@ std::string request_of(const google::protobuf::MessageLite& m) {
   return std::string{to_service(key_value_service, m.SerializeAsString()).view()};
 }
 
+/// Runs a transaction as a query. Returns nothing if it has to go through the log: it writes, or the node is too old to
+/// report the revision.
+std::optional<kv::answer<kvs::msg::Answer>> query_txn(client& through, const kvs::msg::Txn& txn) {
+  if (!kvs::is_read_only(txn))
+    return std::nullopt;
+  kvs::msg::Query q;
+  *q.mutable_txn() = txn;
+  auto read = wait_for<kvs::msg::TxnAnswer>([&](auto done) {
+    through.query(request_of(q),
+                  [done](const client::answer& a) { done(read_answer<kvs::msg::TxnAnswer>(a)); });
+  });
+  kv::answer<kvs::msg::Answer> out{read.code, read.why, {}};
+  if (!read.ok())
+    return out;
+  if (read.value.revision() == 0)
+    return std::nullopt;
+  out.value.set_revision(read.value.revision());
+  read.value.clear_revision();
+  *out.value.mutable_txn() = std::move(read.value);
+  return out;
+}
+
 }  // namespace
 
 void kv::finish(const std::string& command, const client::answer& a, callback<kvs::msg::Answer> done) {
@@ -54,8 +77,9 @@ void kv::finish(const std::string& command, const client::answer& a, callback<kv
   client_.query(request_of(again), [done = std::move(done)](const client::answer& whole) {
     auto out = read_answer<kvs::msg::Answer>(whole);
     // That nobody has answered this question says nothing of the command.
-    if (never_ordered(out.code))
-      out.code = errc::unknown_outcome;
+    if (never_ordered(out.code) || out.code == errc::forbidden)
+      out = {
+          errc::unknown_outcome, "the command was executed, but its result cannot be read: " + out.why, {}};
     done(std::move(out));
   });
 }
@@ -113,6 +137,8 @@ std::optional<std::string> kv::value(std::string_view key) {
 std::map<std::string, std::string> kv::values(std::string_view prefix) {
   std::map<std::string, std::string> out;
   auto range = under(prefix);
+  // Each page has to arrive within the client's deadline.
+  range.set_bytes_max(std::uint64_t{8} << 20);
   for (auto more = true; more;) {
     const auto page = read(range);
     if (!page.ok())
@@ -141,12 +167,16 @@ kv::answer<kvs::msg::Answer> kv::del(std::string_view key) {
 }
 
 kv::answer<kvs::msg::Answer> kv::txn(const kvs::msg::Txn& txn) {
+  if (auto read = query_txn(client_, txn))
+    return std::move(*read);
   kvs::msg::Command c;
   *c.mutable_txn() = txn;
   return execute(c);
 }
 
 kv::answer<kvs::msg::Answer> kv::settle(const kvs::msg::Txn& txn) {
+  if (auto read = query_txn(client_, txn); read && read->ok())
+    return std::move(*read);
   kvs::msg::Command c;
   *c.mutable_txn() = txn;
   const auto body = c.SerializeAsString();
@@ -249,11 +279,16 @@ kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
   own->range = kvs::key_range::of(range.key(), range.range_end());
   own->told = std::move(told);
   auto from = static_cast<std::uint64_t>(range.revision());
+  kvs::msg::Query probe;
+  // The user may have no access outside the watched range.
+  auto& newest = *probe.mutable_range();
+  newest.set_key(range.key());
+  newest.set_range_end(range.range_end());
+  newest.set_limit(1);
+  newest.set_keys_only(true);
+  newest.set_no_count(true);
   if (range.revision() <= 0) {
     // From now on: whatever is acknowledged after this is told, at whichever node the stream begins.
-    kvs::msg::Range newest;
-    newest.set_key(std::string(1, '\0'));
-    newest.set_count_only(true);
     const auto at = kv{through}.read(newest);
     if (!at.ok()) {
       own->told({at.code, at.why});
@@ -265,6 +300,12 @@ kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
   from = std::max<std::uint64_t>(from, 2);
   own->next = kvs::place{from, 0};
   stream_ = client_.follow(key_value_service, from, [own](const feed_part& part) { own->take(part); });
+  // The node hides unreadable keys from the stream, which would leave a forbidden watch silent.
+  if (range.revision() > 0)
+    client_.query(request_of(probe), [watch = std::weak_ptr{own}](const client::answer& result) {
+      if (const auto open = watch.lock(); open && result.code == errc::forbidden)
+        open->take({token{}, {}, result.code, result.body});
+    });
 }
 
 kv_watch::~kv_watch() {

@@ -49,7 +49,7 @@ export function Access({me, mayChange}) {
       <td class="left">${u.roles.join(", ") || "no role"}</td>
       <td class="left">${state}</td>
       <td class="act">
-        ${(mayChange || own(u.name)) && html`<${Quiet} label="Password of ${u.name}" act=${() => actions.password(u, load)}>Password…<//>`}
+        ${(mayChange || own(u.name)) && html`<${Quiet} label="Password of ${u.name}" act=${() => actions.password(u, load, !mayChange)}>Password…<//>`}
         ${mayChange && html`<${Quiet} label="${able} ${u.name}" act=${() => actions.disable(u, load)}>${able}…<//>`}
         ${mayChange && html`<${Quiet} label="Delete ${u.name}" act=${() => actions.deleteUser(u, load)}>Delete…<//>`}
       </td>

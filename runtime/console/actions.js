@@ -192,16 +192,18 @@ export const actions = {
       },
     }),
 
-  password: ({name}, done) =>
+  password: ({name}, done, confirm = false) =>
     open({
       title: `Change the password of ${name}`,
       button: "Change",
       children: html`
         <p>All sessions of ${name} are logged out. API tokens remain valid.</p>
+        ${confirm && html`<${Field} name="old" label="Current password" type="password" required autocomplete="current-password" />`}
         <${Field} name="password" label=${passwordLabel} type="password" required minlength="8" autocomplete="new-password" />
       `,
       async run(form) {
-        await put(`/access/users/${named(name)}`, {password: form.get("password")});
+        const old = confirm && {old_password: form.get("old")};
+        await put(`/access/users/${named(name)}`, {password: form.get("password"), ...old});
         done();
         return `The password of ${name} was changed.`;
       },

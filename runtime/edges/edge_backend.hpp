@@ -21,6 +21,8 @@
 
 namespace quorate {
 
+class access_control;
+
 /// One of the things that have to be well.
 struct health_check {
   std::string name;
@@ -94,6 +96,9 @@ struct edge_backend {
   std::function<status(std::string_view path)> check_route = {};
   /// Optional, used instead of `snapshot`: it also completes `head`, of which the caller sets `current`.
   std::function<std::function<bool(std::string&)>(wire::SnapshotHead& head)> backup = {};
+  /// The access control that the node's client ports share. If null, the gateway builds its own from `rules`,
+  /// `needs`, `audit`, `audit_writes` and `audit_reads`.
+  std::shared_ptr<access_control> access = {};
 };
 
 }  // namespace quorate

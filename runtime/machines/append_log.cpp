@@ -200,6 +200,10 @@ std::optional<machine_answer> refusal(const command_view& entry) {
 
 }  // namespace
 
+bool append_log::frees_space(const command_view& command) const {
+  return command.body.empty() && trimmed_by(command.key).has_value();
+}
+
 std::vector<access_need> append_log::needs(const command_view& command) const {
   if (command.body.empty())
     return {{access_verb::write}};
@@ -257,6 +261,12 @@ void append_log::apply(log_index /*index*/, std::span<const command_view> comman
 
 std::vector<event_rows> append_log::events() const {
   return {{0, std::string{record_prefix}}};
+}
+
+std::optional<event_window> append_log::retained_events(service_id /*service*/,
+                                                        const store_view& state) const {
+  const auto ends = ends_of(state);
+  return ends ? std::optional{event_window{ends->first, ends->count}} : std::nullopt;
 }
 
 std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes) {

@@ -2,6 +2,7 @@
 // The built-in state machine behind POST /append_log and GET /log.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
 #include "actors/state_machine.hpp"
 
 namespace quorate {
@@ -13,18 +14,22 @@ namespace quorate {
 ///
 /// In the store: "count" (how many entries there have been), "first" (the first that is kept), and one record per batch under "e" and the big-endian
 /// index of its first entry. Memory does not grow with the log.
-class append_log : public state_machine {
+class append_log : public state_machine, public machine_extensions {
 public:
   [[nodiscard]] std::string_view name() const override { return "append_log"; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   /// The records: each has the entries of one batch.
   [[nodiscard]] std::vector<event_rows> events() const override;
+  [[nodiscard]] std::optional<event_window> retained_events(service_id service,
+                                                            const store_view& state) const override;
   /// A page ends at its limit of entries, at limits::log_page_bytes_max, or, with a key, when
   /// limits::log_scan_entries_max or limits::log_scan_bytes_max have been looked at. A query from the end or
   /// from beyond it gets an empty page whose `next` is its own `from`, so that a client that follows the log
   /// can simply ask for `next` again.
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+  /// True for a trim.
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   /// An entry needs its key, trimming all of them.
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   /// The same for reading with a key, and without one.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/services.hpp"
 
+#include "actors/cached_view.hpp"
 #include "actors/ensure.hpp"
 
 #include <algorithm>
@@ -164,6 +165,15 @@ void services::skip_past(machine_state& state, std::uint64_t floor) const {
   }
 }
 
+bool services::frees_space(const command_view& command) const {
+  const auto found = command.body.empty() ? machines_.end() : machines_.find(id_of(command));
+  if (found == machines_.end())
+    return false;
+  auto own = command;
+  own.body.remove_prefix(1);
+  return found->second->frees_space(own);
+}
+
 std::vector<machine_clock> services::clocks(const store_view& state) const {
   std::vector<machine_clock> out;
   for (const auto& [id, machine] : machines_)
@@ -216,12 +226,61 @@ std::vector<access_need> services::needs_to_ask(std::string_view request) const 
   return of_service(found->first, found->second->needs_to_ask(request.substr(1)));
 }
 
+std::vector<access_need> services::needs_in_state(const command_view& command,
+                                                  const store_view& state) const {
+  const auto found = command.body.empty() ? machines_.end() : machines_.find(id_of(command));
+  if (found == machines_.end())
+    return {};
+  auto own = command;
+  own.body.remove_prefix(1);
+  return of_service(found->first,
+                    found->second->needs_in_state(own, part_of<store_view>{found->first, state}));
+}
+
+const partial_access* services::hooks_of(service_id service) const {
+  const auto found = machines_.find(service);
+  return found == machines_.end() ? nullptr : dynamic_cast<const partial_access*>(found->second.get());
+}
+
+std::optional<std::vector<access_need>> services::alternative_needs_to_ask(std::string_view request,
+                                                                           const principal_view& who,
+                                                                           const store_view& state) const {
+  const auto id = request.empty() ? service_id{0} : static_cast<service_id>(request.front());
+  const auto* hooks = request.empty() ? nullptr : hooks_of(id);
+  if (hooks == nullptr)
+    return std::nullopt;
+  auto needs = hooks->alternative_needs_to_ask(request.substr(1), who, part_of<store_view>{id, state});
+  return needs ? std::optional{of_service(id, std::move(*needs))} : std::nullopt;
+}
+
+partial_access::event_redactor services::redactor_of(service_id service) const {
+  const auto* hooks = hooks_of(service);
+  return hooks == nullptr ? nullptr : hooks->redactor_of(0);
+}
+
 machine_answer services::query(std::string_view request, const store_view& view) const {
   const auto found =
       request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
   if (found == machines_.end())
     return unknown(request);
-  return found->second->query(request.substr(1), part_of<store_view>{found->first, view});
+  const part_of<store_view> part{found->first, view};
+  auto* caches = cached_view::cache_of<std::map<service_id, std::any>>(view);
+  return found->second->query(request.substr(1),
+                              cached_view{part, caches != nullptr ? &(*caches)[found->first] : nullptr});
+}
+
+std::optional<event_window> services::retained_events(service_id service, const store_view& state) const {
+  return of(*machines_.at(service)).retained_events(service, part_of<store_view>{service, state});
+}
+
+std::optional<std::uint64_t> services::clock_horizon(service_id service, const store_view& state) const {
+  return of(*machines_.at(service)).clock_horizon(service, part_of<store_view>{service, state});
+}
+
+std::string services::move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
+                                             std::uint64_t lead_ms, node_id by) const {
+  return std::string(1, static_cast<char>(from.service)) +
+         of(*machines_.at(from.service)).move_clock_and_horizon(from, ms, lead_ms, by);
 }
 
 namespace {

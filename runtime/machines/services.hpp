@@ -2,6 +2,8 @@
 // Several state machines beside each other in one cluster.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
+#include "actors/partial_access.hpp"
 #include "actors/service.hpp"
 #include "actors/state_machine.hpp"
 
@@ -14,7 +16,7 @@ namespace quorate {
 /// is for, see to_service. They share the log, its sessions and its snapshots, and nothing else: the rows of each are behind its
 /// number. The commands of a batch come to each in their order; what different services do in one batch is seen by none of them.
 /// A number that is not there is answered invalid_command.
-class services : public state_machine {
+class services : public state_machine, public partial_access, public machine_extensions {
 public:
   using list = std::map<service_id, std::unique_ptr<state_machine>>;
 
@@ -30,11 +32,27 @@ public:
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override;
   [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,
                                        node_id by) const override;
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
+  [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
+                                                        const store_view& state) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  alternative_needs_to_ask(std::string_view request, const principal_view& who,
+                           const store_view& state) const override;
+  [[nodiscard]] event_redactor redactor_of(service_id service) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
 
+  /// These three take only services that `events` or `clocks` have named.
+  [[nodiscard]] std::optional<event_window> retained_events(service_id service,
+                                                            const store_view& state) const override;
+  [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
+                                                           const store_view& state) const override;
+  [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
+                                                   std::uint64_t lead_ms, node_id by) const override;
+
 private:
+  [[nodiscard]] const partial_access* hooks_of(service_id service) const;
   [[nodiscard]] bool all_for_one(std::span<const command_view> commands) const;
   /// \pre they are all for this one, and `answers` is empty
   void apply_own(log_index index, service_id id, std::span<const command_view> commands, machine_state& state,

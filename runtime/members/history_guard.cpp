@@ -94,9 +94,10 @@ history_guard::verdict history_guard::check(const std::string& name, disk_id pee
   verdict out;
   if (lacks(own_, theirs.receiver())) {
     out.refusal = "this node's data directory is an old copy";
-    out.fence = "its data directory is an old copy: " + name +
-                " has seen it further ahead, so it has lost votes. Stop this node, empty its data directory, "
-                "start it again and replace the member (quorate member replace)";
+    out.fence =
+        "its data directory is an old copy: " + name +
+        " has seen a later state of it, so votes may be missing. Stop this node, empty its data directory, "
+        "start it again and replace the member (quorate member replace)";
   } else if (const auto seen = sightings_.find(peer);
              seen != sightings_.end() && lacks(theirs, seen->second.point())) {
     out.refusal = "its data directory is an old copy; empty the directory and replace the member";

@@ -86,7 +86,7 @@ void group::start(node_identity& who) {
   runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, node_.users),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
-                                                node_.memory, node_.users),
+                                                node_.memory, node_.users, machine),
               who.of(lasting_role(role_kind::feed, setup_.id)));
   runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, node_.boot, machine),
               who.of(lasting_role(role_kind::timekeeper, setup_.id)));

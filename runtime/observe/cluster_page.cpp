@@ -19,6 +19,11 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
   nlohmann::ordered_json entry;
   entry["name"] = m.name;
   entry["disk"] = hexadecimal(m.disk.value);
+  // Members publish their addresses in the epoch record after they start.
+  if (const auto* record = board.replica.epoch.get())
+    for (const auto& published : record->members())
+      if (published.id() == m.id.value)
+        entry["http"] = published.http();
   if (const auto found = board.balancer.of.find(m.id); found != board.balancer.of.end()) {
     const auto& a = found->second;
     auto& commands = entry["commands"];
@@ -107,6 +112,12 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["members"] = nlohmann::ordered_json::array();
   for (const auto& m : board.members)
     page["members"].push_back(member_entry(m, facts, board, all_taken));
+  page["peers"] = nlohmann::ordered_json::array();
+  if (!facts.peer_address.empty())
+    page["peers"].push_back(facts.peer_address);
+  for (const auto& m : board.members)
+    if (m.id != facts.self && !m.address.empty())
+      page["peers"].push_back(m.address);
   if (record != nullptr) {
     page["level"] = record->level();
     page["observers"] = nlohmann::ordered_json::array();
@@ -114,6 +125,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
       page["observers"].push_back(
           {{"name", o.node().name()},
            {"disk", hexadecimal(o.node().disk())},
+           {"http", o.node().http()},
            {"purpose",
             std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(o.purpose()) % 3]}});
     page["changes"] = board.replica.changes;
@@ -143,7 +155,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   clients["requests"] = facts.http.requests;
   clients["refused"] = facts.http.refused;
   clients["waiting_commands"] = board.replica.waiting;
-  return page.dump();
+  return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 health_state health_of(const status_board::contents& board, node_id self) {

@@ -32,7 +32,8 @@ struct page_facts {
   };
   std::map<node_id, link_stats> links;
   std::map<node_id, std::string> names;
-  std::uint64_t lineage = 0;  ///< changes with each restore or forced recovery
+  std::uint64_t lineage = 0;      ///< changes with each restore or forced recovery
+  std::string peer_address = {};  ///< this node's, from the config file
 };
 
 /// The text of a JSON object.

@@ -24,7 +24,9 @@ inline constexpr std::string_view end = "m";     ///< behind all rows
 /// Single rows of its own.
 namespace quorate::replica_rows {
 
-inline constexpr std::string_view retired = "x";  ///< the first epoch that is not retired
-inline constexpr std::string_view forced = "y";   ///< the record of an epoch that begins by force
+inline constexpr std::string_view mark = "d";       ///< an index, saved to make the log below it durable
+inline constexpr std::string_view own_epoch = "e";  ///< + epoch: the replica's cursor in it, and its record
+inline constexpr std::string_view retired = "x";    ///< the first epoch that is not retired
+inline constexpr std::string_view forced = "y";     ///< the record of an epoch that begins by force
 
 }  // namespace quorate::replica_rows

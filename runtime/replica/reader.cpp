@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/reader.hpp"
 
+#include "actors/cached_view.hpp"
 #include "actors/limits.hpp"
 #include "runtime/replica/command_runner.hpp"
 
@@ -16,7 +17,12 @@ const payload unreadable{"the users in this node's store cannot be read"};
 }  // namespace
 
 void reader::on(node_id from, const read_job& msg, out& o) {
-  const machine_view view{msg.view};
+  if (!msg.view) {
+    cache_.reset();
+    return;
+  }
+  const machine_view rows{msg.view};
+  const cached_view view{rows, &cache_};
   const auto rules = rules_.of(*msg.view);
   query_results results;
   for (const auto& q : msg.list) {
@@ -37,9 +43,8 @@ query_result reader::answer(const query& q, const store_view& view, const access
     auto made = rules.answer(q.who, q.request.view(), whole);
     return {q.id, made.code, payload{std::move(made.body)}};
   }
-  if (rules.judged() && !rules.is_admin(q.who))
-    if (auto why = rules.refuse(q.who, needs_of_query(*machine_, q.request.view())))
-      return {q.id, errc::forbidden, payload{std::move(*why)}};
+  if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, view))
+    return {q.id, errc::forbidden, payload{std::move(*why)}};
   // How large it will be nobody knows: room for a large one must be there first.
   auto lease = answer_lease::take(memory_, limits::answer_bytes_expected);
   if (!lease)

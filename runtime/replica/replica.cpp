@@ -18,7 +18,6 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag tick{1};
-constexpr std::string_view mark_key = "d";  // saved to make everything before it durable
 
 /// The text of the last one that failed.
 std::string why_thrown(const std::vector<outcome>& results) {
@@ -71,6 +70,8 @@ void replica::force_where_due(const std::optional<wire::Epoch>& record) {
 void replica::recover(const journal_view& saved) {
   if (const auto failed = executor_.load())
     fatal_storage_error(failed->message);
+  if (recover_placeholder())
+    return;
   recover_quarantine(saved);
   const auto forced = forced_in(saved);
   force_where_due(forced);
@@ -446,7 +447,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
   std::erase_if(list, [&](const query& q) {
     const auto asked = points_.extract(q.id);
     if (!asked)
-      return false;
+      return answer_feed_read(q.id, o);
     auto& [node, msg] = asked.mapped();
     msg.set_answer(true);
     msg.set_next(next().value);
@@ -473,6 +474,7 @@ void replica::on(timer_tag, out& o) {
     tell_progress(others(), std::move(question), o);
   }
   trim(o);
+  check_currency(o);
   publish_stats(o);
   // The learner may have lost it while it was being started: asking again for an open one is harmless.
   ask_for_barrier(reads_.overdue(o.now(), setup_.timings.barrier_again), o);
@@ -524,7 +526,7 @@ wire::Applied replica::progress() const {
 void replica::tell_progress(std::vector<node_id> to, wire::Applied msg, out& o) {
   // The save makes every lazy save before it durable; the message, to ourselves too, leaves only then.
   if (next() > marked_)
-    o.save(std::string{mark_key}, ordered_key(next().value));
+    o.save(std::string{replica_rows::mark}, ordered_key(next().value));
   marked_ = next();
   o.send(to, std::move(msg));
 }

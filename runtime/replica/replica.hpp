@@ -28,6 +28,7 @@
 #include "runtime/replica/replica_log.hpp"
 #include "runtime/replica/state_agreement.hpp"
 #include "runtime/replica/waiters.hpp"
+#include "runtime/replica/watch_currency.hpp"
 #include "sync/messages.hpp"
 
 #include <map>
@@ -208,11 +209,18 @@ private:
   void trim(out& o);
   void ask_for_sync(out& o);
   void tell_news(out& o);
+  /// Ends watches if this replica is stale, and lets waiting ones begin if it no longer is.
+  void check_currency(out& o);
+  /// Sends the feed its view if this read, whose barrier is reached, is the feed's. \returns whether it is
+  bool answer_feed_read(token id, out& o);
   void hash_own_state(out& o);
   void pass_on(out& o);
   void flush_when_due(out& o);
   void publish_stats(out& o);
   void recover_quarantine(const journal_view& saved);
+  /// Returns whether the store is a placeholder for a damaged state; see state_restore.hpp.
+  [[nodiscard]] bool recover_placeholder();
+  void replace_placeholder(out& o);
   void tell_state(wire::Applied& msg) const;
   void hear_state(node_id from, const wire::Applied& msg);
   void compare_states(out& o);
@@ -253,12 +261,14 @@ private:
   log_server log_server_;                   ///< for sync
   std::optional<watch_state> watched_;      ///< by the feed
   std::optional<watch_clock> clock_asked_;  ///< by the timekeeper
-  state_agreement agreement_;               ///< over all writes
-  state_agreement sums_;                    ///< over all that the store holds
+  watch_currency currency_;
+  state_agreement agreement_;  ///< over all writes
+  state_agreement sums_;       ///< over all that the store holds
   hash_schedule hashes_;
   /// Where this node's state was first seen to differ from a majority's: nothing is served any more.
   std::optional<log_index> differs_;
-  log_index agreed_;  ///< in quarantine: up to where it had agreed
+  log_index agreed_;                       ///< in quarantine: up to where it had agreed
+  std::optional<log_index> restore_from_;  ///< with a placeholder: the lowest index of a state to replace it
   std::optional<time_point> disputed_since_;
   bool dispute_told_ = false;
   log_index marked_;  ///< the log is durable up to here

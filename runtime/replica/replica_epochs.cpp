@@ -16,8 +16,8 @@ namespace quorate {
 
 namespace {
 
-constexpr std::string_view own_prefix = "e";  // + epoch: its record, and where this replica stands in it
-constexpr std::string_view own_end = "f";     // behind these rows
+constexpr std::string_view own_prefix = replica_rows::own_epoch;
+constexpr std::string_view own_end = "f";  // behind these rows
 
 std::string row_of(const replica::own_epoch& own) {
   std::string out;

@@ -62,6 +62,7 @@ struct spec_limits {
   std::uint64_t log_entries = 20'000;
   std::uint64_t log_bytes = 256ULL * 1024 * 1024;
   std::uint64_t disk_reserve = 0;  ///< bytes of each disk that writes leave free; 0: see disk_gauge.hpp
+  std::uint64_t streams = 2048;    ///< HTTP event streams per node; they also count as connections
 };
 
 /// Files in PEM; in their names "{node}" stands for the node's. Either none is named, or all are.

@@ -4,6 +4,7 @@
 
 #include "actors/errors.hpp"
 #include "runtime/sockets/byte_stream.hpp"
+#include "runtime/tls/certificate_expiry.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -12,6 +13,7 @@
 #include <mutex>
 #include <string>
 #include <variant>
+#include <vector>
 
 struct ssl_ctx_st;
 struct x509_st;
@@ -29,6 +31,8 @@ struct tls_files {
   std::string users_ca = {};  ///< who signs the certificates of users; empty: `ca` does
   /// A user's token, which he shows to nodes instead of a certificate: then there is no `certificate` and no `key`.
   std::string token = {};
+  /// If set, returns the token in place of the first line of `token`, whose mode is then not checked. Must not throw.
+  std::function<std::string()> read_token = {};
   [[nodiscard]] bool any() const { return !ca.empty() || !certificate.empty() || !key.empty(); }
 };
 
@@ -53,8 +57,10 @@ public:
 
   /// Who this process is: "node/n1".
   [[nodiscard]] std::string identity() const;
-  /// How long this process's certificate is still good; below 0: it is not.
+  /// The time until the first certificate in this process's chain expires; 0 or less once it has.
   [[nodiscard]] std::chrono::seconds left() const;
+  /// The certificates of that chain, the own one first, followed by the user CA if there is one.
+  [[nodiscard]] std::vector<certificate_expiry> expiries() const;
 
   enum class renewal : std::uint8_t { unchanged, renewed };
   /// Reads the files again where one of them is another one than before. What does not fit together changes nothing.

@@ -15,6 +15,10 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 namespace quorate {
@@ -83,8 +87,16 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
                                                    std::chrono::milliseconds within,
                                                    std::set<std::string>& interface) {
   static_cast<void>(network::keepalive(socket, true));
-  caf::io::scribe_ptr scribe = caf::make_counted<guarded_scribe>(multiplexer_of(system_), socket,
-                                                                 shared_from_this(), stream_side::dialled);
+  // CAF owns the socket and may close it at any time, so a duplicate is used to abort the handshake.
+  const auto duplicate = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
+  if (const std::lock_guard lock{mutex_}; duplicate < 0 || dials_cancelled_)
+    ::shutdown(socket, SHUT_RDWR);
+  else
+    dialling_.insert(duplicate);
+  auto dialled = caf::make_counted<guarded_scribe>(multiplexer_of(system_), socket, shared_from_this(),
+                                                   stream_side::dialled);
+  dialled->allow_handshake(within);
+  caf::io::scribe_ptr scribe = std::move(dialled);
   caf::strong_actor_ptr result;
   caf::scoped_actor self{system_};
   // CAF's own way to dial waits for ever; a frozen peer must not hold up our stopping.
@@ -94,8 +106,19 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
             result = std::move(handshake);
             interface = std::move(signatures);
           },
-          [](const caf::error&) {});
+          [duplicate](const caf::error&) { ::shutdown(duplicate, SHUT_RDWR); });
+  const std::lock_guard lock{mutex_};
+  dialling_.erase(duplicate);
+  if (duplicate >= 0)
+    ::close(duplicate);
   return result;
+}
+
+void transport_guard::cancel_dials() {
+  const std::lock_guard lock{mutex_};
+  dials_cancelled_ = true;
+  for (const auto socket : dialling_)
+    ::shutdown(socket, SHUT_RDWR);
 }
 
 void transport_guard::introduce_with(const caf::strong_actor_ptr& handshake) {
@@ -122,10 +145,14 @@ std::optional<std::string> transport_guard::principal_of(const caf::node_id& nod
 }
 
 bool transport_guard::is_local(const caf::node_id& node) {
+  return is_loopback(address_of(node));
+}
+
+std::string transport_guard::address_of(const caf::node_id& node) {
   const std::lock_guard lock{mutex_};
   const auto found = speakers_.find(wire_text(node));
   const auto connection = found == speakers_.end() ? nullptr : found->second.lock();
-  return connection && connection->local;
+  return connection ? connection->address : std::string{};
 }
 
 void transport_guard::sweep() {
@@ -162,7 +189,7 @@ transport_guard::speaks(guarded_scribe& scribe, const std::string& node, std::st
   auto made = std::make_shared<speaker>();
   made->principal = principal;
   made->scribe = &scribe;
-  made->local = is_loopback(scribe.address());
+  made->address = scribe.address();
   caf::binary_deserializer source{nullptr, node.data(), node.size()};
   static_cast<void>(source.apply(made->node));
   const std::lock_guard lock{mutex_};

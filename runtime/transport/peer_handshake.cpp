@@ -43,6 +43,7 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
       [this](const client_hello& msg) {
         auto hello = msg;
         hello.remote = !msg.answerer || !shared_->guard->is_local(msg.answerer->node());
+        hello.address = msg.answerer ? shared_->guard->address_of(msg.answerer->node()) : std::string{};
         if (msg.answerer)
           hello.principal = shared_->guard->principal_of(msg.answerer->node()).value_or("");
         if (msg.answerer && msg.cluster == shared_->setup.cluster)

@@ -194,38 +194,38 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
     CHECK_MESSAGE(e.out == out, words);
     CHECK_MESSAGE(e.code == code, words);
   };
-  says("put a/b hello", "2");
+  says("put a/b hello", "2\n");
   says("get a/b", "hello");
   says("get none", "quorate: Key not found.\n", 3);
-  says("incr n 5", "5");
-  says("incr n -- -7", "-2");
+  says("incr n 5", "5\n");
+  says("incr n -- -7", "-2\n");
   // None of them may become another number, or nothing.
   for (const auto* words :
        {"incr n 99999999999999999999", "incr n 010", "incr n 0x10", "incr n 1.5", "put z v --ttl=0",
         "put z v --lease=0", "get n --revision=0", "get ''", "put '' x"})
     CHECK_MESSAGE(quorate(words, at).code == 2, words);
-  says("protocol", "mencius");
+  says("protocol", "mencius\n");
   CHECK(quorate("balancer", at).code == 0);
   says("scan", "a/b\thello\nn\t-2\n");
   says("scan --keys-only a", "a/b\n");
-  says("del a/b", "1");
-  says("del a/b", "0", 3);
-  says(R"(append k '{"x": 1}')", "0");
+  says("del a/b", "1\n");
+  says("del a/b", "0\n", 3);
+  says(R"(append k '{"x": 1}')", "0\n");
   says("log", "0\tk\t{\"x\":1}\n");
-  says(R"(append k 2)", "1");
-  says("trim 1", "1");
+  says(R"(append k 2)", "1\n");
+  says("trim 1", "1\n");
   says("trim 9", "quorate: The log has only 2 entries.\n", 1);
   says("log", "1\tk\t2\n");
   CHECK(cluster.client(2).get("/log?from=0")->status == 410);
   CHECK(cluster.client(2).get("/log?from=1")->status == 200);
-  const auto lease = quorate("lease grant 5000", at);
-  says("put held x --lease=" + lease.out, "6");
-  says("lease revoke " + lease.out, "1");
+  const auto lease = std::to_string(std::stoull(quorate("lease grant 5000", at).out));
+  says("put held x --lease=" + lease, "6\n");
+  says("lease revoke " + lease, "1\n");
   says("get held", "quorate: Key not found.\n", 3);
   for (int i = 0; i < 5; ++i)
     REQUIRE(cluster.client(1).request("PUT", "/kv/many%2F%ff" + std::to_string(i), "x")->status == 200);
-  says("del --prefix many/", "5");
-  says("del --prefix many/", "0", 3);
+  says("del --prefix many/", "5\n");
+  says("del --prefix many/", "0\n", 3);
   says("scan --keys-only", "n\n");
   CHECK(quorate("history --revisions=3", at).out.find("revisions_max\t3\n") != std::string::npos);
   CHECK(quorate("get n --revision=2", at).out.find("is compacted") != std::string::npos);
@@ -302,10 +302,28 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
   REQUIRE(answer.ok());
   CHECK(answer.value.txn().responses(0).put().previous().value() == "1");
   CHECK(answer.value.txn().responses(1).range().entries_size() == 1);
+  // One that only reads runs as a query, with the result that it has as a command.
+  txn.mutable_success()->DeleteSubrange(0, 1);
+  quorate::kvs::msg::Command logged;
+  *logged.mutable_txn() = txn;
+  const auto read = store.txn(txn);
+  REQUIRE(read.ok());
+  CHECK(read.value.txn().responses(0).range().entries_size() == 1);
+  CHECK(read.value.SerializeAsString() == store.execute(logged).value.SerializeAsString());
   CHECK(store.list("").value.count() == 1);
   CHECK(store.del("a").value.delete_range().deleted() == 1);
   CHECK(store.get("a").value.entries_size() == 0);
   CHECK(store.revoke(7).code == quorate::errc::no_such_lease);
+  // More watches of a large value than one connection has room for at a time.
+  std::atomic<int> told = 0;
+  std::vector<std::unique_ptr<quorate::kv_watch>> watches(12);
+  for (auto& watch : watches)
+    watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); });
+  for (const auto filling : {'a', 'b'})
+    REQUIRE(store.put("large", std::string(600'000, filling)).ok());
+  for (int tries = 0; told < 24 && tries < 6'000; ++tries)
+    std::this_thread::sleep_for(10ms);
+  CHECK(told == 24);
   CHECK(cluster.trouble() == "");
 }
 

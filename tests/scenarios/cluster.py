@@ -20,6 +20,11 @@ FULL_RUN = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
 TIMEOUT_SECONDS = 90
 
 
+def full_run_only(test):
+    """Marks a slow test, which exists only in `tests/run.sh --full`."""
+    return test if FULL_RUN else None
+
+
 def wait_until(goal, reached):
     """Returns the first true result of `reached`. A connection that fails counts as not yet."""
     deadline = time.monotonic() + TIMEOUT_SECONDS

@@ -38,6 +38,7 @@ class RecoveryTest(unittest.TestCase):
             n2.start()
             n3.start()
             wait_until_fenced(n2, "old copy")
+            self.assertRegex(cluster.cli("doctor").stdout, rb"fenced\tn2\t.*old copy.*\tStop this node")
             self.assertNotEqual(n3.request("GET", "/kv/k?timeout_ms=300").status, 200)
 
             # The fence needs no witness after a restart.
@@ -45,9 +46,12 @@ class RecoveryTest(unittest.TestCase):
             n2.kill().start()
             wait_until_fenced(n2, "old copy")
 
-            for node in (n1, n2.wipe(), n3):
-                node.start()
-            wait_until("the replacement", lambda: n1.request("POST", "/cluster/nodes/n2/replace").status == 200)
+            n1.start()
+            n3.start()
+            n2.wipe().start(f"--join={n1.address}")
+            wait_until("the reason, over TLS", lambda: b"different disk" in n2.request("GET", "/readyz").body)
+            wait_until("the replacement",
+                       lambda: n1.request("POST", "/cluster/nodes/n2/replace").status == 200)
             self.assertEqual(n2.wait_until_ready().ok("GET", "/kv/k?timeout_ms=60000").body, b"acknowledged")
 
     def test_one_backup_restored_everywhere_stops_all_and_revisions_never_repeat(self):

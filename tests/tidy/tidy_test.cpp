@@ -56,7 +56,7 @@ std::string fault_of_include(const std::string& path, const std::string& target,
 /// The word of `path` that says nothing, or an empty string.
 std::string empty_word_of(const std::string& path) {
   // Whole words only: "simple" and "database" are fine.
-  static const std::regex word{"[A-Za-z]+"};
+  static const std::regex word{"base64|[A-Za-z]+"};
   for (auto it = std::sregex_iterator(path.begin(), path.end(), word); it != std::sregex_iterator(); ++it) {
     auto found = it->str();
     std::transform(found.begin(), found.end(), found.begin(),

@@ -3,10 +3,12 @@
 
 #include "actors/ensure.hpp"
 #include "runtime/edges/http/http_loop.hpp"
+#include "runtime/edges/http/http_security_headers.hpp"
 #include "runtime/sockets/refusals.hpp"
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <utility>
@@ -17,6 +19,12 @@ namespace {
 
 /// A slow client must take this much within write_timeout.
 constexpr std::size_t send_chunk_bytes = 256 * 1024;
+
+/// Makes any close of the socket a reset, including the one after a crash.
+void set_reset_on_close(int socket, bool reset) {
+  const ::linger how{reset ? 1 : 0, 0};
+  ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &how, sizeof how);
+}
 
 }  // namespace
 
@@ -307,15 +315,32 @@ void http_connection::report(slot& s, clock::time_point now) {
   loop_.report(s.page, std::move(out), *s.ready);
 }
 
+/// Adapts a response of unknown length to proxies, which speak HTTP/1.0 and buffer by default (nginx).
+void http_connection::prepare_stream(slot& s, http_answer& answer) {
+  answer.fields.add("X-Accel-Buffering", "no");
+  if (!s.is_http_1_0 || s.head_only)
+    return;
+  // HTTP/1.0 has no chunks, so the body ends with the connection (RFC 9112, section 6.3).
+  s.close = last_ = unframed_ = true;
+  // Only a reset tells the client that a download was cut short. Events carry their own framing.
+  if (!streams_)
+    set_reset_on_close(socket_, true);
+}
+
 /// Moves the answers whose turn has come to what is to be sent.
 void http_connection::collect_answers() {
   clock::time_point now{};
   for (; !slots_.empty() && slots_.front().ready && !output_.in_pieces(); slots_.pop_front(), ++first_slot_) {
     auto& next = slots_.front();
-    if (next.ready->pieces && next.is_http_1_0)
-      next.ready = error_answer(http_error::version_not_supported,
-                                "This endpoint requires HTTP/1.1 because its response is chunked.");
     reads_ -= next.reads ? 1 : 0;
+    // The client would take further responses for a part of that body.
+    if (unframed_)
+      continue;
+    // Without this, a shared cache may serve old values (RFC 9111, section 4.2.2).
+    if (next.reads || next.ready->pieces)
+      next.ready->fields.add("Cache-Control", "no-cache");
+    if (next.ready->pieces)
+      prepare_stream(next, *next.ready);
     if (next.what == slot::kind::word_to_continue) {
       output_.put_word_to_continue(next.due);
       continue;
@@ -327,7 +352,9 @@ void http_connection::collect_answers() {
       report(next, now);
     if (const auto& lineage = loop_.options().lineage; !lineage.empty())
       next.ready->fields.add("X-Quorate-Lineage", lineage);
-    output_.put(std::move(*next.ready), {next.close, next.head_only, next.say_keep_alive, loop_.date()},
+    const auto security = security_headers_for(*next.ready);
+    output_.put(std::move(*next.ready),
+                {next.close, next.head_only, next.say_keep_alive, loop_.date(), security, !next.is_http_1_0},
                 std::move(next.lease), next.due);
   }
 }
@@ -406,6 +433,8 @@ void http_connection::linger() {
     return;
   lingering_ = true;
   linger_began_ = clock::now();
+  if (unframed_ && !output_.in_pieces())
+    set_reset_on_close(socket_, false);
   if (!stream_->finish() || half_closed_)
     close();
 }

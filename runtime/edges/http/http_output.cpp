@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kept_buffer_bytes = 16 * 1024;
 /// Answers from here on are not put together with others.
 constexpr std::size_t small_answer_bytes = 16 * 1024;
+/// The next piece of a body is made only when less than this is unsent, so a stalled client holds little more than one.
+constexpr std::size_t refill_below_bytes = 1024;
 
 std::string_view status_line(unsigned status) {
   switch (status) {
@@ -24,6 +26,10 @@ std::string_view status_line(unsigned status) {
     return "HTTP/1.1 202 Accepted\r\n";
   case 206:
     return "HTTP/1.1 206 Partial Content\r\n";
+  case 304:
+    return "HTTP/1.1 304 Not Modified\r\n";
+  case 308:
+    return "HTTP/1.1 308 Permanent Redirect\r\n";
   case 400:
     return "HTTP/1.1 400 Bad Request\r\n";
   case 401:
@@ -105,9 +111,11 @@ void http_output::put(http_answer answer, const answer_head& head, answer_lease 
   if (!answer.body.empty() || answer.pieces || !answer.own_type.empty())
     out.append("\r\nContent-Type: ").append(answer.own_type.empty() ? answer.type : answer.own_type);
   out += answer.fields.lines();
+  out += head.security;
   if (answer.pieces) {
-    out += "\r\nTransfer-Encoding: chunked";
-  } else {
+    chunked_ = head.chunked;
+    out += chunked_ ? "\r\nTransfer-Encoding: chunked" : "";
+  } else if (answer.status != 304) {
     out += "\r\nContent-Length: ";
     append_number(out, answer.body.size());
   }
@@ -136,23 +144,26 @@ void http_output::put(http_answer answer, const answer_head& head, answer_lease 
 }
 
 void http_output::refill() {
-  while (more_ && unsent_ < small_answer_bytes) {
+  while (more_ && unsent_ < refill_below_bytes) {
     std::string content;
     const auto more = more_(content);
     // There will be more later: whoever knows of it sends on.
     if (more && content.empty())
       return;
     std::string chunk;
-    if (!content.empty()) {
+    if (!chunked_) {
+      chunk = std::move(content);
+    } else if (!content.empty()) {
       char size[20];
       std::snprintf(size, sizeof size, "%zx\r\n", content.size());
       chunk = size + std::move(content) + "\r\n";
     }
     if (!more) {
-      chunk += "0\r\n\r\n";
+      chunk += chunked_ ? "0\r\n\r\n" : "";
       more_ = nullptr;
     }
     unsent_ += chunk.size();
+    chunk.shrink_to_fit();
     pieces_.push_back({std::move(chunk), {}, more_due_});
   }
 }

@@ -21,6 +21,8 @@ struct answer_head {
   bool head_only = false;  ///< the request was HEAD: the body is left out
   bool say_keep_alive = false;
   std::string_view date;
+  std::string_view security = {};  ///< see security_headers_for
+  bool chunked = true;             ///< false for HTTP/1.0, where a body in pieces ends with the connection
 };
 
 /// Answers as bytes, in their order, until the connection has taken them. Large ones are never copied, and
@@ -62,6 +64,7 @@ private:
 
   std::function<bool(std::string&)> more_;  // the rest of the last answer
   clock::time_point more_due_;
+  bool chunked_ = true;
   std::list<piece> pieces_;
   std::size_t sent_ = 0;    // of the first piece
   std::size_t unsent_ = 0;  // of all pieces

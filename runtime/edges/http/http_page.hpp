@@ -5,7 +5,9 @@
 #include "actors/traffic.hpp"
 #include "runtime/edges/http/http_answer.hpp"
 #include "runtime/edges/http/http_query.hpp"
+#include "runtime/edges/http/stream_progress.hpp"
 #include "runtime/messages/feed_messages.hpp"
+#include "runtime/secrets/secret_text.hpp"
 
 #include <functional>
 #include <optional>
@@ -58,6 +60,8 @@ struct stream_wish {
   std::optional<std::pair<std::uint64_t, std::uint32_t>> next = {};
   std::uint8_t service = 0;             ///< whose events, see event_rows
   std::vector<access_need> needs = {};  ///< what one has to be allowed for it
+  bool resumed = false;                 ///< `from` follows a Last-Event-ID
+  stream_progress progress = {};
 };
 
 /// A request for the node, and what is made of its answer: for pages whose answer has more in it than the node says.
@@ -70,6 +74,12 @@ struct own_request {
 struct slow_page {
   std::function<std::variant<own_request, http_answer>()> work;
   std::string guesses_for = {};  ///< it looks at a password of this user: only so many may be tried
+  /// If set, the gateway verifies that this is the password of `guesses_for`, and the request is made as that
+  /// user.
+  std::optional<secret_text> password = {};
+  /// The request as far as it is known. It is authorized before `work` runs, and sent unchanged if there is
+  /// no `work`.
+  std::optional<own_request> draft = {};
 };
 
 /// A request for the node, or the answer where that can be given at once; or what a stream is to have.

@@ -15,9 +15,9 @@ side_worker::~side_worker() {
     thread_.join();
 }
 
-bool side_worker::add(std::function<void()> work) {
+bool side_worker::add(std::function<void()> work, std::size_t queue_max) {
   const std::lock_guard lock{mutex_};
-  if (waiting_.size() >= waiting_max)
+  if (waiting_.size() >= queue_max)
     return false;
   waiting_.push_back(std::move(work));
   if (!thread_.joinable())

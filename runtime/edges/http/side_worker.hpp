@@ -24,7 +24,7 @@ public:
   side_worker& operator=(const side_worker&) = delete;
 
   /// False where too much waits already.
-  [[nodiscard]] bool add(std::function<void()> work);
+  [[nodiscard]] bool add(std::function<void()> work, std::size_t queue_max = waiting_max);
 
 private:
   void run();

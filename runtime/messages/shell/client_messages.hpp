@@ -32,6 +32,7 @@ struct client_hello {
   std::string principal = {};     ///< within a node: whom its certificate is for; empty: it has shown none
   std::uint32_t version_max = 0;  ///< the client supports `version` up to this; 0: only `version`
   bool remote = false;            ///< within a node: the connection does not come from loopback
+  std::string address = {};       ///< within a node: where the connection comes from
 };
 
 /// client_service -> client.

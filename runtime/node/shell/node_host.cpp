@@ -309,7 +309,9 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.rules,
                                setup.client_commands,
                                setup.restricted,
-                               setup.node.machine};
+                               setup.node.machine,
+                               setup.node.make_machine,
+                               setup.access};
   const auto clients =
       caf::actor_cast<caf::strong_actor_ptr>(spawn_client_service(system, setup.loop, std::move(service)));
   const auto aside = std::make_shared<std::promise<void>>();

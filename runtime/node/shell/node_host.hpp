@@ -17,6 +17,8 @@
 
 namespace quorate {
 
+class access_control;
+
 struct node_host_setup {
   node_setup node;                                ///< what `saved` and `state` point to belongs into `kept`
   std::shared_ptr<quorate::links> links;          ///< where the roles find those of other nodes
@@ -51,7 +53,8 @@ struct node_host_setup {
   std::function<shared_rules()> rules = {};
   /// Parts of event streams. Called from the gateway's actor. Null: nobody subscribes.
   std::function<void(std::vector<feed_part>)> feeds = {};
-  bool restricted = false;  ///< see restricted_mode.hpp
+  bool restricted = false;                      ///< see restricted_mode.hpp
+  std::shared_ptr<access_control> access = {};  ///< see client_service_setup
 };
 
 /// A node's actors: node, gateway, journal and all roles. Destroying it ends them; where one of them ends

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/ensure.hpp"
+#include "actors/machine_extensions.hpp"
 #include "actors/state_machine.hpp"
 #include "tests/harness/core/check.hpp"
 
@@ -15,7 +16,7 @@ namespace quorate::testing {
 
 /// Tells the checks of everything that it executes. A node answers what a machine throws, and goes on; where `may_throw` is
 /// false the run fails instead: whoever tests a machine wants to know.
-class watched_machine : public state_machine {
+class watched_machine : public state_machine, public machine_extensions {
 public:
   watched_machine(std::unique_ptr<state_machine> whole, node_id at, watchers& checks, verdict& result,
                   bool may_throw)
@@ -27,6 +28,9 @@ public:
   void skip_past(machine_state& state, std::uint64_t floor) const override {
     whole_->skip_past(state, floor);
   }
+  [[nodiscard]] bool frees_space(const command_view& command) const override {
+    return whole_->frees_space(command);
+  }
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override {
     return whole_->clocks(state);
   }
@@ -34,11 +38,23 @@ public:
                                        node_id by) const override {
     return whole_->move_clock(from, ms, by);
   }
+  [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
+                                                           const store_view& state) const override {
+    return of(*whole_).clock_horizon(service, state);
+  }
+  [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
+                                                   std::uint64_t lead_ms, node_id by) const override {
+    return of(*whole_).move_clock_and_horizon(from, ms, lead_ms, by);
+  }
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override {
     return whole_->needs(command);
   }
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override {
     return whole_->needs_to_ask(request);
+  }
+  [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
+                                                        const store_view& state) const override {
+    return whole_->needs_in_state(command, state);
   }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {

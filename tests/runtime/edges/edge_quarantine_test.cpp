@@ -52,6 +52,14 @@ TEST_CASE("in quarantine every request is refused at once, reads of both kinds t
   }
 }
 
+TEST_CASE("a removed node reports that it has moved, although it hears no majority") {
+  fixture d;
+  d.on(n1, not_a_member{payload{"removed"}});
+  d.on(n1, admission{.majority_lost = true});
+  for (const auto kind : {request_kind::write, request_kind::read})
+    CHECK(d.ask(1, kind) == "send_now n1 client_replies{1 moved}");
+}
+
 TEST_CASE("what is under way when the quarantine begins is answered by what is known of it") {
   fixture d;
   d.ask(1);

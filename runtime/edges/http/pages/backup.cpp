@@ -3,6 +3,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 
 #include "runtime/access/access.pb.h"
+#include "runtime/edges/http/http_options.hpp"
 
 namespace quorate::pages {
 

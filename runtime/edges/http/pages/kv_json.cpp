@@ -3,10 +3,9 @@
 
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
+#include "runtime/encoding/base64.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/rows.hpp"
-
-#include <openssl/evp.h>
 
 #include <functional>
 #include <map>
@@ -227,28 +226,11 @@ void append_signed(std::string& out, std::int64_t value) {
 }  // namespace
 
 std::string base64(std::string_view bytes) {
-  std::string out((bytes.size() + 2) / 3 * 4, '\0');
-  // It writes a zero byte behind the text, which every string has room for.
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                  reinterpret_cast<const unsigned char*>(bytes.data()), static_cast<int>(bytes.size()));
-  return out;
+  return encoding::to_base64(bytes);
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
-  const auto padding = text.ends_with("==") ? 2u : text.ends_with('=') ? 1u : 0u;
-  // Decoding would skip white space, and take a padding in the middle for zeros.
-  const auto letters = text.substr(0, text.size() - padding);
-  const auto known =
-      letters.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/") ==
-      std::string_view::npos;
-  if (text.size() % 4 != 0 || !known)
-    return std::nullopt;
-  std::string out(text.size() / 4 * 3, '\0');
-  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                      reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size())) < 0)
-    return std::nullopt;
-  out.resize(out.size() - padding);
-  return out;
+  return encoding::from_base64(text);
 }
 
 void append_bytes_field(std::string& out, std::string_view name, std::string_view bytes) {
@@ -323,10 +305,7 @@ void append_txn_answer(std::string& out, const msg::TxnAnswer& answer, std::int6
 fault read_txn_body(std::string_view body, msg::Txn& out) {
   const auto all = parse_json_body(body);
   if (all.is_discarded())
-    return append_fault{"malformed_json",
-                        "The body must be JSON without duplicate fields, such as "
-                        R"({"compare":[{"key":"a","is":"=","version":0}],"success":[{"put":{"key":"a",)"
-                        R"("value":"1"}}]}.)"};
+    return json_fault_of(body);
   return read_txn(all, out, 0);
 }
 

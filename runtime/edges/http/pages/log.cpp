@@ -6,6 +6,7 @@
 #include "runtime/edges/http/event_stream.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/append_body.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/machines/append_log_format.hpp"
 
@@ -21,6 +22,33 @@ namespace {
 
 constexpr std::string_view no_text = "The parameter \"key\" must be valid UTF-8.";
 
+/// A SAX handler that accepts any JSON nested at most json_depth_max deep.
+struct nesting_check {
+  std::size_t depth = 0;
+
+  bool start_object(std::size_t) { return ++depth <= limits::json_depth_max; }
+  bool start_array(std::size_t size) { return start_object(size); }
+  bool end_object() { return depth-- > 0; }
+  bool end_array() { return end_object(); }
+  static bool key(const std::string&) { return true; }
+  static bool null() { return true; }
+  static bool boolean(bool) { return true; }
+  static bool number_integer(std::int64_t) { return true; }
+  static bool number_unsigned(std::uint64_t) { return true; }
+  static bool number_float(double, const std::string&) { return true; }
+  static bool string(const std::string&) { return true; }
+  static bool binary(const nlohmann::json::binary_t&) { return true; }
+  static bool parse_error(std::size_t, const std::string&, const nlohmann::json::exception&) { return false; }
+};
+
+/// Whether `text` can be copied into a response without making it unreadable. The library stops at a zero
+/// byte and skips a byte order mark, and the parsers of clients limit the nesting (RFC 8259, section 9).
+bool is_embeddable_json(std::string_view text) {
+  nesting_check check;
+  return text.find('\0') == text.npos && !text.starts_with("\xef\xbb\xbf") &&
+         nlohmann::json::sax_parse(text, &check);
+}
+
 /// {"index":…,"key":…,"value":…}
 void append_entry(std::string& out, const log_entry& entry) {
   out += R"({"index":)";
@@ -29,7 +57,7 @@ void append_entry(std::string& out, const log_entry& entry) {
   append_json_string(out, entry.key);
   out += R"(,"value":)";
   // POST /command takes any bytes.
-  if (nlohmann::json::accept(entry.value))
+  if (is_embeddable_json(entry.value))
     out += entry.value;
   else
     append_json_string(out, entry.value);
@@ -66,6 +94,8 @@ page_result get_log(const page_request& asked, const edge_backend& node) {
 
 page_result post_trim(const page_request& asked, const edge_backend& node) {
   const auto given = parse_json_body(asked.body);
+  if (given.is_discarded())
+    return body_error_answer(json_fault_of(asked.body));
   if (!given.is_object() || given.size() != 1 || !given.contains("before") ||
       !given["before"].is_number_unsigned())
     return error_answer(http_error::wrong_field, R"(The body must be {"before":<an index of the log>}.)");
@@ -104,6 +134,7 @@ page_result watch_log(const page_request& asked, const edge_backend&) {
   if (failed != std::errc{} || rest != end || last == std::numeric_limits<std::uint64_t>::max())
     return bad_parameter("Last-Event-ID is not a valid log index.");
   wish.from = last + 1;
+  wish.resumed = true;
   return wish;
 }
 
@@ -117,13 +148,19 @@ std::optional<failure> log_events(std::string& out, const feed_row& row, stream_
   for (const auto& entry : entries_in(row.position(), row.bytes.view())) {
     if (entry.index < next)
       continue;
+    wish.progress.row_unfinished = wish.progress.must_pause(out);
+    if (wish.progress.row_unfinished)
+      break;
     wish.seen = std::to_string(entry.index);
     wish.next = std::pair{entry.index + 1, 0};
     if (wish.key && entry.key != *wish.key)
       continue;
-    std::string data;
-    append_entry(data, entry);
-    append_event(out, wish.seen, data);
+    wish.progress.append(out, row, entry.value, [&](std::string& text) {
+      std::string data;
+      append_entry(data, entry);
+      append_event(text, wish.seen, data);
+    });
+    wish.progress.sent_id = wish.seen;
   }
   return std::nullopt;
 }

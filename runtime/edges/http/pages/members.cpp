@@ -6,6 +6,7 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/change_body.hpp"
+#include "runtime/encoding/hex.hpp"
 #include "runtime/messages/change_status.hpp"
 
 #include <nlohmann/json.hpp>
@@ -26,12 +27,8 @@ page_result wished(const page_request& asked, cluster_wish wish) {
       return error_answer(http_error::bad_parameter, *fault);
     wish.expect = epoch_id{expect};
   }
-  if (const auto* force = asked.query.find("force")) {
-    if (*force != "true" && *force != "false")
-      return error_answer(http_error::bad_parameter,
-                          "The parameter \"force\" must be \"true\" or \"false\".");
-    wish.force = *force == "true";
-  }
+  if (auto fault = asked.query.read_flag("force", wish.force))
+    return error_answer(http_error::bad_parameter, *fault);
   client_request request;
   request.change = std::make_shared<const cluster_wish>(std::move(wish));
   return request;
@@ -101,13 +98,7 @@ page_result get_welcome(const page_request& asked, const edge_backend& backend) 
     return error_answer(http_error::not_following,
                         "No node of this cluster has this disk ID: add the node first.");
   http_answer answer;
-  answer.body = R"({"status":"success","welcome":")";
-  constexpr char digits[] = "0123456789abcdef";
-  for (const auto c : *found) {
-    answer.body += digits[static_cast<unsigned char>(c) >> 4];
-    answer.body += digits[static_cast<unsigned char>(c) & 15];
-  }
-  answer.body += "\"}";
+  answer.body = R"({"status":"success","welcome":")" + encoding::to_hex(*found) + "\"}";
   return answer;
 }
 

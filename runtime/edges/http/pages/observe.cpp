@@ -61,6 +61,8 @@ page_result put_log_level(const page_request& asked, const edge_backend& node) {
     return nothing_there();
   constexpr std::string_view example = R"({"level":"debug","area":"transport","for_s":600})";
   const auto given = parse_json_body(asked.body);
+  if (given.is_discarded())
+    return body_error_answer(json_fault_of(asked.body));
   if (!given.is_object())
     return error_answer(http_error::malformed_json,
                         "The body must be an object: " + std::string{example} + ".");

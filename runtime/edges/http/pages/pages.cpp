@@ -34,6 +34,7 @@ constexpr std::array<std::string_view, 4> get_parameters{"revision", "consistenc
 constexpr std::array<std::string_view, 11> list_parameters{
     "prefix",    "from",       "to",          "limit",      "after", "revision",
     "keys_only", "count_only", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> txn_parameters{"consistency", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> changes_parameters{"prefix", "key", "from", "previous"};
 constexpr std::array<std::string_view, 3> lease_parameters{"consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 2> access_parameters{"timeout_ms", "wait"};
@@ -41,7 +42,7 @@ constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
 constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 
-constexpr std::array<http_page, 57> table{{
+constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
     {{get}, "/log", read, log_parameters, get_log, log_answer},
     {{get}, "/log/watch", stream, watch_parameters, watch_log, nullptr, log_events},
@@ -75,6 +76,7 @@ constexpr std::array<http_page, 57> table{{
     {{get}, "/log_level", at_once, {}, get_log_level, nullptr, nullptr, nullptr, page_right::observe},
     {{put}, "/log_level", at_once, {}, put_log_level, nullptr, nullptr, nullptr, page_right::admin},
     {{get}, "/cluster", at_once, {}, get_cluster, nullptr, nullptr, nullptr, page_right::observe},
+    {{get}, "/cluster/peers", at_once, {}, get_peers, nullptr, nullptr, nullptr, page_right::known},
     {{put}, "/balancer", at_once, {}, put_balancer, nullptr, nullptr, nullptr, page_right::admin},
     {{post},
      "/cluster/nodes",
@@ -165,13 +167,22 @@ constexpr std::array<http_page, 57> table{{
     {{post}, "/compact", write, append_parameters, post_compact, compact_answer},
     {{get}, "/history", read, lease_parameters, get_history, history_answer},
     {{put}, "/history", write, append_parameters, put_history, kept_answer},
-    {{post}, "/txn", write, append_parameters, post_txn, txn_answer, nullptr, ask_again},
+    {{post}, "/txn", write, txn_parameters, post_txn, txn_answer, nullptr, ask_again},
     {{get}, "/watch", stream, changes_parameters, watch_keys, nullptr, key_events},
     {{post}, "/leases", write, append_parameters, post_lease, lease_answer},
     {{get}, "/leases", read, lease_parameters, get_leases, leases_answer},
     {{get}, "/leases/{name}", read, lease_parameters, get_leases, one_lease_answer},
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
+    {{get},
+     "/access",
+     read,
+     access_parameters,
+     get_users,
+     access_answer,
+     nullptr,
+     nullptr,
+     page_right::known},
     {{get}, "/access/me", at_once, {}, get_me, nullptr, nullptr, nullptr, page_right::known},
     {{get},
      "/access/mode",
@@ -291,7 +302,7 @@ constexpr std::array<http_page, 57> table{{
      nullptr,
      page_right::admin},
     {{get}, "/openapi.json", at_once, {}, get_openapi, nullptr, nullptr, nullptr, page_right::known},
-}};
+});
 
 std::vector<http_page>& all_pages() {
   static std::vector<http_page> pages{table.begin(), table.end()};

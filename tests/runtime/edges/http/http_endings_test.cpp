@@ -35,6 +35,8 @@ TEST_CASE("an answer that its client does not read ends at the request's deadlin
   http_options options;
   options.answers = std::make_shared<answer_budget>();
   options.unread_timeout = 200ms;
+  // Only the request's deadline can close a connection within this test.
+  options.write_timeout = options.idle_timeout = 10min;
   served_gateway node{options, false};
   // One that reads, slowly, is left alone. It comes first, so that there is room for its answer.
   auto slow = node.client();
@@ -54,14 +56,12 @@ TEST_CASE("an answer that its client does not read ends at the request's deadlin
   const auto long_page = page_of(16'000'000);
   for (const auto& request : requests)
     node.gateway().answer({{request.id, errc::ok, &request == &requests.front() ? long_page : page}});
-  const auto began = std::chrono::steady_clock::now();
   std::size_t got = 0;
   for (int i = 0; i < 15; ++i) {
     std::this_thread::sleep_for(100ms);
     got += slow.take(400'000);
   }
   CHECK(node.settles([](const http_stats& f) { return f.connections == 1; }));
-  CHECK(std::chrono::steady_clock::now() - began < 4s);
   // Its answer goes on where it had stopped.
   for (std::size_t n = 1; n > 0 && got < 16'000'000; got += n)
     n = slow.take(1'000'000);

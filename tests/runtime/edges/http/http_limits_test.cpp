@@ -150,7 +150,8 @@ TEST_CASE("that nobody can show again what a command has found does not mean tha
   options.requests_in_flight_max = 1;
   served_gateway node{options, false};
   auto client = node.client();
-  const auto write = page_client::post_text("/txn", R"({"success":[{"get":{"key":"a"}}]})");
+  const auto write =
+      page_client::post_text("/txn", R"({"success":[{"get":{"key":"a"}},{"put":{"key":"b"}}]})");
   const auto executed = [&](std::size_t count) {
     REQUIRE(client.send(write));
     client_reply reply{node.await(count)[count - 1].id, errc::ok, payload{std::string{"rest"}}};
