@@ -7,7 +7,7 @@
 
 namespace quorate::testing {
 
-using quorate::sanitized;
+using quorate::sanitized;  // NOLINT(misc-unused-using-decls): for the including program
 using wishes = run_options;
 
 [[nodiscard]] inline wishes wishes_of_environment() {

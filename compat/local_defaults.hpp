@@ -7,10 +7,14 @@
 
 namespace quorate::detail {
 
+inline std::unique_ptr<state_machine> make_plain_map() {
+  return std::make_unique<plain_map>();
+}
+
 /// The machine and protocol in `options` override the names in `spec`, and "key_value" means plain_map.
 inline void adapt_to_first_release(cluster_spec& spec, local_options& options) {
   if (!options.make_machine && spec.machine == "key_value")
-    options.make_machine = [] { return std::make_unique<plain_map>(); };
+    options.make_machine = make_plain_map;
   if (const auto machine = options.make_machine ? options.make_machine() : nullptr)
     spec.machine = machine->name();
   if (options.ordering != nullptr)

@@ -6,8 +6,10 @@
 
 namespace quorate::mencius {
 
+// NOLINTBEGIN(misc-unused-using-decls): for the including program
 using quorate::command_queue;
 using quorate::encode;
 using quorate::queued;
+// NOLINTEND(misc-unused-using-decls)
 
 }  // namespace quorate::mencius

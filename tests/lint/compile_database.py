@@ -47,12 +47,15 @@ class CompileDatabase:
     def __init__(self, build: Path) -> None:
         self.build = build
         self.commands: dict[Path, list[str]] = {}
+        # The translation unit of each file; several files share one in a unity build.
+        self.units: dict[Path, Path] = {}
         for entry in json.loads((build / "compile_commands.json").read_text()):
             file = Path(entry["directory"], entry["file"])
             flags = parser_flags(entry["command"])
             members = map(Path, include_names(file)) if file.parent.name == "Unity" else [file]
             for member in members:
                 self.commands.setdefault(member.resolve(), flags)
+                self.units.setdefault(member.resolve(), file)
 
     def flags(self, path: Path) -> list[str]:
         """Returns the file's flags, or those of the closest file that the build compiles."""

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Plans and runs clang-tidy."""
 import re
+import tempfile
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -17,8 +18,18 @@ DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\
 TEMPLATE = re.compile(r"\btemplate\s*<|\w\([^()]*\bauto\b")
 
 
-def clang_tidy(files: list[Path], flags: list[str]) -> str:
-    """Compiles the first file and reports the findings in all of them."""
+def clang_tidy(sources: list[Path], files: list[Path], flags: list[str]) -> str:
+    """Compiles `sources` as one unit, which saves time, and reports the findings in `files`."""
+    if len(sources) == 1:
+        return check_unit(sources[0], files, flags)
+    with tempfile.TemporaryDirectory() as scratch:
+        # The analyzer looks into included source files only if the main file has this name.
+        unit = Path(scratch, "UnifiedSource.cpp")
+        unit.write_text("".join(f'#include "{source}"\n' for source in sources))
+        return check_unit(unit, files, flags)
+
+
+def check_unit(unit: Path, files: list[Path], flags: list[str]) -> str:
     def keep(diagnostic: re.Match[str]) -> bool:
         # Code that does not compile is not analyzed, so a compiler error counts wherever it is.
         if not diagnostic["file"] or diagnostic["check"] == "clang-diagnostic-error":
@@ -29,7 +40,7 @@ def clang_tidy(files: list[Path], flags: list[str]) -> str:
     analysis = "mode=shallow,max-nodes=10000" if is_test(files[0]) else "mode=deep,max-nodes=50000"
     # A header is compiled as a source file: with `-x c++-header`, clang-tidy discards all the flags.
     command = [debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
-               str(files[0]), "--", "-x", "c++", "-w", *flags,
+               str(unit), "--", "-x", "c++", "-w", *flags,
                "-Xclang", "-analyzer-config", "-Xclang", analysis]
     # Skipping unused templates in the libraries saves time, and hides nothing if these files define none.
     # The option is not standard C++, so a compiler error must be confirmed without it.
@@ -41,16 +52,19 @@ def clang_tidy(files: list[Path], flags: list[str]) -> str:
 
 
 def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
-    """Yields a check for each .cpp file, and for each header that none of them includes."""
+    """Yields a check for the .cpp files of each translation unit, and for each header that none includes."""
     database = CompileDatabase(build)
-    covered: set[Path] = set()
+    units: dict[Path, list[Path]] = {}
     for path in sorted(selected, key=lambda file: file.suffix in HEADER_SUFFIXES):
-        includes = database.includes(path)
-        if path.suffix not in HEADER_SUFFIXES:
+        units.setdefault(database.units.get(path, path), []).append(path)
+    covered: set[Path] = set()
+    for sources in units.values():
+        includes = set().union(*map(database.includes, sources))
+        if sources[0].suffix not in HEADER_SUFFIXES:
             covered |= includes
-        elif path in covered:
+        elif sources[0] in covered:
             continue
-        files = [path, *sorted(includes & new)]
-        flags = database.flags(path)
-        yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)], [version(PROGRAM), *flags],
-                    partial(clang_tidy, files, flags))
+        files = [*sources, *sorted(includes & new)]
+        flags = database.flags(sources[0])
+        yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)],
+                    [version(PROGRAM), *flags], partial(clang_tidy, sources, files, flags))

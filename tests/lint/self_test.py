@@ -44,11 +44,11 @@ class LintTest(unittest.TestCase):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
 
-    def configure(self, flags: str = "-DDIVISOR=2") -> None:
+    def configure(self, flags: str = "-DDIVISOR=2", sources: tuple[str, ...] = ("src/old.cpp",)) -> None:
         unity = "build/Unity/unity_0_cxx.cxx"
         command = f"c++ -I'{self.root}' {flags} -std=c++20 -fconcepts-diagnostics-depth=2 -c {unity}"
         entry = {"directory": str(self.root), "file": unity, "command": command}
-        self.write({unity: f'#include "{self.root}/src/old.cpp"\n',
+        self.write({unity: "".join(f'#include "{self.root}/{source}"\n' for source in sources),
                     "build/compile_commands.json": json.dumps([entry])})
 
     def lint(self, status: int, *files: str) -> str:
@@ -84,6 +84,14 @@ class LintTest(unittest.TestCase):
         self.assertNotRegex(output, r"old\.\w+[:(]\d")
         self.assertNotRegex(output, r"python_script.*\[assignment\]|node_script.*error TS")
         self.assertNotIn("failed: src/used.hpp", output)
+
+    def test_the_analyzer_sees_every_new_file_of_a_unity_build(self) -> None:
+        self.write({f"src/{name}.cpp": f"namespace {name} {{\n{USE_AFTER_FREE}}}\n" for name in ("a", "b")})
+        self.configure(sources=("src/a.cpp", "src/old.cpp", "src/b.cpp"))
+        output = self.lint(1)
+        self.assertRegex(output, r"(?s)a\.cpp:.*NewDelete.*b\.cpp:.*NewDelete")
+        self.assertIn("1 failed", output)
+        self.assertNotIn("old.cpp", output)
 
     def test_a_moved_and_edited_file_is_exempt_but_a_copy_is_not(self) -> None:
         self.write({"bin/moved.sh": RELEASED["src/old.sh"].replace("step 7", "edited") + "echo $2\n"})
