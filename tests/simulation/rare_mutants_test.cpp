@@ -302,7 +302,7 @@ constexpr mutant of_mencius[] = {
      .expected = "refusal",
      .replace = with_proposer<doubt_is_not_kept>,
      .shape = late_hand_offs,
-     .first = 3'080},
+     .first = 5'050},
 };
 
 void catch_soon(std::span<const mutant> planted, const protocol& ordering) {
