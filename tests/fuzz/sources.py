@@ -12,9 +12,11 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-WHOLE = ["balancers/policies", "runtime/access", "runtime/edges/http/pages", "runtime/machines/kv"]
+WHOLE = ["balancers/policies", "runtime/access", "runtime/edges/http/pages", "runtime/machines/kv", "runtime/tls"]
 # In a shell/ folder because they need CAF, and no actors.
 CODECS = ["runtime/messages/shell/command_lists.cpp"]
+# The protocols need their actors, so fuzzer.cpp defines an empty registry.
+REPLACED = [ROOT / "protocols/registry.cpp"]
 INCLUDE = re.compile(r'^(?:#include|import) "([^"]+)"', re.MULTILINE)
 
 
@@ -25,7 +27,7 @@ def main() -> int:
     reached = set()
     while waiting:
         file = waiting.pop()
-        if file in reached or not file.exists():
+        if file in reached or file in REPLACED or not file.exists():
             continue
         reached.add(file)
         for name in INCLUDE.findall(file.read_text()):
