@@ -27,7 +27,8 @@ struct bank : state_machine {
       if (verb == "move")
         words >> to;
       // What is thrown here is the command's answer, and undoes what it has done.
-      if (!(words >> amount) || amount < 0 || amount > 1'000'000'000 || (verb != "move" && verb != "deposit"))
+      if (!(words >> amount) || !(words >> std::ws).eof() || amount < 0 || amount > 1'000'000'000 ||
+          (verb != "move" && verb != "deposit"))
         throw std::invalid_argument{"say: deposit AMOUNT, or: move ACCOUNT AMOUNT"};
       auto own = balance(accounts, c.key) + (verb == "deposit" ? amount : -amount);
       if (own < 0)
