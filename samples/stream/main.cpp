@@ -217,7 +217,7 @@ int main(int argc, char** argv) try {
       app.add_subcommand("alone", "Compute the expected counts for these producers, without a cluster");
   for (auto* one : {producer, alone}) {
     one->add_option("names", names)->required();
-    one->add_option("--count", count)->capture_default_str();
+    one->add_option("--count", count)->capture_default_str()->check(CLI::NonNegativeNumber);
   }
   const auto* consumer = app.add_subcommand("consume", "Count events until stopped");
   const auto* result = app.add_subcommand("result", "Print the counts so far");
