@@ -15,8 +15,9 @@ inline std::unique_ptr<state_machine> make_plain_map() {
 inline void adapt_to_first_release(cluster_spec& spec, local_options& options) {
   if (!options.make_machine && spec.machine == "key_value")
     options.make_machine = make_plain_map;
-  if (const auto machine = options.make_machine ? options.make_machine() : nullptr)
-    spec.machine = machine->name();
+  if (options.make_machine)
+    if (const auto machine = options.make_machine())
+      spec.machine = machine->name();
   if (options.ordering != nullptr)
     spec.protocol = options.ordering->name;
 }

@@ -130,8 +130,11 @@ int run_level(const invocation& args) {
     return show_setting(args, "level");
   auto result =
       parse_object(reconfigure(args, {"PUT", "/cluster/level", R"({"level":)" + args.text("level") + "}"}));
-  result["level"] = args.number("level");
-  return print_changed(args, result.dump(), args.text("level"));
+  // The cluster may already have been at a higher level.
+  const auto view = parse_object(args.send({"GET", "/cluster"}).body);
+  const auto level = std::max(args.number("level"), view.value("level", std::uint64_t{0}));
+  result["level"] = level;
+  return print_changed(args, result.dump(), std::to_string(level));
 }
 
 /// Sends a request about a node's own setting to every endpoint, and prints a row for each.

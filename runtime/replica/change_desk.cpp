@@ -307,7 +307,8 @@ change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& reco
     if (seat_.level != 0 && what.level > seat_.level)
       return failure{errc::not_spoken, seat_.name + " supports feature levels up to " +
                                            std::to_string(seat_.level) + "; upgrade it first"};
-    p.level = what.level;
+    // A program that raises the level to the newest one of its release keeps working with a newer cluster.
+    p.level = what.level >= level_implied ? std::max(what.level, record.level()) : what.level;
     return p;
   case cluster_wish::kind::relieve:
     take_all_but(what.node.name);

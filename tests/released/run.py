@@ -159,6 +159,9 @@ class ReleasedData(unittest.TestCase):
             self.assert_states_agree(cluster)
             raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 4}')
             self.assertEqual(raised[0], 200, raised)
+            # A script written for 4716c50 sets the newest level that it knows.
+            self.assertEqual(cluster.request("n1", "/cluster/level", "PUT", '{"level": 3}')[0], 200)
+            self.assertEqual(cluster.request("n1", "/cluster")[1]["level"], 4)
             self.assert_appends_survive_a_crash(cluster)
             self.assert_states_agree(cluster)
 

@@ -171,6 +171,7 @@ class Subcommands(unittest.TestCase):
         level = self.number("level")
         self.assertEqual(self.number("level", str(level)), level)
         self.assertEqual(self.json("level", str(level))["level"], self.json("level")["level"])
+        self.assertEqual(self.number("level", "3"), level)
         self.fails(1, "level", "level", "999")
         self.assertEqual(self.plain("protocol", "raft"), [["raft"]])
         self.assertEqual(self.json("protocol")["protocol"], "raft")
