@@ -64,7 +64,7 @@ class Locks(unittest.TestCase):
 
     def test_a_program_can_use_the_terminal(self):
         with Terminal("--timeout=60s", "lock", "t", "--ttl=5m", "--", "sh", "-c",
-                      "echo ready; read word; echo got $word; exec sleep 300",
+                      "echo ready; exec sed -u 's/^/got /'",
                       **self.cluster.client_environment()) as terminal:
             terminal.type_after(b"ready", b"it\n")
             terminal.type_after(b"got it", b"\x1a\x03")
