@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The byte-level connection to a cluster beneath the typed handles.
+#pragma once
+
+#include "actors/errors.hpp"
+#include "actors/payload.hpp"
+#include "actors/service.hpp"
+#include "runtime/messages/feed_messages.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+/// Carries commands, queries and event streams to a cluster. It fails over between nodes and retries a command
+/// under the same ID. It need not keep commands in order; the handle does that.
+/// All functions may be called from any thread and do not block. Callbacks run on any thread, possibly before the
+/// call returns, and neither block nor throw.
+/// Invariant: every request gets exactly one response, within the backend's timeout.
+class backend {
+public:
+  struct response {
+    /// The meaning is that of client_core: only `unknown_outcome` leaves open whether a command was executed.
+    errc code = errc::ok;
+    payload body;               ///< the machine's result, or the error message
+    payload shown = {};         ///< see machine_answer
+    bool shown_before = false;  ///< see outcome
+  };
+  struct request {
+    bool is_query = false;  ///< queries are linearizable
+    std::string routing_key;
+    payload body;  ///< begins with the service ID
+    std::function<void(const response&)> done;
+  };
+  /// Receives rows in order, each once, or finally a part whose code is not ok.
+  using follower = std::function<void(const feed_part&)>;
+
+  virtual ~backend() = default;
+
+  virtual void submit(std::vector<request> requests) = 0;
+
+  /// Streams the service's event rows, starting with the row that holds position `from`. The stream pauses while
+  /// more than a fixed number of bytes is unacknowledged. \returns the stream's ID
+  virtual std::uint64_t follow(service_id service, std::uint64_t from, follower receive) = 0;
+  /// Reports that rows with this many bytes (the sum of `feed_row::bytes.size()`) were consumed.
+  virtual void acknowledge(std::uint64_t stream, std::size_t bytes) = 0;
+  virtual void unfollow(std::uint64_t stream) = 0;
+
+  /// Completes all open requests and streams, and all later ones, with `unknown_outcome` or `shutting_down`.
+  /// It may wait for the backend's own threads, so it must not be called from a callback.
+  virtual void close() = 0;
+};
+
+}  // namespace quorate
