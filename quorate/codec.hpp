@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How messages, responses and stored values are named and encoded.
+//
+// Three kinds of types are supported:
+// - Protobuf messages. They keep their wire format, with map entries in key order.
+// - Structs with a CAF `inspect` overload. Fields are stored by name, so their order does not matter. Unknown
+//   fields are skipped. A missing field is an error unless it is a std::optional or has a `fallback`.
+// - Basic types: bool, integers, float, double, std::string, and standard containers of these and of structs.
+//
+// The encoding depends neither on CAF type IDs nor on the platform. Do not use std::unordered_set, whose
+// order differs between processes. docs/actors.md describes how types may change.
+#pragma once
+
+#include "runtime/replicated/codec/value_codec.hpp"
+
+#include <caf/detail/type_traits.hpp>
+#include <caf/inspector_access.hpp>
+#include <caf/type_id.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace quorate {
+
+/// Returns the name that identifies the message type T in the log. It is the first of these that exists:
+/// 1. a member `static constexpr std::string_view message_name`, which lets you rename the C++ type;
+/// 2. the full name of a Protobuf message, such as "shop.Add";
+/// 3. the name as it is spelled in CAF_ADD_TYPE_ID.
+template <class T>
+[[nodiscard]] std::string message_name() {
+  if constexpr (requires { std::string_view{T::message_name}; }) {
+    return std::string{T::message_name};
+  } else if constexpr (detail::protobuf_message<T>) {
+    return T::descriptor()->full_name();
+  } else if constexpr (caf::detail::is_complete<caf::type_name<T>>) {
+    return {caf::type_name<T>::value.data(), caf::type_name<T>::value.size()};
+  } else {
+    static_assert(sizeof(T) == 0, "quorate: give this message a CAF_ADD_TYPE_ID or a static `message_name`");
+    return {};
+  }
+}
+
+/// Encodes a value. Throws std::invalid_argument if its `inspect` fails, if it is nested more than 100 levels
+/// deep, or if a Protobuf message lacks a required field.
+template <class T>
+[[nodiscard]] std::string encode_value(const T& value) {
+  if constexpr (detail::protobuf_message<T>)
+    return detail::encode_protobuf(value);
+  else
+    return detail::encode_inspected(
+        [](caf::serializer& out, const void* from) { return out.apply(*static_cast<const T*>(from)); },
+        &value);
+}
+
+/// Decodes a value, or returns nothing if the bytes are malformed. Any input is safe: nesting is limited to
+/// 100 levels, and a container cannot have more elements than the input has bytes.
+template <class T>
+[[nodiscard]] std::optional<T> decode_value(std::string_view bytes) {
+  std::optional<T> value{T{}};
+  auto decoded = false;
+  if constexpr (detail::protobuf_message<T>)
+    decoded = detail::decode_protobuf(bytes, *value);
+  else
+    decoded = detail::decode_inspected(
+        bytes, [](caf::deserializer& in, void* to) { return in.apply(*static_cast<T*>(to)); }, &*value);
+  if (!decoded)
+    value.reset();
+  return value;
+}
+
+}  // namespace quorate

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Turns a class into a replicated actor.
+//
+//   struct counter {
+//     Total on(const Add& add, quorate::state& state) const;        // a command: ordered, durable, applied once
+//     Total on(const Get& get, const quorate::state& state) const;  // a query: linearizable, not logged
+//     static std::string key(const Add& add);                       // optional, per message type
+//     static constexpr std::uint32_t version = 1;                   // optional, see state::version
+//   };
+//   auto visits = quorate::replicate<counter, Add, Get>("visits");
+//
+// Handlers run on every node and on several threads, so they are const and keep all data in `state`. A command
+// must be deterministic: no clock, randomness or I/O, and no iteration over a hash table or a Protobuf map.
+//
+// A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB. To
+// reject a message, throw quorate::rejection{"why"}. Any std::exception undoes the handler's writes and is
+// reported to the sender; the node keeps running.
+//
+// `key` names the entity that a message concerns, as a string or an integer. It becomes the routing key
+// "ACTOR/KEY", and a grant for that key is enough to send the message. A message without a key needs a grant
+// for the whole prefix "ACTOR/".
+#pragma once
+
+#include "quorate/codec.hpp"
+#include "quorate/state.hpp"
+#include "runtime/replicated/actor_definition.hpp"
+#include "runtime/replicated/actor_request.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+namespace quorate {
+
+/// Class has a const `on` overload for Message.
+template <class Class, class Message>
+concept handles = requires(const Class& actor, const Message& message, state& writable) {
+  actor.on(message, writable);
+};
+
+/// That overload takes `const state&`, which makes Message a query. Otherwise it is a command.
+template <class Class, class Message>
+concept handles_query = requires(const Class& actor, const Message& message, const state& readable) {
+  actor.on(message, readable);
+};
+
+/// The type that the overload returns, which may be void.
+template <class Class, class Message>
+using response_t = std::remove_cvref_t<decltype(std::declval<const Class&>().on(
+    std::declval<const Message&>(), std::declval<state&>()))>;
+
+/// Returns `Class::key(message)` as a string, or nothing if Class defines no key for this type.
+template <class Class, class Message>
+[[nodiscard]] std::optional<std::string> message_key([[maybe_unused]] const Message& message) {
+  if constexpr (requires { std::string_view{Class::key(message)}; }) {
+    return std::string{Class::key(message)};
+  } else if constexpr (requires { std::to_string(Class::key(message) % 2); }) {
+    return std::to_string(Class::key(message));
+  } else {
+    static_assert(
+        !requires(Class & actor) { actor.key(message); },
+        "quorate: `key` must be static and return a string or an integer");
+    return std::nullopt;
+  }
+}
+
+/// Encodes a message to the actor of this name, for use with the byte API. Decode the body of a successful
+/// reply with `decode_value<response_t<Class, Message>>`; it is empty for void. Throws as `encode_value` does.
+template <class Class, class Message>
+[[nodiscard]] actor_request encode_request(std::string_view actor, const Message& message) {
+  static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
+  static const auto name = message_name<Message>();
+  const auto key = message_key<Class>(message);
+  return make_actor_request({actor, name, key, encode_value(message)}, handles_query<Class, Message>);
+}
+
+/// The result of `replicate`. It converts to `replicated_actor`, which has no template arguments.
+template <class Class, class... Messages>
+class replicated : public replicated_actor {
+public:
+  using actor_class = Class;
+
+  replicated(std::string actor_name, Class instance) : replicated_actor{std::move(actor_name)} {
+    if constexpr (requires { std::uint32_t{Class::version}; })
+      version = Class::version;
+    const auto shared = std::make_shared<const Class>(std::move(instance));
+    (add<Messages>(shared), ...);
+  }
+
+private:
+  template <class Message>
+  void add([[maybe_unused]] const std::shared_ptr<const Class>& instance) {
+    static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
+    if constexpr (handles<Class, Message>) {
+      auto& handler = handlers.emplace_back();
+      handler.name = message_name<Message>();
+      handler.response_name = detail::response_name<response_t<Class, Message>>();
+      handler.is_query = handles_query<Class, Message>;
+      handler.run = [instance](const handler_call& call) { return run<Message>(*instance, call); };
+      if constexpr (detail::protobuf_message<Message>)
+        handler.prototype = &Message::default_instance();
+      if constexpr (requires(const Message& message) { Class::key(message); })
+        handler.key_of = [](std::string_view bytes) {
+          const auto message = decode_value<Message>(bytes);
+          return message ? message_key<Class>(*message) : std::nullopt;
+        };
+    }
+  }
+
+  template <class Message>
+  static std::optional<std::string> run(const Class& instance, const handler_call& call) {
+    const auto message = decode_value<Message>(call.message);
+    // The grants were checked against the request's key. A request without one needed them for all keys.
+    if (!message || (call.key && message_key<Class>(*message) != call.key))
+      return std::nullopt;
+    state rows{call};
+    std::conditional_t<handles_query<Class, Message>, const state&, state&> access = rows;
+    if constexpr (std::is_void_v<response_t<Class, Message>>) {
+      instance.on(*message, access);
+      return std::string{};
+    } else {
+      return encode_value(instance.on(*message, access));
+    }
+  }
+};
+
+/// Defines the actor `name`, which handles the listed message types with `instance`. The name identifies the
+/// actor and its state in the cluster: 1 to 64 letters, digits, '-', '_' and '.', starting with a letter or a
+/// digit. One class may be replicated under several names. Members of `instance` are constant configuration,
+/// and must be equal on all nodes. The order of the messages does not matter.
+template <class Class, class... Messages>
+[[nodiscard]] replicated<Class, Messages...> replicate(std::string name, Class instance = {}) {
+  static_assert(sizeof...(Messages) > 0, "quorate: list the actor's messages: replicate<Class, Messages...>");
+  return {std::move(name), std::move(instance)};
+}
+
+}  // namespace quorate

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The replicated state of an actor: named, typed maps and values.
+//
+//   auto counts = state.map<std::string, std::int64_t>("counts");
+//   counts.put("home", counts.get_or("home", 0) + 1);
+//
+// Everything lives in the node's store, so it may exceed memory, and snapshots, catch-up and divergence checks
+// cover it. A handler sees its own writes, which take effect together when it returns and are undone if it
+// throws. A query sees one consistent snapshot. Each actor has its own names, and a map or value that was
+// never written is empty. The objects below are valid only until the handler returns.
+//
+// Values are the types of quorate/codec.hpp. Reading data that cannot be decoded as the requested type throws
+// std::runtime_error, which rejects the message.
+#pragma once
+
+#include "quorate/codec.hpp"
+#include "runtime/replicated/collection.hpp"
+#include "runtime/replicated/ordered_keys.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace quorate {
+
+/// Selects entries of a map. The default selects all, in ascending order.
+template <class Key>
+struct scan_options {
+  std::optional<Key> from = {};  ///< the lowest key, inclusive
+  std::optional<Key> to = {};    ///< the highest key, exclusive
+  std::size_t limit = SIZE_MAX;  ///< the maximum number of entries; set it if the map can be large
+  bool reverse = false;          ///< start at the highest key
+};
+
+/// Read access to an ordered map. Key is a std::string (ordered by bytes), an integer, an enum, or a std::pair
+/// or std::tuple of these (ordered by element).
+template <class Key, class Value>
+class const_state_map {
+public:
+  using entries = std::vector<std::pair<Key, Value>>;
+
+  explicit const_state_map(detail::collection rows) : rows_(std::move(rows)) {}
+
+  [[nodiscard]] std::optional<Value> get(const Key& key) const {
+    const auto bytes = rows_.get(encoded(key));
+    return bytes ? std::optional<Value>{decoded(*bytes)} : std::nullopt;
+  }
+  [[nodiscard]] Value get_or(const Key& key, Value fallback = {}) const {
+    return get(key).value_or(std::move(fallback));
+  }
+  [[nodiscard]] bool contains(const Key& key) const { return rows_.get(encoded(key)).has_value(); }
+  [[nodiscard]] bool empty() const { return rows_.scan({}, {}, {}, 1, false).empty(); }
+
+  /// Returns a copy of the selected entries, so the map may be changed while you iterate over them.
+  [[nodiscard]] entries scan(const scan_options<Key>& options = {}) const { return select({}, options); }
+
+  /// Like `scan`, for the string keys that start with `prefix`.
+  [[nodiscard]] entries
+  scan_prefix(std::string_view prefix,
+              const scan_options<Key>& options = {}) const requires std::same_as<Key, std::string> {
+    std::string bytes;
+    detail::append_key_prefix(bytes, prefix);
+    return select(bytes, options);
+  }
+
+  /// Like `scan`, for the pairs or tuples whose first element equals `first`.
+  template <detail::composite_key Composite = Key>
+  [[nodiscard]] entries scan_prefix(const std::tuple_element_t<0, Composite>& first,
+                                    const scan_options<Key>& options = {}) const {
+    return select(encoded(first), options);
+  }
+
+protected:
+  template <class Part>
+  [[nodiscard]] static std::string encoded(const Part& key) {
+    std::string bytes;
+    detail::append_key(bytes, key);
+    return bytes;
+  }
+
+  detail::collection rows_;
+
+private:
+  [[nodiscard]] Value decoded(std::string_view bytes) const {
+    auto value = decode_value<Value>(bytes);
+    if (!value)
+      rows_.throw_wrong_type();
+    return std::move(*value);
+  }
+
+  [[nodiscard]] entries select(std::string_view prefix, const scan_options<Key>& options) const {
+    const auto from = options.from ? encoded(*options.from) : std::string{};
+    const auto to = options.to ? std::optional{encoded(*options.to)} : std::nullopt;
+    entries found;
+    for (const auto& [key_bytes, value_bytes] :
+         rows_.scan(prefix, from, to, options.limit, options.reverse)) {
+      std::string_view rest = key_bytes;
+      Key key{};
+      detail::take_key(rest, key);
+      if (!rest.empty())
+        rows_.throw_wrong_type();
+      found.emplace_back(std::move(key), decoded(value_bytes));
+    }
+    return found;
+  }
+};
+
+/// Read and write access to an ordered map.
+template <class Key, class Value>
+class state_map : public const_state_map<Key, Value> {
+public:
+  using const_state_map<Key, Value>::const_state_map;
+
+  /// Inserts or replaces an entry. Rejects the message if the encoded key exceeds 4,000 bytes.
+  void put(const Key& key, const Value& value) { this->rows_.put(this->encoded(key), encode_value(value)); }
+  /// Does nothing if there is no such entry.
+  void erase(const Key& key) { this->rows_.erase(this->encoded(key)); }
+  /// Erases the keys in [from, to) without reading them.
+  void erase_range(const Key& from, const Key& to) {
+    this->rows_.erase_range(this->encoded(from), this->encoded(to));
+  }
+  /// Erases all entries without reading them.
+  void clear() { this->rows_.erase_range({}, std::nullopt); }
+};
+
+/// Read access to a single value, which may be absent.
+template <class Value>
+class const_state_value {
+public:
+  explicit const_state_value(detail::collection rows) : entry_(std::move(rows)) {}
+
+  [[nodiscard]] std::optional<Value> get() const { return entry_.get({}); }
+  [[nodiscard]] Value get_or(Value fallback = {}) const { return entry_.get_or({}, std::move(fallback)); }
+  [[nodiscard]] bool has_value() const { return entry_.contains({}); }
+
+protected:
+  state_map<std::tuple<>, Value> entry_;
+};
+
+/// Read and write access to a single value.
+template <class Value>
+class state_value : public const_state_value<Value> {
+public:
+  using const_state_value<Value>::const_state_value;
+
+  void put(const Value& value) { this->entry_.put({}, value); }
+  void erase() { this->entry_.erase({}); }
+};
+
+/// The second argument of a handler. A command gets `state&` and a query `const state&`.
+class state {
+public:
+  explicit state(const handler_call& call) : call_(call) {}
+  state(const state&) = delete;
+  state& operator=(const state&) = delete;
+
+  template <class Key, class Value>
+  [[nodiscard]] state_map<Key, Value> map(std::string_view name) {
+    return state_map<Key, Value>{{call_, detail::collection::kind::map, name}};
+  }
+  template <class Key, class Value>
+  [[nodiscard]] const_state_map<Key, Value> map(std::string_view name) const {
+    return const_state_map<Key, Value>{{call_, detail::collection::kind::map, name}};
+  }
+
+  template <class Value>
+  [[nodiscard]] state_value<Value> value(std::string_view name) {
+    return state_value<Value>{{call_, detail::collection::kind::value, name}};
+  }
+  template <class Value>
+  [[nodiscard]] const_state_value<Value> value(std::string_view name) const {
+    return const_state_value<Value>{{call_, detail::collection::kind::value, name}};
+  }
+
+  /// The lowest `version` of this actor's class among the programs of the voting members. It changes at the
+  /// same log position on every node, so use it to switch to new behaviour after a rolling upgrade.
+  [[nodiscard]] std::uint32_t version() const { return call_.version; }
+
+private:
+  const handler_call& call_;
+};
+
+}  // namespace quorate

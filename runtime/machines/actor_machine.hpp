@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The state machine of a cluster with replicated actors.
+#pragma once
+
+#include "runtime/replicated/actor_definition.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace quorate {
+
+/// The value of cluster_spec::machine. It does not depend on the actors, so a running cluster can gain some.
+inline constexpr std::string_view actor_machine_name = "services";
+
+/// Returns a factory for a machine with the log, the key-value store and these actors. Pass it as
+/// local_options::make_machine or to node_of_spec. The actors are not registered anywhere else.
+/// \pre check_actors(actors) succeeds
+[[nodiscard]] machine_factory actor_machine(std::vector<replicated_actor> actors);
+
+}  // namespace quorate

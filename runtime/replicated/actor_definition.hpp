@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The type-erased definition of a replicated actor, which quorate::replicate builds and a node runs.
+#pragma once
+
+#include "actors/state_machine.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace google::protobuf {
+class Message;
+}
+
+namespace quorate {
+
+namespace limits {
+
+inline constexpr std::size_t actor_name_bytes_max = 64;
+inline constexpr std::size_t message_name_bytes_max = 255;
+inline constexpr std::size_t actor_key_bytes_max = 4000;  ///< the key of a message, or of a map entry
+inline constexpr std::size_t actor_messages_max = 1024;   ///< message types of all actors of a program
+
+}  // namespace limits
+
+/// Thrown by a handler to reject its message. The handler's writes are undone, and the sender receives the
+/// text with the code errc::precondition_failed. The text is replicated, so it must be deterministic.
+class rejection : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+};
+
+/// One invocation of a handler.
+struct handler_call {
+  std::string_view actor;
+  std::optional<std::string_view>
+      key;                   ///< as the request states it; the handler checks it against the message
+  std::string_view message;  ///< encoded
+  const store_view& rows;
+  machine_state* writable = nullptr;  ///< the same object as `rows`; null for a query
+  std::uint32_t version = 1;          ///< see state::version
+};
+
+/// One `on` overload of an actor's class.
+struct message_handler {
+  std::string name;           ///< the stable name of the message type
+  std::string response_name;  ///< a Protobuf full name, a basic type such as "int64", "void", or "struct"
+  bool is_query = false;
+  const google::protobuf::Message* prototype =
+      nullptr;  ///< null unless the message type is a Protobuf message
+  /// Returns the encoded response, or nothing if the message is malformed. Throws what the handler throws.
+  std::function<std::optional<std::string>(const handler_call&)> run = {};
+  /// Returns the key of an encoded message, or nothing if it is malformed. Unset if the class defines no key for this type.
+  std::function<std::optional<std::string>(std::string_view message)> key_of = {};
+};
+
+/// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.
+struct replicated_actor {
+  std::string name;
+  std::uint32_t version = 1;
+  std::vector<message_handler> handlers = {};
+
+  /// Returns null if the actor does not handle a message type of this name.
+  [[nodiscard]] const message_handler* find(std::string_view message) const;
+};
+
+/// Fails with bad_config if a name is invalid or used twice, or a limit is exceeded.
+[[nodiscard]] status check_actors(const std::vector<replicated_actor>& actors);
+
+}  // namespace quorate

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The format of commands and queries for replicated actors.
+#pragma once
+
+#include "actors/payload.hpp"
+#include "actors/service.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace quorate {
+
+/// The service that hosts all replicated actors of a cluster.
+inline constexpr service_id actor_service = 2;
+
+/// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the key
+/// if there is one (after a 2-byte length), and the encoded message.
+struct actor_envelope {
+  std::string_view actor;
+  std::string_view message_name;
+  std::optional<std::string_view> key;
+  std::string_view message;
+  /// Asks for the response to start with the name of its type and a zero byte.
+  bool named_response = false;
+};
+
+/// A request that is ready for `client::submit`, `client::query` or a `client_request`.
+///
+/// The reply's code is one of these, or an error of the cluster such as no_quorum or forbidden:
+/// - ok: the body is the encoded response;
+/// - precondition_failed: the handler threw a `rejection`, and the body is its text;
+/// - invalid_command: a malformed message, an unknown actor or message type, or another exception;
+/// - not_spoken: only some members' programs handle the message type.
+/// With the last three, the state is unchanged.
+struct actor_request {
+  bool is_query = false;
+  std::string key;  ///< the routing key: "ACTOR/KEY", or "ACTOR/" for a message without a key
+  payload body;     ///< starts with `actor_service`
+};
+
+/// Encodes a request. Names and keys above their limits give a request that every node rejects.
+[[nodiscard]] actor_request make_actor_request(const actor_envelope& envelope, bool is_query);
+
+/// Parses a request without its service byte. The result points into `bytes`.
+[[nodiscard]] std::optional<actor_envelope> parse_envelope(std::string_view bytes);
+
+/// Returns "ACTOR/KEY", which is the routing key and the key that grants refer to.
+[[nodiscard]] std::string qualified_key(const actor_envelope& envelope);
+
+}  // namespace quorate

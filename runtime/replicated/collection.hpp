@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The rows of one map or value of a replicated actor: the non-template part of quorate/state.hpp.
+#pragma once
+
+#include "runtime/replicated/actor_definition.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace quorate::detail {
+
+/// Maps encoded keys to encoded values. A row's key is the actor's name, a zero byte, the kind, the encoded name of
+/// the collection, and the encoded key.
+class collection {
+public:
+  enum class kind : char { map = 'm', value = 'v' };
+  using entries = std::vector<std::pair<std::string, std::string>>;
+
+  collection(const handler_call& call, kind what, std::string_view name);
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
+  /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).
+  [[nodiscard]] entries scan(std::string_view prefix, std::string_view from,
+                             const std::optional<std::string>& to, std::size_t limit, bool reverse) const;
+
+  /// \pre the call is a command
+  void put(std::string_view key, std::string value) const;
+  void erase(std::string_view key) const;
+  void erase_range(std::string_view from, const std::optional<std::string>& to) const;
+
+  /// Throws a std::runtime_error which says that the stored data does not have the requested type.
+  [[noreturn]] void throw_wrong_type() const;
+
+private:
+  [[nodiscard]] std::string row(std::string_view key) const;
+
+  const handler_call* call_;
+  std::string prefix_;
+};
+
+}  // namespace quorate::detail
