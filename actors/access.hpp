@@ -60,6 +60,7 @@ struct access_need {
   service_id service = 0;
   std::string from = {};
   std::string to = {};
+  std::string keyspace = {};  ///< set by the node, not by the machine; empty: group 0
 
   /// This key alone.
   [[nodiscard]] static access_need key(access_verb what, std::string_view key) {

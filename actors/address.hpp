@@ -20,7 +20,8 @@ namespace quorate {
 /// Whether a process has one role of this kind, for all its groups. Their addresses have group 0.
 [[nodiscard]] constexpr bool lives_in_process(role_kind role) {
   return role == role_kind::node || role == role_kind::founding || role == role_kind::gateway ||
-         role == role_kind::client_service;
+         role == role_kind::client_service || role == role_kind::router ||
+         role == role_kind::shard_service || role == role_kind::planner || role == role_kind::reconciler;
 }
 
 /// A role within a node: what messages are addressed to, and whose key space in the journal it is.
@@ -49,6 +50,9 @@ struct aim {
 /// The role that is meant when `sender` sends a message for a `to`: the one function that knows.
 [[nodiscard]] constexpr role_address address_of(role_kind to, const role_address& sender,
                                                 const aim& at = {}) {
+  // A shard has no edge or gateway of its own: one role takes their messages for all shards of the node.
+  if ((to == role_kind::edge || to == role_kind::gateway) && at.group.value_or(sender.group) != group_id{0})
+    return lasting_role(role_kind::shard_service);
   const auto group = lives_in_process(to) ? group_id{0} : at.group.value_or(sender.group);
   return {group, lives_in_epoch(to) ? at.epoch.value_or(sender.epoch) : epoch_id{0}, to};
 }

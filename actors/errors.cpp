@@ -81,6 +81,14 @@ std::string_view to_string(errc code) {
     return "no_such_role";
   case errc::no_such_token:
     return "no_such_token";
+  case errc::cross_shard:
+    return "cross_shard";
+  case errc::no_such_keyspace:
+    return "no_such_keyspace";
+  case errc::keyspace_exists:
+    return "keyspace_exists";
+  case errc::too_few_nodes:
+    return "too_few_nodes";
   }
   return "unknown";
 }

@@ -35,6 +35,14 @@ std::string_view to_string(role_kind p) {
     return "feed";
   case role_kind::timekeeper:
     return "timekeeper";
+  case role_kind::router:
+    return "router";
+  case role_kind::shard_service:
+    return "shard_service";
+  case role_kind::planner:
+    return "planner";
+  case role_kind::reconciler:
+    return "reconciler";
   }
   return "unknown";
 }

@@ -36,6 +36,10 @@ enum class role_kind : std::uint8_t {
   balancer,        ///< picks the node that is to take a command
   feed,            ///< serves event streams
   timekeeper,      ///< tells the state machine that time has passed
+  router,          ///< sends keyspace requests to the members of their shards
+  shard_service,   ///< passes routers' requests to this node's shard replicas
+  planner,         ///< decides which nodes hold each shard
+  reconciler,      ///< starts and erases this node's shard replicas
 
   desk = client_service,  ///< the former name
 };

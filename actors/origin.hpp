@@ -57,6 +57,10 @@ struct member {
   observer_purpose purpose = observer_purpose::joining;
   std::uint32_t level = 0;                  ///< the newest that its program speaks; 0: it has not said
   std::vector<std::string> protocols = {};  ///< that its program knows; none: it has not said
+  // From level 5 on:
+  std::string zone = {};                   ///< its failure domain; empty: it has not said
+  std::vector<std::string> machines = {};  ///< that its program can run in a keyspace
+  bool holds_shards = false;               ///< false: it only routes requests to shards
   friend bool operator==(const member&, const member&) = default;
 };
 

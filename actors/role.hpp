@@ -36,6 +36,7 @@ template <class R>
 ///   using handles = messages<messages it takes...>;
 ///   static constexpr role_kind kind;
 ///   static constexpr std::array also = {role_kind::...};       // further kinds that it serves, where it does
+///   static constexpr std::array stands_in_for = {...};         // kinds whose messages `address_of` diverts to it
 ///   void on(node_id from, const M& message, out& o);      // one per handled message
 ///   void on(timer_tag tag, out& o);                       // where it sets timers
 ///   void on(journal_rows rows, out& o);                   // where it reads
@@ -65,6 +66,9 @@ template <role_class R>
 
 template <role_class R>
 [[nodiscard]] constexpr bool serves(role_kind kind) {
+  if constexpr (requires { R::stands_in_for.size(); })
+    if (std::find(R::stands_in_for.begin(), R::stands_in_for.end(), kind) != R::stands_in_for.end())
+      return true;
   constexpr auto all = kinds_of<R>();
   return std::find(all.begin(), all.end(), kind) != all.end();
 }

@@ -34,6 +34,18 @@ enum class request_kind : std::uint8_t {
 
 struct cluster_wish;
 
+/// Which part of a keyspace a request is for.
+struct shard_selector {
+  enum class scope : std::uint8_t {
+    key,    ///< the shard of the request's routing key
+    shard,  ///< all of `shard`
+    every,  ///< a read of every shard; the reply's body holds their responses (runtime/shards/shard_scope.hpp)
+  };
+  std::string keyspace = {};  ///< empty: group 0
+  scope part = scope::key;
+  std::uint32_t shard = 0;
+};
+
 /// What one client asks of the cluster.
 struct client_request {
   token id;  ///< the gateway's own name for it, see request_token; comes back with the answer
@@ -51,6 +63,9 @@ struct client_request {
   /// An operator's wish, which goes to the replica instead of a command to the edge (runtime/messages/local_messages.hpp).
   std::shared_ptr<const cluster_wish> change = {};
   bool frees_space = false;  ///< of a write: see state_machine::frees_space
+  shard_selector shards = {};
+  /// Not for the state machine: a write's `body` is a shards::Command, and a read returns the version of the shard map.
+  bool about_keyspaces = false;
 };
 
 /// All requests that one turn of the gateway's event loop has.
@@ -67,6 +82,7 @@ struct client_reply {
   bool shown_before = false;  ///< to a write: there was more, which is not kept: a query can make it again
   time_point routed{};        ///< to a write: when it went to a replica
   batch_id batch{};           ///< and in which batch this node has executed it, where it was this one
+  std::optional<std::uint32_t> shard = std::nullopt;  ///< that a keyspace request was routed to
 };
 
 struct client_replies {
@@ -125,6 +141,7 @@ struct query {
   time_point deadline = time_point::max();  ///< afterwards nobody waits for the answer any more
   principal who = {};
   bool about_users = false;  ///< see client_request
+  bool about_keyspaces = false;
 };
 
 /// Queries of one edge.

@@ -32,6 +32,8 @@ struct feed_subscribe {
   bool resumed = false;
   /// Subscriptions with the same non-zero value share a connection that copies each row, and so share a limit on unacknowledged bytes.
   std::uint64_t connection = 0;
+  shard_selector shards = {};  ///< of a stream in a keyspace
+  std::string key = {};        ///< there: a key with the stream's routing key
 };
 
 /// gateway -> feed: so much has been taken; or, with `stop`, nothing more is wanted.

@@ -11,7 +11,9 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/timings.hpp"
+#include "runtime/node/shard_runner.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/shards/shard_settings.hpp"
 #include "sync/registry.hpp"
 
 #include <functional>
@@ -61,6 +63,9 @@ struct node_setup {
   const quorate::journal* saved = nullptr;  ///< what was saved before this start; outlives the node
   std::uint32_t level =
       level_newest;  ///< the newest feature level of this program; tests simulate other releases
+  shard_settings shards = {};
+  /// Outlives the node. If null, the node has no shard roles, and neither holds shards nor routes to them.
+  shard_runner* shard_host = nullptr;
 };
 
 }  // namespace quorate

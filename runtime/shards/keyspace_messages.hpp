@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages with which a node's gateway and its shard roles request work from one another.
+#pragma once
+
+#include "actors/traffic.hpp"
+#include "runtime/messages/feed_messages.hpp"
+#include "runtime/shards/shards.pb.h"
+
+#include <vector>
+
+namespace quorate {
+
+/// The router and the planner use group 0 as clients do, through `client_requests` with tokens of these edge IDs. The edge
+/// returns the replies as `router_replies` and `planner_replies`.
+inline constexpr edge_id router_edge{253};
+inline constexpr edge_id planner_edge{254};
+
+struct router_replies {
+  static constexpr std::string_view name = "router_replies";
+  std::vector<client_reply> list;
+};
+QUORATE_LOCAL_MESSAGE(router_replies, router)
+
+struct planner_replies {
+  static constexpr std::string_view name = "planner_replies";
+  std::vector<client_reply> list;
+};
+QUORATE_LOCAL_MESSAGE(planner_replies, planner)
+
+/// gateway -> router: requests whose `shards` names a keyspace, with bodies as the keyspace's machine takes them. Each gets
+/// one `client_replies` entry by its deadline.
+struct keyspace_requests {
+  static constexpr std::string_view name = "keyspace_requests";
+  std::vector<client_request> list;
+};
+QUORATE_LOCAL_MESSAGE(keyspace_requests, router)
+
+/// gateway -> router: an event stream of one shard. The gateway gets `feed_parts` as from a feed, across moves.
+struct keyspace_subscribe {
+  static constexpr std::string_view name = "keyspace_subscribe";
+  feed_subscribe request;
+};
+QUORATE_LOCAL_MESSAGE(keyspace_subscribe, router)
+
+struct keyspace_credit {
+  static constexpr std::string_view name = "keyspace_credit";
+  feed_credit credit;
+};
+QUORATE_LOCAL_MESSAGE(keyspace_credit, router)
+
+/// gateway -> planner: an operator's request. Gets one `client_replies` entry by its deadline.
+struct keyspace_admin {
+  static constexpr std::string_view name = "keyspace_admin";
+  enum class action : std::uint8_t {
+    put,    ///< creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults
+    drop,   ///< the keyspace `keyspace.name()`
+    drain,  ///< moves all replicas away from `node`, so that it can be removed
+  };
+  token id;
+  action what = action::put;
+  shards::Keyspace keyspace = {};
+  std::string node = {};
+  bool force = false;
+  principal who = {};
+  duration timeout{};
+};
+QUORATE_LOCAL_MESSAGE(keyspace_admin, planner)
+
+/// The body of a successful reply to `keyspace_admin` if the change goes on after the deadline. A finished one has an empty body.
+inline constexpr std::string_view keyspace_change_continues = "continues";
+
+/// reconciler -> planner: submit these to group 0 once. The reconciler repeats them until the map shows them.
+struct shard_reports {
+  static constexpr std::string_view name = "shard_reports";
+  shards::Command::Reports reports;
+};
+QUORATE_LOCAL_MESSAGE(shard_reports, planner)
+
+}  // namespace quorate

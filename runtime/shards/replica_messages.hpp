@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages between a node's reconciler, its shard replicas and the node that runs them.
+#pragma once
+
+#include "actors/traffic.hpp"
+#include "runtime/shards/shard_map.hpp"
+
+#include <set>
+
+namespace quorate {
+
+/// reconciler -> node: the assignment is durable, so open the store and run the group.
+struct start_shard {
+  static constexpr std::string_view name = "start_shard";
+  shard_row row;
+  epoch_id retired_below;  ///< an earlier replica on this node may have voted in the epochs below this one
+};
+QUORATE_LOCAL_MESSAGE(start_shard, node)
+
+/// reconciler -> node: the tombstone is durable, so end the group's roles and erase its data. Answered by `shard_erased`.
+struct erase_shard {
+  static constexpr std::string_view name = "erase_shard";
+  group_id group;
+  bool set_aside = false;  ///< keep the store's files under another name
+};
+QUORATE_LOCAL_MESSAGE(erase_shard, node)
+
+/// runner -> reconciler: the group's roles have ended, and its journal rows and store are durably gone.
+struct shard_erased {
+  static constexpr std::string_view name = "shard_erased";
+  group_id group;
+};
+QUORATE_LOCAL_MESSAGE(shard_erased, reconciler)
+
+/// reconciler -> a shard's replica: at its start, and whenever one of these changes.
+struct shard_assignment {
+  static constexpr std::string_view name = "shard_assignment";
+  shard_row row;                  ///< durable on this node
+  std::set<node_id> unreachable;  ///< of the holders
+  /// Bytes per second that the replica may copy while it catches up as a new replica. 0: it must wait for its turn.
+  std::uint64_t copy_bytes = 0;
+};
+QUORATE_LOCAL_MESSAGE(shard_assignment, replica)
+
+/// A shard's replica -> reconciler: at its start, and whenever one of these changes.
+struct shard_progress {
+  static constexpr std::string_view name = "shard_progress";
+  std::uint64_t plan = 0;  ///< that began the newest epoch
+  epoch_id epoch;
+  bool member = false;
+  bool closed = false;   ///< all earlier epochs are
+  bool ended = false;    ///< the end mark is executed
+  bool copying = false;  ///< it is no member and has not caught up
+  friend bool operator==(const shard_progress&, const shard_progress&) = default;
+};
+QUORATE_LOCAL_MESSAGE(shard_progress, reconciler)
+
+/// A shard's replica -> node: stop or resume the clock and the timers of the sender's group.
+struct shard_sleeps {
+  static constexpr std::string_view name = "shard_sleeps";
+  bool asleep = false;
+};
+QUORATE_LOCAL_MESSAGE(shard_sleeps, node)
+
+}  // namespace quorate
