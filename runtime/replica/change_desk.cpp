@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/change_desk.hpp"
 
-#include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "protocols/quorum.hpp"
+#include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 
@@ -17,7 +17,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint64_t caught_up_within = 1'024;  // batches behind this node
-constexpr duration blank_for = 5s;                 // says hello much more often
 constexpr duration answer_within = 1s;
 constexpr duration ask_again = 200ms;
 constexpr duration executed_within = 5s;    // then it may have been lost, and is proposed again
@@ -26,38 +25,6 @@ constexpr duration left_behind_after = 2s;  // longer than a change takes once i
 constexpr unsigned left_behind_doublings = 5;
 constexpr std::size_t wishes_max = 64;
 constexpr std::size_t results_max = 256;
-
-const wire::Member* find(const wire::Epoch& record, const std::string& name) {
-  for (const auto& m : record.members())
-    if (m.name() == name)
-      return &m;
-  return nullptr;
-}
-
-const wire::Member* find_observer(const wire::Epoch& record, const std::string& name) {
-  for (const auto& o : record.observers())
-    if (o.node().name() == name)
-      return &o.node();
-  return nullptr;
-}
-
-std::string name_in(const wire::Epoch& record, std::uint32_t id) {
-  for (const auto& m : record.members())
-    if (m.id() == id)
-      return m.name();
-  for (const auto& o : record.observers())
-    if (o.node().id() == id)
-      return o.node().name();
-  return "#" + std::to_string(id);
-}
-
-failure no_other_disk(const std::string& name) {
-  return {errc::not_following, name + " has not connected with a new disk: start it on an empty directory"};
-}
-
-failure not_following(const std::string& name) {
-  return {errc::not_following, name + " has not requested to join: start it with --join"};
-}
 
 std::string request_text(const cluster_wish& what) {
   constexpr std::string_view verbs[] = {"add ",   "remove ",  "replace ", "members ", "protocol ",
@@ -112,9 +79,7 @@ void change_desk::ask(const change_request& request, time_point now) {
 }
 
 void change_desk::met(const member& blank, time_point now) {
-  std::erase_if(blanks_, [&](const auto& one) { return now - one.second.second > blank_for; });
-  if (blanks_.size() < limits::observers_max || blanks_.contains(blank.name))
-    blanks_.insert_or_assign(blank.name, std::pair{blank, now});
+  planner_.met(blank, now);
   // A node that is to have no vote needs nobody's leave.
   const auto is_same = [&](const wish& w) {
     return w.asked.what.what == cluster_wish::kind::follow && w.asked.what.node.name == blank.name;
@@ -127,21 +92,8 @@ void change_desk::met(const member& blank, time_point now) {
   }
 }
 
-const member* change_desk::find_blank(const std::string& name, time_point now) const {
-  const auto found = blanks_.find(name);
-  return found == blanks_.end() || now - found->second.second > blank_for ? nullptr : &found->second.first;
-}
-
 void change_desk::changed(const wire::Epoch& before, const wire::Epoch& after) {
-  for (const auto& m : before.members()) {
-    const auto* now = find(after, m.name());
-    if (now == nullptr)
-      removed_.insert(m.name());
-    else if (now->id() != m.id())
-      replaced_.insert(m.name());
-  }
-  for (const auto& m : after.members())
-    removed_.erase(m.name());
+  planner_.epoch_changed(before, after);
 }
 
 void change_desk::answered(node_id from, const wire::Applied& msg) {
@@ -210,125 +162,6 @@ std::vector<std::string> change_desk::under_way() const {
   return out;
 }
 
-// --- what is to be -------------------------------------------------------------------------------
-
-/// Gives a node a seat: its own where it is a member, that of its name's earlier disk with `instead`.
-change_desk::decision change_desk::seat(plan p, const wire::Epoch& record, const member& node, bool instead,
-                                        time_point now) const {
-  const auto* holder = find(record, node.name);
-  const auto* follower = find_observer(record, node.name);
-  const auto* blank = find_blank(node.name, now);
-  // It was blank when it was last heard, and has a seat since.
-  if (blank != nullptr && holder != nullptr && holder->disk() == blank->disk.value)
-    blank = nullptr;
-  // It is so already, whichever way it came about.
-  if (holder != nullptr && holder->disk() == node.disk.value) {
-    p.members.push_back(holder->id());
-    return p;
-  }
-  if (holder != nullptr && !instead) {
-    if (node.disk != disk_id{})
-      return failure{errc::name_in_use, node.name + " is already a member with a different disk: replace it"};
-    p.members.push_back(holder->id());
-    return p;
-  }
-  if (follower != nullptr && (node.disk == disk_id{} || follower->disk() == node.disk.value) &&
-      (blank == nullptr || blank->disk.value == follower->disk())) {
-    p.members.push_back(follower->id());
-    return p;
-  }
-  if (node.disk != disk_id{} || blank != nullptr) {
-    p.newcomer = node.disk != disk_id{} ? node : *blank;
-    return p;
-  }
-  if (follower != nullptr) {
-    p.members.push_back(follower->id());
-    return p;
-  }
-  if (holder != nullptr && replaced_.contains(node.name)) {
-    p.members.push_back(holder->id());
-    p.presumed = true;
-    return p;
-  }
-  if (holder != nullptr)
-    return no_other_disk(node.name);
-  return not_following(node.name);
-}
-
-change_desk::decision change_desk::decide(const wish& w, const wire::Epoch& record, time_point now) const {
-  const auto& what = w.asked.what;
-  plan p{{}, record.protocol(), options_of(record), record.level(), std::nullopt, std::nullopt};
-  const auto take_all_but = [&](const std::string& name) {
-    for (const auto& m : record.members())
-      if (m.name() != name)
-        p.members.push_back(m.id());
-  };
-  switch (what.what) {
-  case cluster_wish::kind::add:
-    take_all_but(what.node.name);
-    return seat(std::move(p), record, what.node, false, now);
-  case cluster_wish::kind::replace:
-    if (find(record, what.node.name) == nullptr)
-      break;
-    take_all_but(what.node.name);
-    return seat(std::move(p), record, what.node, true, now);
-  case cluster_wish::kind::remove:
-    take_all_but(what.node.name);
-    if (const auto* observer = find_observer(record, what.node.name))
-      p.dismissed = observer->id();
-    else if (find(record, what.node.name) == nullptr && !removed_.contains(what.node.name))
-      break;
-    if (p.members.empty())
-      return failure{errc::bad_members,
-                     "the member list must not be empty: " + what.node.name + " is the last member"};
-    return p;
-  case cluster_wish::kind::members:
-    for (const auto& name : what.names) {
-      auto next = seat(std::move(p), record, {{}, name, {}}, false, now);
-      if (std::holds_alternative<failure>(next))
-        return next;
-      p = std::get<plan>(std::move(next));
-      if (p.newcomer)
-        return p;
-    }
-    return p;
-  case cluster_wish::kind::protocol:
-    take_all_but({});
-    if (!seat_.protocols.empty() &&
-        std::ranges::find(seat_.protocols, what.protocol) == seat_.protocols.end())
-      return failure{errc::unknown_protocol,
-                     "unknown protocol " + quoted(what.protocol) + "; known: " + listed(seat_.protocols)};
-    p.protocol = what.protocol;
-    p.options = what.options;
-    return p;
-  case cluster_wish::kind::level:
-    take_all_but({});
-    // Members that have not reported their level yet do not block the change, so check at least this program's.
-    if (seat_.level != 0 && what.level > seat_.level)
-      return failure{errc::not_spoken, seat_.name + " supports feature levels up to " +
-                                           std::to_string(seat_.level) + "; upgrade it first"};
-    // A program that raises the level to the newest one of its release keeps working with a newer cluster.
-    p.level = what.level >= level_implied ? std::max(what.level, record.level()) : what.level;
-    return p;
-  case cluster_wish::kind::relieve:
-    take_all_but(what.node.name);
-    if (const auto* standby = find_observer(record, what.names.at(0));
-        standby != nullptr && find(record, what.node.name) != nullptr) {
-      p.members.push_back(standby->id());
-      return p;
-    }
-    return failure{errc::no_such_node, "the member or its standby is no longer in the cluster"};
-  case cluster_wish::kind::follow:
-    take_all_but({});
-    if (find_disk(record, what.node.disk) == nullptr)
-      p.newcomer = what.node;
-    return p;
-  case cluster_wish::kind::look_up:
-    break;
-  }
-  return failure{errc::no_such_node, "unknown node " + what.node.name + "; members are " + names_of(record)};
-}
-
 // --- on its way ----------------------------------------------------------------------------------
 
 command change_desk::order(sequence number, const wire::Change& change, principal who) const {
@@ -365,7 +198,7 @@ void change_desk::propose(wish& w, const wire::Change& change, const surrounding
 void change_desk::adopt_left_behind(const surroundings& around) {
   const auto is_here = [&](std::uint32_t id) {
     const auto heard = around.peers.heard_at(node_id{id});
-    return heard && around.now - *heard <= blank_for;
+    return heard && around.now - *heard <= reconfiguration_planner::present_for;
   };
   const auto is_behind = [&](std::uint32_t id) {
     return around.peers.durable_of(node_id{id}).value + caught_up_within < around.next.value;
@@ -395,8 +228,8 @@ void change_desk::adopt_left_behind(const surroundings& around) {
     ++node.tries;
     node.ready_at.reset();
     change_request again;
-    again.what.what =
-        find(around.record, node.name) == nullptr ? cluster_wish::kind::add : cluster_wish::kind::replace;
+    again.what.what = member_named(around.record, node.name) == nullptr ? cluster_wish::kind::add
+                                                                        : cluster_wish::kind::replace;
     again.what.node.name = node.name;
     ask(again, around.now);
   }
@@ -421,7 +254,7 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
   for (const auto id : p.members) {
     if (id == self_.value || w.answers.contains(id)) {
       ++there;
-      names.push_back(name_in(around.record, id));
+      names.push_back(name_in_epoch(around.record, id));
     } else {
       complete = complete && !is_new(id);
     }
@@ -457,7 +290,7 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
 /// Whether the member of the name that is meant is there; nothing while it still has time to say so.
 std::optional<bool> change_desk::holder_answers(wish& w, const plan& p, const surroundings& around,
                                                 steps& out) {
-  const auto* holder = find(around.record, w.asked.what.node.name);
+  const auto* holder = member_named(around.record, w.asked.what.node.name);
   if (holder == nullptr)
     return false;
   if (holder->id() == self_.value || w.answers.contains(holder->id()))
@@ -500,31 +333,20 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return true;
     }
   }
-  auto decided = decide(w, record, around.now);
+  auto decided = planner_.plan(w.asked.what, record, around.now);
   if (const auto* why = std::get_if<failure>(&decided)) {
     reply(w, why->code, why->message, out);
     return true;
   }
-  auto& p = std::get<plan>(decided);
-  std::sort(p.members.begin(), p.members.end());
-  if (std::adjacent_find(p.members.begin(), p.members.end()) != p.members.end()) {
-    reply(w, errc::bad_members,
-          name_in(record, *std::adjacent_find(p.members.begin(), p.members.end())) +
-              " is listed more than once",
-          out);
-    return true;
-  }
-  std::vector<std::uint32_t> present;
-  for (const auto& m : record.members())
-    present.push_back(m.id());
-  const auto is_so = !p.newcomer && !p.dismissed && p.members == present && p.protocol == record.protocol() &&
-                     p.options == options_of(record) && p.level == record.level();
+  const auto& p = std::get<plan>(decided);
+  const auto is_so = p.is_reached(record);
   // A disk that took the place of another may be lost in its turn: then the next one is meant, and has not come yet.
   if (is_so && p.presumed && !w.seated) {
     const auto answers = holder_answers(w, p, around, out);
     if (!answers.value_or(false)) {
       if (answers)
-        reply(w, errc::not_following, no_other_disk(w.asked.what.node.name).message, out);
+        reply(w, errc::not_following, reconfiguration_planner::no_new_disk(w.asked.what.node.name).message,
+              out);
       return w.failed.has_value();
     }
   }
@@ -557,18 +379,10 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     return w.failed.has_value();
   w.seated = w.seated || !p.newcomer;
   if (p.dismissed)
-    removed_.insert(w.asked.what.node.name);
-  wire::Change change;
+    planner_.dismissing(w.asked.what.node.name);
   if (p.newcomer || p.dismissed) {
-    change.set_kind(p.newcomer ? wire::Change::ADMIT : wire::Change::DISMISS);
-    if (p.newcomer) {
-      *change.mutable_node()->mutable_node() = to_wire(*p.newcomer);
-      change.mutable_node()->set_purpose(static_cast<wire::Observer::Purpose>(p.newcomer->purpose));
-    } else {
-      change.mutable_node()->mutable_node()->set_id(*p.dismissed);
-    }
     enter(w, stage::admitting, around.now, p.newcomer ? p.newcomer->name : "");
-    propose(w, change, around, out);
+    propose(w, p.next_change(current, around.peers), around, out);
     return false;
   }
   if (w.at != stage::proposed) {
@@ -582,14 +396,14 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
           out.questions.push_back(
               {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});
         }
-        enter(w, stage::catching_up, around.now, name_in(record, id) + " has not responded yet");
+        enter(w, stage::catching_up, around.now, name_in_epoch(record, id) + " has not responded yet");
         return false;
       }
       if (w.joiners[id].caught_up(durable, around.next, around.now) &&
           durable.value + caught_up_within >= around.next.value)
         continue;
       enter(w, stage::catching_up, around.now,
-            name_in(record, id) + " is " + std::to_string(around.next.value - durable.value) +
+            name_in_epoch(record, id) + " is " + std::to_string(around.next.value - durable.value) +
                 " batches behind");
       return false;
     }
@@ -597,28 +411,14 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return w.failed.has_value();
     for (const auto& [id, answer] : w.answers)
       if (!answer.cannot().empty()) {
-        reply(w, errc::not_spoken, name_in(record, id) + " " + answer.cannot(), out);
+        reply(w, errc::not_spoken, name_in_epoch(record, id) + " " + answer.cannot(), out);
         return true;
       }
-  }
-  change.set_kind(wire::Change::RECONFIGURE);
-  change.set_expect(current.value);
-  change.set_protocol(p.protocol);
-  for (const auto& [name, value] : p.options) {
-    auto* option = change.add_options();
-    option->set_name(name);
-    option->set_value(value);
-  }
-  change.set_level(p.level);
-  for (const auto id : p.members) {
-    auto* seat = change.add_seats();
-    seat->set_id(id);
-    seat->set_durable(around.peers.durable_of(node_id{id}).value);
   }
   if (w.at != stage::proposed)
     w.proposal.reset();
   enter(w, stage::proposed, around.now);
-  propose(w, change, around, out);
+  propose(w, p.next_change(current, around.peers), around, out);
   return false;
 }
 

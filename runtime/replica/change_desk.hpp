@@ -9,6 +9,7 @@
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/replica/catch_up_rounds.hpp"
 #include "runtime/replica/peer_progress.hpp"
+#include "runtime/replica/reconfiguration_planner.hpp"
 
 #include <deque>
 #include <list>
@@ -23,6 +24,7 @@ namespace quorate {
 /// Takes each wish from the operator's request to the end of the epoch before: admits who is new, waits until it has caught
 /// up, asks all who are to be members whether they are there, proposes, and follows what becomes of it. A crash loses
 /// the wish and nothing else: asked again, it goes on where the cluster stands.
+/// `reconfiguration_planner` decides what each request means.
 /// Invariant: what it asks first protects availability only. Whether a change counts is judged where it is executed
 /// (execute_change).
 class change_desk {
@@ -38,7 +40,8 @@ public:
   };
 
   /// `seat`: what the record is to say of this node; without a disk: nothing.
-  change_desk(node_id self, boot_id boot, member seat) : self_(self), boot_(boot), seat_(std::move(seat)) {}
+  change_desk(node_id self, boot_id boot, member seat)
+      : self_(self), boot_(boot), seat_(std::move(seat)), planner_(seat_) {}
 
   /// What a replica knows.
   struct surroundings {
@@ -103,21 +106,8 @@ private:
     std::string id;  ///< given when the change is accepted before it has finished
     status failed;
   };
-  /// What is to be: or why it cannot.
-  struct plan {
-    std::vector<std::uint32_t> members;
-    std::string protocol;
-    std::map<std::string, std::string> options;
-    std::uint32_t level = 0;
-    std::optional<member> newcomer;          ///< is to be admitted first
-    std::optional<std::uint32_t> dismissed;  ///< an observer that nobody wants
-    bool presumed = false;  ///< another disk has come under this name: the one that is meant, if it is there
-  };
-  using decision = std::variant<plan, failure>;
+  using plan = reconfiguration_plan;
 
-  [[nodiscard]] decision decide(const wish& w, const wire::Epoch& record, time_point now) const;
-  [[nodiscard]] decision seat(plan p, const wire::Epoch& record, const member& node, bool instead,
-                              time_point now) const;
   /// \returns whether the wish has come to its end
   [[nodiscard]] bool move(wish& w, const surroundings& around, steps& out);
   [[nodiscard]] bool ask_members(wish& w, const plan& p, const surroundings& around, steps& out);
@@ -133,11 +123,11 @@ private:
   void reply_stage(wish& w, const wire::Epoch& record, steps& out);
   /// Keeps the result of a change that has ended, for clients that were told it had been accepted.
   void keep_result(const wish& w, steps& out);
-  [[nodiscard]] const member* find_blank(const std::string& name, time_point now) const;
 
   node_id self_;
   boot_id boot_;
   member seat_;
+  reconfiguration_planner planner_;
   bool outdated_ = false;  ///< the record says something else of this node
   std::optional<time_point> renewed_at_;
   std::list<wish> wishes_;
@@ -150,10 +140,6 @@ private:
   std::map<std::uint32_t, joiner> joining_;
   std::uint64_t proposals_ = 0;
   std::uint64_t questions_ = 0;
-  std::map<std::string, std::pair<member, time_point>>
-      blanks_;                      ///< nodes without a cluster that were heard, by name
-  std::set<std::string> replaced_;  ///< names that another disk has had
-  std::set<std::string> removed_;
   std::uint64_t accepted_ = 0;
   std::deque<change_status> results_;  ///< oldest first
 };
