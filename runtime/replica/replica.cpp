@@ -9,6 +9,7 @@
 #include "actors/rare.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/log_rows.hpp"
+#include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -27,6 +28,14 @@ std::string why_thrown(const std::vector<outcome>& results) {
   return {};
 }
 
+/// The record from which the first epoch's roles start.
+wire::Epoch first_epoch_of(const replica_setup& setup) {
+  auto record = founding_epoch(setup.members, setup.protocol, setup.options);
+  record.set_number(setup.epoch.value);
+  record.set_level(setup.level);
+  return record;
+}
+
 wire::Epoch founding_of(const replica_setup& setup) {
   auto record = founding_epoch(setup.members, setup.protocol, setup.options,
                                setup.memory.of("replica.lag_max", 20'000));
@@ -34,14 +43,6 @@ wire::Epoch founding_of(const replica_setup& setup) {
   record.set_users(setup.users);
   record.set_level(setup.level);
   return record;
-}
-
-std::optional<wire::Epoch> forced_in(const journal_view& saved) {
-  const auto row = saved.get(replica_rows::forced);
-  wire::Epoch record;
-  if (row && !record.ParseFromString(*row))
-    fatal_storage_error("the record of a forced epoch cannot be read");
-  return row ? std::optional{std::move(record)} : std::nullopt;
 }
 
 // Behind by this much, asking the protocol for single batches is the slower way.
@@ -55,9 +56,9 @@ replica::replica(replica_setup setup)
                 recent_rows{setup_.memory.of("replica.recent_bytes_max", std::size_t{16} << 20)}),
       log_(setup_.limits), peers_(setup_.self, ids_of(setup_.members)),
       flushes_(setup_.timings.flush_every, setup_.limits), log_server_(setup_.memory),
-      agreement_(setup_.self, ids_of(setup_.members), setup_.memory),
-      sums_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory), begun_(setup_.epoch),
-      retired_below_(setup_.epoch), closed_below_(setup_.epoch), members_(setup_.members),
+      divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
+      quarantine_(setup_.self),
+      epochs_(setup_.self, first_epoch_of(setup_)), roster_{nullptr, 0, setup_.members, {}, {}},
       desk_(setup_.self, setup_.boot, setup_.seat) {}
 
 void replica::force_where_due(const std::optional<wire::Epoch>& record) {
@@ -70,10 +71,15 @@ void replica::force_where_due(const std::optional<wire::Epoch>& record) {
 void replica::recover(const journal_view& saved) {
   if (const auto failed = executor_.load())
     fatal_storage_error(failed->message);
-  if (recover_placeholder())
+  // The journal belongs to a later state than a placeholder, so it is neither read nor written.
+  if (const auto lowest = state_restore::awaited_index(*setup_.state)) {
+    quarantine_.await_restore(next(), *lowest);
+    epochs_.recover_without_roles(epoch());
+    count_members();
     return;
-  recover_quarantine(saved);
-  const auto forced = forced_in(saved);
+  }
+  quarantine_.recover(saved);
+  const auto forced = epoch_lifecycle::forced_epoch_in(saved);
   force_where_due(forced);
   bool first = true;
   saved.scan(log_rows::prefix, log_rows::end, [&](journal_row&& row) {
@@ -104,7 +110,8 @@ void replica::recover(const journal_view& saved) {
     log_.drop_below(log_index{forced->start()});
     forced_ = true;
   }
-  recover_epochs(saved);
+  epochs_.recover(saved, epoch(), here(), log_);
+  count_members();
 }
 
 void replica::start(out& o) {
@@ -121,10 +128,10 @@ void replica::start(out& o) {
                              std::to_string(log_.first().value));
   o.set_timer(tick, setup_.timings.applied_every);
   tell_rules();
-  agreement_.own(next(), executor_.point().state_hash);
-  if (differs_) {
-    o.note(severity::error, why_quarantined() + " (detected before this start)");
-    begin_quarantine(o);
+  divergence_.applied(next(), executor_.point().state_hash);
+  if (quarantine_.active()) {
+    o.note(severity::error, quarantine_.reason() + " (detected before this start)");
+    stop_service(o);
   }
   // What has executed a seal without having said so goes on from there.
   mind_seal(o);
@@ -178,7 +185,7 @@ command replica::as_ordered(const command& given) const {
 void replica::on(node_id from, const submission& msg, out& o) {
   propose fresh;
   outcomes known;
-  if (differs_) {
+  if (quarantine_.active()) {
     for (const auto& c : msg.commands)
       known.list.push_back({c.id, errc::state_differs, {}});
     o.send_now(from, std::move(known));
@@ -193,7 +200,7 @@ void replica::on(node_id from, const submission& msg, out& o) {
         known.list.push_back({c.id, errc::moved, why_moved()});
     // The balancer takes this node's commands to members, once it has a session.
     if (!openings.commands.empty())
-      o.send_now(members_[point_count_++ % members_.size()].id, std::move(openings));
+      o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, std::move(openings));
     if (!known.list.empty())
       o.send_now(from, std::move(known));
     return;
@@ -221,7 +228,7 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
       known.list.push_back({c.id, code, std::move(why)});
       known.list.back().only_for = c.who.name;
     };
-    if (differs_)
+    if (quarantine_.active())
       refuse(errc::state_differs, {});
     else if (!is_member())
       refuse(errc::moved, why_moved());
@@ -237,7 +244,7 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 
 void replica::propose_now(propose fresh, out& o) {
   // In between two epochs they wait: they are proposed when the new one's roles run.
-  if (!fresh.commands.empty() && open_)
+  if (!fresh.commands.empty() && epochs_.is_open())
     o.send_now(to_epoch(), setup_.self, std::move(fresh));
 }
 
@@ -254,7 +261,7 @@ void replica::on(node_id from, const client_withdrawal& msg, out& o) {
 }
 
 void replica::take_back(question asked, out& o) {
-  if (open_) {
+  if (epochs_.is_open()) {
     const token id{++questions_};
     o.send_now(to_epoch(), setup_.self, withdraw_proposal{asked.ids, id});
     withdrawing_[id] = std::move(asked);
@@ -323,7 +330,7 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   log_server_.applied(index, {epoch, at, value});
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
   tell_rules();
-  agreement_.own(next(), executor_.point().state_hash);
+  divergence_.applied(next(), executor_.point().state_hash);
   if (hashes_.due(next(), o.now()))
     hash_own_state(o);
   auto told = waiting_.take(std::move(results));
@@ -363,7 +370,7 @@ void replica::answer_from_sessions(out& o) {
 
 void replica::on(node_id, const queries& msg, out& o) {
   // The edge has heard why, or will, and answers them.
-  if (differs_ || (!is_member() && !follows()))
+  if (quarantine_.active() || (!is_member() && !follows()))
     return;
   std::vector<query> local;
   for (const auto& q : msg.list)
@@ -390,11 +397,11 @@ void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
     wire::ReadPoint question;
     question.set_token(wanted->id.value);
     question.set_boot(setup_.boot.value);
-    o.send_now(members_[point_count_++ % members_.size()].id, std::move(question));
+    o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, std::move(question));
     return;
   }
   // In between two epochs it waits: all reads that wait are asked for anew then.
-  if (wanted && open_)
+  if (wanted && epochs_.is_open())
     o.send_now(to_epoch(), setup_.self, barrier{*wanted});
 }
 
@@ -413,7 +420,7 @@ void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
     release_reads(o);
     return;
   }
-  if (differs_ || !is_member())
+  if (quarantine_.active() || !is_member())
     return;  // it asks another one
   for (const auto& [id, point] : points_)
     if (point.first == from && point.second.token() == msg.token() && point.second.boot() == msg.boot())
@@ -478,26 +485,31 @@ void replica::on(timer_tag, out& o) {
   publish_stats(o);
   // The learner may have lost it while it was being started: asking again for an open one is harmless.
   ask_for_barrier(reads_.overdue(o.now(), setup_.timings.barrier_again), o);
-  if (differs_ && (repair_ || repairs_ < repairs_max))
-    ask_for_repair(o);
-  else if (peers_.stuck(next(), batches_arrive(), o.now()))
+  if (quarantine_.repairing()) {
+    advance_repair(o);
+  } else if (quarantine_.may_leave()) {
+    if (auto request = quarantine_.request_snapshot(next(), peers_, o.now()))
+      o.send_now(setup_.self, std::move(*request));
+  } else if (peers_.stuck(next(), batches_arrive(), o.now())) {
     ask_for_sync(o);
+  }
   if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
 }
 
 bool replica::batches_arrive() const {
-  return std::ranges::any_of(
-      members_, [&](const member& m) { return m.id != setup_.self && setup_.account->arriving(m.id); });
+  return std::ranges::any_of(roster_.members, [&](const member& m) {
+    return m.id != setup_.self && setup_.account->arriving(m.id);
+  });
 }
 
 void replica::broadcast_progress(out& o) {
   // Until the epoch before is closed somebody needs to hear of its end, and nothing else may happen that would say so.
   const auto lags = [&](const member& m) { return peers_.applied(m.id).value < executor_.record().start(); };
-  const auto begins =
-      epoch() > setup_.epoch && o.now() - began_at_ < 10s && std::ranges::any_of(members_, lags);
-  const auto news = next() > marked_ || told_ != next() || closed_below_ < epoch() || begins;
+  const auto begins = epoch() > setup_.epoch && o.now() - epochs_.began_at() < 10s &&
+                      std::ranges::any_of(roster_.members, lags);
+  const auto news = next() > marked_ || told_ != next() || epochs_.closed_below() < epoch() || begins;
   if ((!news || only_follows()) && o.now() - told_at_ < 1s)
     return;
   told_ = next();
@@ -506,7 +518,7 @@ void replica::broadcast_progress(out& o) {
   const auto all = o.now() - told_followers_at_ >= 1s;
   if (all)
     told_followers_at_ = o.now();
-  auto everyone = all ? others() : closest_;
+  auto everyone = all ? others() : roster_.prompt_recipients;
   everyone.push_back(setup_.self);
   tell_progress(std::move(everyone), progress(), o);
 }
@@ -517,9 +529,11 @@ wire::Applied replica::progress() const {
   msg.set_state_hash(executor_.point().state_hash);
   msg.set_first(log_.first().value);
   msg.set_epoch(epoch().value);
-  msg.set_closed(closed_below_.value);
+  msg.set_closed(epochs_.closed_below().value);
   msg.set_busy(static_cast<std::uint32_t>(std::bit_width(waiting_.size())));
-  tell_state(msg);
+  msg.set_durable(quarantine_.trusted(next()).value);
+  msg.set_quarantined(quarantine_.active());
+  divergence_.report(next(), msg);
   return msg;
 }
 
@@ -532,19 +546,18 @@ void replica::tell_progress(std::vector<node_id> to, wire::Applied msg, out& o) 
 }
 
 void replica::on(node_id from, const wire::Applied& msg, out& o) {
-  if (peers_.quarantined().contains(from) && !msg.quarantined()) {
-    agreement_.sound_again(from);
-    sums_.sound_again(from);
-  }
+  if (peers_.quarantined().contains(from) && !msg.quarantined())
+    divergence_.peer_repaired(from);
   peers_.heard(from, log_index{msg.next()}, log_index{msg.durable()}, msg.quarantined());
   peers_.heard_now(from, o.now());
   peers_.busy(from, msg.busy());
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
     return;
-  hear_state(from, msg);
+  divergence_.heard(from, msg);
   compare_states(o);
-  if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !differs_ && !msg.quarantined())
+  if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !quarantine_.active() &&
+      !msg.quarantined())
     o.send_now(setup_.self, peer_lags{from, log_index{msg.next()}});
   if (msg.next() > next().value + far_behind_ && peers_.stands_at(next()) && !msg.quarantined()) {
     rare(o, "replica: is far behind");
@@ -557,7 +570,7 @@ void replica::trim(out& o) {
   if (forgettable > forgotten_ && forgettable > log_.first() && forgettable <= log_.next()) {
     const auto& last = log_.at(log_index{forgettable.value - 1});
     forgotten_ = forgettable;
-    if (last.epoch == epoch() && open_)
+    if (last.epoch == epoch() && epochs_.is_open())
       o.send_now(to_epoch(), setup_.self, forget{last.at});
   }
   const auto droppable = log_.droppable(setup_.state->flushed().value_or(log_index{0}), peers_.durable());
@@ -582,19 +595,18 @@ void replica::publish_stats(out& o) {
   figures.waiting = waiting_.size();
   figures.sessions = executor_.open_sessions().size();
   figures.thrown = executor_.thrown();
-  figures.divergences = differing().size();
-  if (differs_)
-    figures.quarantine = why_quarantined();
+  figures.divergences = divergence_.differing().size();
+  figures.quarantine = quarantine_.reason();
   figures.not_served_by = peers_.quarantined();
   figures.state_hash = executor_.point().state_hash;
   for (const auto n : others())
     figures.others[n] = peers_.applied(n).value;
-  figures.epoch = shown_epoch_;
+  figures.epoch = roster_.record;
   figures.member = is_member();
-  figures.closed = closed_below_.value;
+  figures.closed = epochs_.closed_below().value;
   figures.changes = desk_.under_way();
   o.send_now(setup_.self, std::move(figures));
-  o.send_now(setup_.self, replica_load{waiting_.size(), differs_.has_value()});
+  o.send_now(setup_.self, replica_load{waiting_.size(), quarantine_.active()});
 }
 
 }  // namespace quorate

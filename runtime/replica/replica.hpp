@@ -19,14 +19,17 @@
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/change_desk.hpp"
+#include "runtime/replica/divergence_detector.hpp"
+#include "runtime/replica/epoch_lifecycle.hpp"
+#include "runtime/replica/epoch_roster.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/flush_schedule.hpp"
 #include "runtime/replica/hash_schedule.hpp"
 #include "runtime/replica/log_server.hpp"
 #include "runtime/replica/peer_progress.hpp"
 #include "runtime/replica/pending_reads.hpp"
+#include "runtime/replica/quarantine.hpp"
 #include "runtime/replica/replica_log.hpp"
-#include "runtime/replica/state_agreement.hpp"
 #include "runtime/replica/waiters.hpp"
 #include "runtime/replica/watch_currency.hpp"
 #include "sync/messages.hpp"
@@ -97,7 +100,7 @@ public:
   /// The next index. \pre recovered
   [[nodiscard]] log_index stands_at() const { return next(); }
   /// Why this state serves nobody; empty: it does. \pre recovered
-  [[nodiscard]] std::string quarantine() const { return differs_ ? why_quarantined() : std::string{}; }
+  [[nodiscard]] std::string quarantine() const { return quarantine_.reason(); }
 
   void recover(const journal_view& saved);
   void start(out& o);
@@ -105,15 +108,11 @@ public:
   void adopt(const epoch_view& newest, out& o);
   /// The newest epoch. \pre recovered
   [[nodiscard]] const wire::Epoch& newest() const { return executor_.record(); }
-  /// An epoch whose roles belong here.
-  struct own_epoch {
-    wire::Epoch record;
-    cursor at;  ///< its learner starts behind this
-  };
-  /// Those that have to run from the start. \pre recovered
+  using own_epoch = epoch_lifecycle::own_epoch;
+  /// The epochs whose roles run from the start. \pre recovered
   [[nodiscard]] std::vector<own_epoch> epochs_to_run() const;
   /// All epochs below have no roles any more. \pre recovered
-  [[nodiscard]] epoch_id retired_below() const { return retired_below_; }
+  [[nodiscard]] epoch_id retired_below() const { return epochs_.retired_below(); }
 
   void on(node_id from, const submission& msg, out& o);
   void on(node_id from, const client_submission& msg, out& o);
@@ -168,11 +167,8 @@ private:
   [[nodiscard]] cursor here() const;
   /// To the roles of the newest epoch.
   [[nodiscard]] aim to_epoch() const { return {std::nullopt, epoch()}; }
-  void recover_epochs(const journal_view& saved);
   void force_where_due(const std::optional<wire::Epoch>& record);
   void count_members();
-  /// The last place in the protocol of this epoch that the log knows.
-  [[nodiscard]] std::optional<cursor> last_in(epoch_id epoch) const;
   /// Whether a role of the newest epoch has sent what is being taken.
   [[nodiscard]] bool counts(const out& o) const { return o.sender().epoch == epoch(); }
   /// After all that may have executed a seal.
@@ -181,7 +177,6 @@ private:
   void turn_away(out& o);
   [[nodiscard]] payload why_moved() const;
   void hear_of_epochs(node_id from, const wire::Applied& msg, out& o);
-  void retire_epochs(out& o);
   void serve_desk(out& o);
   [[nodiscard]] wire::Applied progress() const;
   void tell_progress(std::vector<node_id> to, wire::Applied msg, out& o);
@@ -217,26 +212,15 @@ private:
   void pass_on(out& o);
   void flush_when_due(out& o);
   void publish_stats(out& o);
-  void recover_quarantine(const journal_view& saved);
-  /// Returns whether the store is a placeholder for a damaged state; see state_restore.hpp.
-  [[nodiscard]] bool recover_placeholder();
-  void replace_placeholder(out& o);
-  void tell_state(wire::Applied& msg) const;
-  void hear_state(node_id from, const wire::Applied& msg);
   void compare_states(out& o);
-  void enter_quarantine(log_index differs, out& o);
-  void begin_quarantine(out& o);
-  void ask_for_repair(out& o);
-  void go_on_repairing(out& o);
-  void stop_repairing(out& o);
+  void enter_quarantine(log_index diverged, out& o);
+  /// Tells the node's other roles about the quarantine.
+  void stop_service(out& o);
+  void advance_repair(out& o);
   void end_quarantine(out& o);
-  /// Members whose states were seen to differ from this node's.
-  [[nodiscard]] std::set<node_id> differing() const;
-  void mind_dispute(std::optional<log_index> at, out& o);
-  [[nodiscard]] std::string why_quarantined() const;  ///< \pre differs_
   [[nodiscard]] log_index next() const { return executor_.point().next; }
   /// Who is told how far this replica is, but for itself.
-  [[nodiscard]] const std::vector<node_id>& others() const { return others_; }
+  [[nodiscard]] const std::vector<node_id>& others() const { return roster_.recipients; }
 
   replica_setup setup_;
   std::uint64_t far_behind_;
@@ -262,46 +246,19 @@ private:
   std::optional<watch_state> watched_;      ///< by the feed
   std::optional<watch_clock> clock_asked_;  ///< by the timekeeper
   watch_currency currency_;
-  state_agreement agreement_;  ///< over all writes
-  state_agreement sums_;       ///< over all that the store holds
+  divergence_detector divergence_;
   hash_schedule hashes_;
-  /// Where this node's state was first seen to differ from a majority's: nothing is served any more.
-  std::optional<log_index> differs_;
-  log_index agreed_;                       ///< in quarantine: up to where it had agreed
-  std::optional<log_index> restore_from_;  ///< with a placeholder: the lowest index of a state to replace it
-  std::optional<time_point> disputed_since_;
-  bool dispute_told_ = false;
+  quorate::quarantine quarantine_;
   log_index marked_;  ///< the log is durable up to here
   log_index told_;    ///< last told to others as applied
   time_point told_at_{};
   log_index forgotten_;
   bool leftover_ = false;  ///< the journal has rows that the recovered log does not
   bool forced_ = false;  ///< and others that it does not have either, since an epoch was begun by force there
-  /// In quarantine: a sound state, which is brought up to where this replica stands.
-  struct repair {
-    token transfer;
-    std::shared_ptr<other_state> state;
-    std::unique_ptr<executor> runs;
-    std::optional<log_index> reading;  ///< from there on, in the journal: one read at a time
-  };
-  std::optional<repair> repair_;
-  /// A machine that is not deterministic differs again and again.
-  static constexpr std::size_t repairs_max = 3;
-  std::size_t repairs_ = 0;  ///< since the start
-  time_point repair_asked_at_{};
   time_point told_followers_at_{};
 
-  std::map<epoch_id, own_epoch> own_epochs_;  ///< that have roles here, or are about to
-  time_point began_at_{};                     ///< the newest epoch, here
-  epoch_id begun_;                            ///< the newest that the node has been told of
-  bool open_ = false;                         ///< its roles take what this replica sends
-  epoch_id retired_below_;
-  epoch_id closed_below_;        ///< for these a majority of the next epoch's members has all before it
-  std::vector<member> members_;  ///< of the newest epoch
-  std::vector<node_id> others_;
-  std::vector<node_id> closest_;  ///< of these, those that are told at once
-  std::shared_ptr<const wire::Epoch> shown_epoch_;
-  std::uint64_t counted_version_ = 0;  ///< of the record
+  epoch_lifecycle epochs_;
+  epoch_roster roster_;
   shared_rules told_rules_;
   change_desk desk_;
 };

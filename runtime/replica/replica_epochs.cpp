@@ -2,57 +2,24 @@
 // What a replica does where one epoch ends and the next begins (docs/membership.md).
 #include "runtime/replica/replica.hpp"
 
-#include "actors/bytes.hpp"
-#include "actors/fatal_storage_error.hpp"
 #include "actors/members.hpp"
-#include "actors/rare.hpp"
-#include "runtime/replica/log_rows.hpp"
+#include "runtime/members/epoch_lookup.hpp"
 
 #include <algorithm>
-#include <iterator>
-#include <set>
 
 namespace quorate {
 
-namespace {
-
-constexpr std::string_view own_prefix = replica_rows::own_epoch;
-constexpr std::string_view own_end = "f";  // behind these rows
-
-std::string row_of(const replica::own_epoch& own) {
-  std::string out;
-  put_little(out, own.at.value);
-  return out + own.record.SerializeAsString();
-}
-
-std::string retired_row(epoch_id below) {
-  std::string out;
-  put_little(out, below.value);
-  return out;
-}
-
-std::string key_of(epoch_id epoch) {
-  std::string out{own_prefix};
-  put_big(out, epoch.value);
-  return out;
-}
-
-}  // namespace
-
 std::map<std::string, std::string> replica::forced_rows(const wire::Epoch& record) {
-  return {{std::string{replica_rows::forced}, record.SerializeAsString()},
-          {std::string{replica_rows::retired}, retired_row(epoch_id{record.number()})}};
+  return epoch_lifecycle::forced_rows(record);
 }
 
 bool replica::follows() const {
-  return std::ranges::any_of(executor_.record().observers(),
-                             [&](const auto& other) { return other.node().id() == setup_.self.value; });
+  return observer_with_id(executor_.record(), setup_.self) != nullptr;
 }
 
 bool replica::only_follows() const {
-  return std::ranges::any_of(executor_.record().observers(), [&](const auto& other) {
-    return other.node().id() == setup_.self.value && other.purpose() != wire::Observer::JOINING;
-  });
+  const auto* self = observer_with_id(executor_.record(), setup_.self);
+  return self != nullptr && self->purpose() != wire::Observer::JOINING;
 }
 
 cursor replica::here() const {
@@ -61,100 +28,28 @@ cursor replica::here() const {
   return point.epoch == epoch() ? point.at : cursor{0};
 }
 
-void replica::recover_epochs(const journal_view& saved) {
-  if (const auto row = saved.get(replica_rows::retired)) {
-    byte_reader in{*row};
-    retired_below_ = epoch_id{in.little<std::uint64_t>()};
-    if (!in.ok())
-      fatal_storage_error("the record of retired epochs cannot be read");
-  }
-  saved.scan(own_prefix, own_end, [&](journal_row&& row) {
-    byte_reader key{std::string_view{row.key}.substr(own_prefix.size())};
-    byte_reader in{row.value};
-    own_epoch own;
-    own.at = cursor{in.little<std::uint64_t>()};
-    const auto number = epoch_id{key.big<std::uint64_t>()};
-    const auto record = in.take(in.left());
-    if (!in.ok() || !own.record.ParseFromArray(record.data(), static_cast<int>(record.size())))
-      fatal_storage_error("the record of epoch " + std::to_string(number.value) + " cannot be read");
-    if (number >= retired_below_)
-      own_epochs_.emplace(number, std::move(own));
-    return true;
-  });
-  // The first epoch is founding's: nothing had to be saved for it.
-  const auto first = founding_epoch(setup_.members, setup_.protocol, setup_.options);
-  if (retired_below_ <= setup_.epoch && !own_epochs_.contains(setup_.epoch) &&
-      quorate::is_member(first, setup_.self)) {
-    auto& own = own_epochs_[setup_.epoch];
-    own.record = first;
-    own.record.set_level(setup_.level);
-    own.record.set_number(setup_.epoch.value);
-  }
-  for (auto& [number, own] : own_epochs_)
-    own.at = number == epoch() ? here() : last_in(number).value_or(own.at);
-  begun_ = own_epochs_.contains(epoch()) || epoch() == setup_.epoch ? epoch() : epoch_id{UINT64_MAX};
-  open_ = own_epochs_.contains(epoch());
-  closed_below_ = std::max(closed_below_, retired_below_);
-  count_members();
-}
-
 std::vector<replica::own_epoch> replica::epochs_to_run() const {
   std::vector<own_epoch> out;
-  for (const auto& [number, own] : own_epochs_)
+  for (const auto& [number, own] : epochs_.own())
     out.push_back(own);
   return out;
 }
 
-std::optional<cursor> replica::last_in(epoch_id epoch) const {
-  for (auto index = log_.next(); index > log_.first();) {
-    index = log_index{index.value - 1};
-    const auto& entry = log_.at(index);
-    if (entry.epoch == epoch)
-      return entry.at;
-    if (entry.epoch < epoch)
-      break;
-  }
-  return std::nullopt;
-}
-
 void replica::count_members() {
-  counted_version_ = executor_.record_version();
-  members_ = members_of(executor_.record());
-  peers_.count(ids_of(members_));
-  agreement_.count(ids_of(members_));
-  sums_.count(ids_of(members_));
-  shown_epoch_ = std::make_shared<const wire::Epoch>(executor_.record());
-  desk_.look(*shown_epoch_);
-  std::set<node_id> all;
-  for (const auto& m : members_)
-    all.insert(m.id);
-  // Who votes tells those who follow, and who was a member until now and may need its old neighbours.
-  if (is_member()) {
-    for (const auto& o : executor_.record().observers())
-      all.insert(node_id{o.node().id()});
-    for (const auto& [number, own] : own_epochs_)
-      for (const auto& m : own.record.members())
-        all.insert(node_id{m.id()});
-  }
-  for (const auto& m : setup_.known)
-    all.insert(m.id);
-  all.erase(setup_.self);
-  others_.assign(all.begin(), all.end());
-  const auto follows = [&](node_id n) {
-    return std::ranges::any_of(executor_.record().observers(),
-                               [&](const auto& other) { return other.node().id() == n.value; });
-  };
-  closest_.clear();
-  std::ranges::copy_if(others_, std::back_inserter(closest_), [&](node_id n) { return !follows(n); });
+  roster_ = make_roster(setup_.self, executor_.record(), executor_.record_version(), epochs_, setup_.known);
+  const auto ids = ids_of(roster_.members);
+  peers_.count(ids);
+  divergence_.set_members(ids);
+  desk_.look(*roster_.record);
 }
 
 void replica::mind_seal(out& o) {
-  if (begun_ != epoch()) {
+  if (!epochs_.has_begun(epoch())) {
     begin_epoch(o);
-  } else if (counted_version_ != executor_.record_version()) {
-    const auto before = shown_epoch_;
+  } else if (roster_.version != executor_.record_version()) {
+    const auto before = roster_.record;
     count_members();
-    if (before->SerializeAsString() != shown_epoch_->SerializeAsString()) {
+    if (before->SerializeAsString() != roster_.record->SerializeAsString()) {
       o.send(setup_.self, record_changed{executor_.record()});
       if (!is_member())
         turn_away(o);
@@ -166,30 +61,12 @@ void replica::mind_seal(out& o) {
 
 void replica::begin_epoch(out& o) {
   const auto& record = executor_.record();
-  const auto before = *shown_epoch_;
-  begun_ = epoch();
-  began_at_ = o.now();
-  open_ = false;
+  const auto before = roster_.record;
   generation_ = 0;
-  if (const auto last = own_epochs_.find(epoch_id{before.number()});
-      last != own_epochs_.end() && last->first != epoch()) {
-    last->second.at = last_in(last->first).value_or(last->second.at);
-    o.save(key_of(last->first), row_of(last->second));
-  }
-  // All before it becomes durable with this, and nothing of the new epoch leaves this node earlier.
-  if (is_member()) {
-    auto& own = own_epochs_[epoch()];
-    own = {record, here()};
-    o.save(key_of(epoch()), row_of(own));
-  }
+  epochs_.begin(record, epoch_id{before->number()}, here(), log_, o);
   count_members();
-  if (before.number() != record.number()) {
-    desk_.changed(before, record);
-    o.count("epochs_begun");
-    o.note(severity::info, "epoch " + std::to_string(before.number()) + " ends before index " +
-                               std::to_string(record.start()) + "; epoch " + std::to_string(record.number()) +
-                               " has " + names_of(record) + " and protocol " + record.protocol());
-  }
+  if (before->number() != record.number())
+    desk_.changed(*before, record);
   told_ = next();
   told_at_ = o.now();
   auto everyone = others();
@@ -202,9 +79,8 @@ void replica::begin_epoch(out& o) {
 }
 
 void replica::adopt(const epoch_view& newest, out& o) {
-  if (newest.number != epoch() || open_ || !is_member())
+  if (!epochs_.open(newest.number, executor_.record()))
     return;
-  open_ = true;
   o.send_now(setup_.self, ready{});
   if (generation_ > 0)
     o.send_now(to_epoch(), setup_.self, fast_forward{here(), generation_});
@@ -242,17 +118,18 @@ void replica::turn_away(out& o) {
 // --- what others say -----------------------------------------------------------------------------
 
 void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
-  // An epoch is ordered in the one before it, whose roles run only where a majority has all that lies below.
-  const epoch_id told{std::max(msg.closed(), msg.epoch() > 0 ? msg.epoch() - 1 : 0)};
-  closed_below_ = std::max(closed_below_, told);
-  retire_epochs(o);
+  epochs_.heard(msg);
+  if (epochs_.retire(executor_.record(), peers_, o)) {
+    count_members();
+    o.send(setup_.self, epochs_retired{epochs_.retired_below()});
+  }
   if (from == setup_.self)
     return;
   if (msg.answer() != 0) {
     desk_.answered(from, msg);
     serve_desk(o);
   }
-  const auto known = std::find(others_.begin(), others_.end(), from) != others_.end();
+  const auto known = std::ranges::find(others(), from) != others().end();
   if (msg.question() != 0 || (!known && msg.epoch() < epoch().value)) {
     auto answer = progress();
     answer.set_answer(msg.question());
@@ -269,28 +146,6 @@ void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
     ask_for_sync(o);
 }
 
-void replica::retire_epochs(out& o) {
-  const log_index start{executor_.record().start()};
-  std::size_t passed = 0;
-  for (const auto& [node, durable] : peers_.durable())
-    passed += durable >= start ? 1 : 0;
-  if (majority{peers_.durable().size()}.reached(passed))
-    closed_below_ = std::max(closed_below_, epoch());
-  // Told of it is not enough: after a restart this node would stand in the old epoch again, with blank votes.
-  const auto below = std::min(closed_below_, epoch());
-  if (below <= retired_below_ || peers_.durable_of(setup_.self) < start)
-    return;
-  retired_below_ = below;
-  o.save(std::string{replica_rows::retired}, retired_row(below));
-  o.erase(key_of(epoch_id{0}), key_of(below));
-  own_epochs_.erase(own_epochs_.begin(), own_epochs_.lower_bound(below));
-  count_members();
-  o.note(severity::info,
-         "the epochs before " + std::to_string(below.value) + " are closed" +
-             (is_member() || follows() ? "" : ": this node is no longer a member and can be shut down"));
-  o.send(setup_.self, epochs_retired{below});
-}
-
 // --- changes -------------------------------------------------------------------------------------
 
 void replica::on(node_id, const newcomer& msg, out& o) {
@@ -298,7 +153,7 @@ void replica::on(node_id, const newcomer& msg, out& o) {
 }
 
 void replica::on(node_id, const node_stops& msg, out& o) {
-  if (open_ && is_member())
+  if (epochs_.is_open() && is_member())
     o.send_now(to_epoch(), setup_.self, step_aside{msg.id});
   else
     on(setup_.self, stepped_aside{msg.id}, o);  // nobody waits for this one
@@ -335,7 +190,7 @@ void replica::on(node_id, const change_requests& msg, out& o) {
 void replica::serve_desk(out& o) {
   if (desk_.idle())
     return;
-  auto steps = desk_.turn({executor_.record(), closed_below_, next(), peers_, o.now()});
+  auto steps = desk_.turn({executor_.record(), epochs_.closed_below(), next(), peers_, o.now()});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
   for (const auto& line : steps.warnings)

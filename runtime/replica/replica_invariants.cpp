@@ -14,7 +14,7 @@ void replica::verify() const {
          who() + "has applied up to index " + at(next()) + ", its log ends at " + at(log_.next()));
 
   waiting_.verify([&](const command_id& id) { return executor_.open_sessions().find(id) != nullptr; });
-  ENSURE(!differs_ || (waiting_.size() == 0 && reads_.empty()),
+  ENSURE(!quarantine_.active() || (waiting_.size() == 0 && reads_.empty()),
          who() + "is in quarantine, and somebody waits for it");
 
   const auto durable = peers_.durable_of(setup_.self);
@@ -26,15 +26,12 @@ void replica::verify() const {
   // What is not in the log any more must not be lost with the memory. (Below a forced epoch the journal has it still.)
   ENSURE(forced_ || log_.first() <= setup_.state->flushed().value_or(log_index{0}),
          who() + "its log begins at index " + at(log_.first()) + ", behind what its store has flushed");
-  ENSURE(peers_.durable().size() == members_.size() && !peers_.quarantined().contains(setup_.self),
+  ENSURE(peers_.durable().size() == roster_.members.size() && !peers_.quarantined().contains(setup_.self),
          who() + "counts nodes that are no members");
   ENSURE(withdrawing_.empty() || withdrawing_.rbegin()->first.value <= questions_,
          who() + "a question was never asked");
-  ENSURE(begun_ == epoch(), who() + "has executed the end of an epoch, and the node was not told");
-  ENSURE(!open_ || (is_member() && own_epochs_.contains(epoch())),
-         who() + "orders commands in an epoch that is not its own");
-  ENSURE(own_epochs_.empty() || own_epochs_.begin()->first >= retired_below_,
-         who() + "has an epoch that is retired");
+  quarantine_.verify();
+  epochs_.verify(executor_.record());
 }
 
 }  // namespace quorate

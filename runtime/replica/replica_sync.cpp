@@ -27,7 +27,7 @@ void replica::on(node_id, const fell_behind&, out& o) {
 }
 
 void replica::ask_for_sync(out& o) {
-  if (restore_from_)
+  if (quarantine_.restoring())
     return;  // only a whole state helps
   auto ahead = peers_.ahead_of(next());
   const auto until = ahead.empty() ? log_index{} : peers_.applied(ahead.front());
@@ -36,7 +36,7 @@ void replica::ask_for_sync(out& o) {
 }
 
 void replica::on(node_id, const fetch_log& msg, out& o) {
-  if (differs_)
+  if (quarantine_.active())
     return;  // sync has been told
   auto answer = log_server_.asked(msg, log_, next());
   if (auto* part = std::get_if<log_part>(&answer)) {
@@ -53,7 +53,7 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
 void replica::tell_news(out& o) {
   if (const auto question = log_server_.news(next()))
     on(setup_.self, *question, o);
-  const auto serves = !differs_ && is_member();
+  const auto serves = !quarantine_.active() && is_member();
   if (clock_asked_ && (!serves || !clock_asked_->beyond || next() > *clock_asked_->beyond)) {
     clock_asked_.reset();
     o.send_now(setup_.self, clock_moved{serves ? setup_.state->view() : nullptr, next()});
@@ -62,8 +62,8 @@ void replica::tell_news(out& o) {
     return;
   state_moved news;
   news.at = next();
-  if (differs_)
-    news = {nullptr, next(), errc::state_differs, payload{why_quarantined()}};
+  if (quarantine_.active())
+    news = {nullptr, next(), errc::state_differs, payload{quarantine_.reason()}};
   else if (!is_member() && !follows())
     news = {nullptr, next(), errc::moved, why_moved()};
   else if (currency_.stale() && (watched_->beyond || !currency_.may_wait(o.now())))
@@ -82,7 +82,7 @@ void replica::on(node_id, const watch_state& msg, out& o) {
     if (!msg.beyond)
       currency_.watch_opened(o.now());
     tell_news(o);
-  } else if (!differs_ && (is_member() || follows())) {
+  } else if (!quarantine_.active() && (is_member() || follows())) {
     query read;
     read.id = token{feed_read | msg.barrier};
     reads_.add(std::move(read));
@@ -98,7 +98,7 @@ bool replica::answer_feed_read(token id, out& o) {
 }
 
 void replica::check_currency(out& o) {
-  currency_.update(o.now(), next(), setup_.self, ids_of(members_), peers_);
+  currency_.update(o.now(), next(), setup_.self, ids_of(roster_.members), peers_);
   if (watched_)
     tell_news(o);
 }
@@ -110,7 +110,7 @@ void replica::on(node_id, const watch_clock& msg, out& o) {
 
 void replica::on(node_id, const node_command& msg, out& o) {
   // What older programs run does not know such commands.
-  if (differs_ || !is_member() || executor_.record().level() < 2)
+  if (quarantine_.active() || !is_member() || executor_.record().level() < 2)
     return;
   command c;
   c.kind = command_kind::node;
@@ -128,7 +128,7 @@ void replica::hash_own_state(out& o) {
 void replica::on(node_id, const state_hashed& msg, out& o) {
   if (!hashes_.done(msg.id, o.now(), msg.rested))
     return;
-  sums_.own(msg.at, msg.hash);
+  divergence_.summed(msg.at, msg.hash);
   compare_states(o);
 }
 
@@ -141,26 +141,17 @@ void replica::on(journal_rows rows, out& o) {
     rare(o, "replica: reads a part of its log");
   if (found->cut_since)
     rare(o, "replica: finds its log cut since a read was asked for");
-  if (found->part.peer == setup_.self && found->part.transfer == token{}) {
-    if (!repair_ || repair_->reading != found->part.from)
-      return;
-    repair_->reading.reset();
-    for (const auto& e : found->part.entries)
-      if (repair_->runs->point().next < next())
-        static_cast<void>(repair_->runs->apply(e.value.body.view(), e.epoch, e.at));
-    // Where nothing is written yet, the next tick looks again.
-    if (!found->part.entries.empty())
-      go_on_repairing(o);
-    return;
-  }
-  o.send_now(setup_.self, std::move(found->part));
+  if (!quarantine_.is_repair_read(found->part))
+    o.send_now(setup_.self, std::move(found->part));
+  else if (quarantine_.replay_read(found->part, next()))
+    advance_repair(o);
 }
 
 void replica::on(node_id, const apply_entries& msg, out& o) {
   const auto before = next();
   auto index = msg.from;
   for (const auto& e : msg.entries) {
-    if (index > next() || restore_from_)
+    if (index > next() || quarantine_.restoring())
       break;
     if (index == next()) {
       if (e.epoch != epoch())
@@ -169,7 +160,7 @@ void replica::on(node_id, const apply_entries& msg, out& o) {
     }
     index = index.next();
   }
-  const auto sealed = begun_ != epoch();
+  const auto sealed = !epochs_.has_begun(epoch());
   if (next() > before && !sealed)
     pass_on(o);
   mind_seal(o);
@@ -179,21 +170,21 @@ void replica::on(node_id, const apply_entries& msg, out& o) {
 void replica::pass_on(out& o) {
   ++generation_;
   // Where the epoch's roles do not run yet, their learner is told when they do.
-  if (!open_)
+  if (!epochs_.is_open())
     return;
   o.send_now(to_epoch(), setup_.self, fast_forward{here(), generation_});
   ask_for_barrier(reads_.reopen(o.now()), o);  // a fast-forward voids it
 }
 
 void replica::on(node_id, const begin_other& msg, out& o) {
-  repair_.reset();
+  quarantine_.cancel_repair();
   auto begun = setup_.state->begin_other();
   if (const auto* failed = std::get_if<failure>(&begun))
     fatal_storage_error(failed->message);
   other_begun answer{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)),
                      setup_.state->view()};
-  if (differs_ && !restore_from_)
-    answer.keep = [state = setup_.state, name = "diverged-" + std::to_string(differs_->value)] {
+  if (const auto diverged = quarantine_.diverged_at())
+    answer.keep = [state = setup_.state, name = "diverged-" + std::to_string(diverged->value)] {
       // There may be one of the same index already: of a start that was cut off, or of another fault.
       status failed;
       for (std::size_t i = 1; i <= copies_max; ++i) {
@@ -211,9 +202,9 @@ void replica::on(node_id, const other_whole& msg, out& o) {
   auto runs = std::make_unique<executor>(*setup_.machine, *msg.other, setup_.sessions);
   if (const auto failed = runs->load())
     fatal_storage_error(failed->message);
-  if (differs_) {
-    repair_ = repair{msg.transfer, msg.other, std::move(runs), {}};
-    go_on_repairing(o);
+  if (quarantine_.active()) {
+    quarantine_.begin_repair(msg.transfer, msg.other, std::move(runs));
+    advance_repair(o);
     return;
   }
   // Its own word, which was compared by its hash, and not that of the message that offered it.
@@ -222,7 +213,7 @@ void replica::on(node_id, const other_whole& msg, out& o) {
   // Meanwhile the protocol may have brought us past it.
   if (at > next()) {
     take_other(at, o);
-    sums_.own(at, msg.hash);
+    divergence_.summed(at, msg.hash);
   } else {
     rare(o, "replica: has got past a snapshot that came");
   }
@@ -238,10 +229,8 @@ void replica::take_other(log_index at, out& o) {
     fatal_storage_error(failed->message);
   tell_rules();
   ENSURE(next() == at, text(setup_.self) + " replica: a state of another index than it says");
-  agreement_.own_replaced();
-  sums_.own_replaced();
+  divergence_.state_replaced(next(), executor_.point().state_hash);
   hashes_.replaced();
-  agreement_.own(next(), executor_.point().state_hash);
   flushes_.replaced();
   if (at != before) {
     rare(o, "replica: takes over a snapshot");
@@ -251,16 +240,79 @@ void replica::take_other(log_index at, out& o) {
     o.note(severity::info, "advanced from index " + std::to_string(before.value) + " to " +
                                std::to_string(at.value) + " by installing a snapshot");
   }
-  if (differs_) {
+  if (quarantine_.active()) {
     // The new state is no successor of the old one, so the reader must drop its cache.
     o.send_now(setup_.self, read_job{nullptr, next(), {}});
     end_quarantine(o);
   }
   answer_from_sessions(o);
-  if (begun_ == epoch() && at != before)
+  if (epochs_.has_begun(epoch()) && at != before)
     pass_on(o);
   mind_seal(o);
   compare_states(o);
+}
+
+// --- quarantine ----------------------------------------------------------------------------------
+
+void replica::compare_states(out& o) {
+  const auto found = divergence_.judge(roster_.members, o);
+  if (found.diverged && !quarantine_.active())
+    enter_quarantine(*found.diverged, o);
+  divergence_.track_dispute(found.disputed, roster_.members, o);
+}
+
+void replica::enter_quarantine(log_index diverged, out& o) {
+  quarantine_.enter(diverged, divergence_.agreed(), o);
+  // These commands have been submitted, but this state's results cannot be trusted.
+  auto left = waiting_.take_all(errc::unknown_outcome, payload{quarantine_.reason()});
+  if (!left.clients.list.empty())
+    o.send(setup_.self, std::move(left.clients));
+  for (auto& [edge, list] : left.edges)
+    o.send(edge, std::move(list));
+  stop_service(o);
+  told_ = {};  // the next tick reports it to the peers
+  publish_stats(o);
+}
+
+void replica::stop_service(out& o) {
+  ask_for_barrier(reads_.clear(), o);
+  // send_now: refusing service reveals nothing.
+  o.send_now(setup_.self, quarantined{payload{quarantine_.reason()}});
+  o.send_now(setup_.self, stop_serving{});
+  tell_news(o);
+}
+
+void replica::advance_repair(out& o) {
+  using ending = quorate::quarantine::repair_result::kind;
+  const auto result = quarantine_.advance_repair(next(), log_, log_server_, o);
+  if (!result)
+    return;
+  if (result->what == ending::restored) {
+    // The new state's access rules must apply before it becomes visible.
+    if (setup_.rules_changed)
+      setup_.rules_changed(result->rules);
+    // The node restarts, and recovers from the new state and its journal as after a crash.
+    if (const auto failed = setup_.state->take_other(result->at))
+      fatal_storage_error(failed->message);
+    return;
+  }
+  if (result->what == ending::replayed)
+    take_other(result->at, o);
+  o.send_now(setup_.self, came_to{result->transfer, next()});
+}
+
+void replica::end_quarantine(out& o) {
+  if (!quarantine_.may_leave())
+    return;
+  // The local state machine did the replay, so it may have diverged again.
+  if (quarantine_.leave(next(), divergence_.judge_chain(), o)) {
+    o.send_now(setup_.self, quarantined{});
+    o.send_now(setup_.self, serve_again{});
+    if (epochs_.is_open())
+      o.send_now(setup_.self, ready{});
+    told_ = {};  // the next tick reports it to the peers
+  }
+  publish_stats(o);
 }
 
 }  // namespace quorate

@@ -67,7 +67,8 @@ struct spoil<replica> {
   static bool wait_in_quarantine(role& r) {
     if (r.waiting_.size() == 0)
       return false;
-    r.differs_ = r.next();
+    replica::out ignored;
+    r.quarantine_.enter(r.next(), r.next(), ignored);
     return true;
   }
   static bool tell_more(role& r) {
@@ -79,7 +80,7 @@ struct spoil<replica> {
     return true;
   }
   static bool count_stranger(role& r) {
-    auto more = ids_of(r.members_);
+    auto more = ids_of(r.roster_.members);
     more.push_back(node_id{99});
     r.peers_.count(more);
     return true;
