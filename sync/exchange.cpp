@@ -51,6 +51,8 @@ void exchange::on(timer_tag tag, out& o) {
   if (tag == gathered) {
     gathering_ = false;
     ask_for_news(o);
+  } else if (tag == throttle_ends) {
+    resume(o);
   } else if (tag == hash_on && hashing_) {
     if (!hashing_->go_on(std::clamp(hashing_->seen() / hashed_share, hashed_first, hashed_most))) {
       o.set_timer(hash_on, hash_pause);

@@ -84,8 +84,9 @@ protected:
     std::uint32_t with_replica = 0;  ///< chunks that the replica has not answered for yet
     time_point heard{};
     std::uint32_t silences = 0;
-    std::size_t given_up = 0;  ///< peers so far
-    std::uint32_t late = 0;    ///< answers of them, since the last whole one
+    std::size_t given_up = 0;   ///< peers so far
+    std::uint32_t late = 0;     ///< answers of them, since the last whole one
+    bool question_due = false;  ///< the next question waits for the rate limit
   };
   /// What another node is getting from this one.
   struct serving {
@@ -147,6 +148,13 @@ private:
   /// Silence that means something, as this peer's chunks come in.
   [[nodiscard]] duration patience(node_id peer) const;
   void give_credit(out& o);
+  /// Counts received bytes against the rate limit.
+  void charge(std::size_t bytes, time_point now);
+  /// Whether the rate limit forbids requesting more now. If so, a timer resumes the transfer.
+  [[nodiscard]] bool throttled(out& o) const;
+  void resume(out& o);
+  /// Keeps one window of chunks below a quarter of a second of the rate limit.
+  void limit_window(transfer& t) const;
   [[nodiscard]] static std::uint32_t window_max(const transfer& t) {
     return t.question > 0 ? credits_max : entries_max;
   }
@@ -172,6 +180,7 @@ private:
     return chunk_bytes == chunk_bytes_max_ ? part_bytes_max_ : std::min(chunk_bytes, part_bytes_max_);
   }
 
+  static constexpr timer_tag throttle_ends{4};
   static constexpr std::uint32_t credits_max = 16;  ///< chunks on their way at once
   static constexpr std::uint32_t entries_max = 4;   ///< of them chunks of log entries, which are larger
 
@@ -189,6 +198,8 @@ private:
   std::map<node_id, std::uint32_t> burdens_;  ///< as the replica has told last
   std::optional<node_id> silent_;             ///< was given up last
   std::uint64_t transfers_ = 0;
+  std::uint64_t bytes_per_second_ = 0;  ///< see catch_up
+  time_point throttled_until_{};
   time_point ticked_{};
   log_index stands_;                 ///< the replica, as it last said
   std::optional<catch_up> offered_;  ///< by one who was not asked

@@ -76,6 +76,7 @@ std::vector<node_id> exchange::sources(const catch_up& msg) const {
 void exchange::on(node_id, const catch_up& msg, out& o) {
   stands_ = std::max(stands_, msg.next);
   burdens_ = msg.burdens;
+  bytes_per_second_ = msg.bytes_per_second;
   if (getting_ && msg.whole && !getting_->whole)
     getting_.reset();  // what it brings would go into a state that is wrong
   if (getting_)
@@ -120,6 +121,7 @@ void exchange::begin_anew(transfer& t) {
   t.view = 0;
   t.with_replica = 0;  // what it still says of the earlier token does not count
   t.finished = false;
+  t.question_due = false;
   t.early_entries.clear();
   t.early_parts.clear();
 }
@@ -128,6 +130,7 @@ void exchange::ask(out& o) {
   auto& t = *getting_;
   t.heard = o.now();
   t.next = t.applied;
+  limit_window(t);
   wire::Pull msg;
   msg.set_token(t.id.value);
   msg.set_from(t.applied.value);
@@ -150,6 +153,7 @@ void exchange::ask(out& o) {
 
 void exchange::ask_about_state(out& o) {
   auto& t = *getting_;
+  t.question_due = false;
   ++t.question;
   if (t.window >= entries_max)
     t.window = credits_max;
@@ -167,7 +171,7 @@ duration exchange::patience(node_id peer) const {
 
 void exchange::mind_silence(out& o) {
   // While our own replica is at work it is not the peer who is silent.
-  if (!getting_ || getting_->with_replica > 0)
+  if (!getting_ || getting_->with_replica > 0 || throttled(o))
     return;
   auto& t = *getting_;
   const auto peer = t.peers[t.peer];
@@ -234,8 +238,44 @@ bool exchange::is_quick(duration transfer) const {
   return transfer <= setup_.again / 4;
 }
 
+void exchange::charge(std::size_t bytes, time_point now) {
+  if (bytes_per_second_ == 0)
+    return;
+  const std::chrono::duration<double> cost{static_cast<double>(bytes) /
+                                           static_cast<double>(bytes_per_second_)};
+  throttled_until_ = std::max(throttled_until_, now) + std::chrono::duration_cast<duration>(cost);
+}
+
+bool exchange::throttled(out& o) const {
+  if (throttled_until_ <= time_point{} || o.now() >= throttled_until_)
+    return false;
+  o.set_timer(throttle_ends, throttled_until_ - o.now());
+  return true;
+}
+
+void exchange::resume(out& o) {
+  if (!getting_ || throttled(o))
+    return;
+  getting_->heard = o.now();
+  if (getting_->question_due)
+    ask_about_state(o);
+  else if (!getting_->finished)
+    give_credit(o);
+}
+
+void exchange::limit_window(transfer& t) const {
+  if (bytes_per_second_ == 0)
+    return;
+  const auto chunk = t.question > 0 ? part_bytes(t.chunk_bytes) : t.chunk_bytes;
+  t.window =
+      static_cast<std::uint32_t>(std::clamp<std::uint64_t>(bytes_per_second_ / 4 / chunk, 1, t.window));
+}
+
 void exchange::give_credit(out& o) {
+  if (throttled(o))
+    return;
   auto& t = *getting_;
+  limit_window(t);
   const auto busy = t.under_way + t.with_replica;
   // Who follows takes small ones all the time: two of them are one message less.
   if (busy >= t.window || (t.follow && t.question == 0 && busy > t.window / 2))
@@ -298,6 +338,7 @@ void exchange::take_entries(node_id from, const with_payload<wire::Entries>& msg
   }
   figures_.received_bytes += msg.body.size();
   figures_changed_ = true;
+  charge(msg.body.size(), o.now());
   if (getting_) {
     auto& t = *getting_;
     entries.transfer = t.id;
@@ -402,6 +443,7 @@ void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& m
   }
   figures_.received_bytes += msg.body.size();
   figures_changed_ = true;
+  charge(msg.body.size(), o.now());
   t.heard = o.now();
   pace(t, from);
   ++t.part;
@@ -416,7 +458,8 @@ void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& m
   if (!msg.head.last()) {
     give_credit(o);
   } else if (!t.copy->whole()) {
-    ask_about_state(o);
+    t.question_due = true;
+    resume(o);
   } else {
     if (const auto failed = t.copy->state()->settle())
       fatal_storage_error(failed->message);

@@ -32,6 +32,7 @@ struct catch_up {
   /// What each of these has to do besides, in steps that double; a node that is not named is as good as idle.
   std::map<node_id, std::uint32_t> burdens = {};
   bool whole = false;  ///< this replica's state is wrong: a whole one is wanted, whatever the logs have
+  std::uint64_t bytes_per_second = 0;  ///< limits the transfer from now on; 0: no limit
 };
 
 /// replica -> sync: this one has told that it stands there, and has not moved since it last did.

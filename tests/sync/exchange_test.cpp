@@ -46,6 +46,31 @@ TEST_CASE("entries go to the replica in order, each chunk gives a credit back, a
   CHECK(p.behind.sent<wire::Pull>().empty());
 }
 
+TEST_CASE("a rate limit delays the next credit, and the pause does not count as the peer's silence") {
+  pair_of_nodes p{100};
+  catch_up limited{log_index{0}, {n2}};
+  limited.bytes_per_second = large;
+  p.behind.on(n1, limited);
+  const auto asked = p.behind.pulled();
+  CHECK(asked.credits() == 1);
+  const auto chunks = p.entries(asked);
+  REQUIRE(chunks.size() == 1);
+  p.behind.on(n2, chunks[0]);
+  const auto done = p.own.on(p.behind.sent<apply_entries>().at(0));
+  p.behind.on(n1, *done.get<came_to>());
+  CHECK(p.behind.sent<wire::Credit>().empty());
+  const auto pause = p.behind.wanted<timer_effect>().at(0);
+  CHECK(pause.after / 1s == chunks[0].body.size() / large);
+  for (int i = 0; i < 5; ++i) {
+    p.behind.pass(300ms);
+    p.behind.tick();
+    CHECK(p.behind.sent<wire::Pull>().empty());
+  }
+  p.behind.pass(pause.after);
+  p.behind.tick(pause.tag.value);
+  CHECK(p.behind.sent<wire::Credit>().size() == 1);
+}
+
 TEST_CASE("no more chunks are under way than there are credits") {
   pair_of_nodes p{100};
   auto asked = p.ask();
