@@ -191,6 +191,31 @@ change_result reconfigure(const wire::Epoch& now, const wire::Change& change, lo
   return {errc::ok, bytes_of(next.number()), std::move(next)};
 }
 
+/// A shard has no observers: its holders follow the log because the shard map lists them.
+change_result change_shard(const wire::Epoch& now, const wire::Change& change, log_index at) {
+  auto next = now;
+  if (change.kind() == wire::Change::END) {
+    next.set_ended(true);
+    return {errc::ok, {}, std::move(next)};
+  }
+  if (change.kind() != wire::Change::RECONFIGURE)
+    return refused(errc::invalid_command, "a shard changes its members only by a plan");
+  // The nodes of an overtaken plan may have erased their replicas.
+  if (change.plan() <= now.plan())
+    return refused(errc::epoch_changed, "plan " + std::to_string(change.plan()) +
+                                            " is not newer than the shard's plan " +
+                                            std::to_string(now.plan()));
+  for (const auto& node : change.nodes())
+    *next.add_observers()->mutable_node() = node;
+  auto result = reconfigure(next, change, at);
+  if (result.record) {
+    result.record->clear_observers();
+    result.record->clear_former();
+    result.record->set_plan(change.plan());
+  }
+  return result;
+}
+
 }  // namespace
 
 wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,
@@ -217,6 +242,9 @@ member member_of(const wire::Member& from) {
   member out{node_id{from.id()}, from.name(), disk_id{from.disk()}, from.address(), from.http()};
   out.level = from.level();
   out.protocols.assign(from.protocols().begin(), from.protocols().end());
+  out.zone = from.zone();
+  out.machines.assign(from.machines().begin(), from.machines().end());
+  out.holds_shards = from.holds_shards();
   return out;
 }
 
@@ -230,6 +258,10 @@ wire::Member to_wire(const member& from) {
   out.set_level(from.level);
   for (const auto& name : from.protocols)
     out.add_protocols(name);
+  out.set_zone(from.zone);
+  for (const auto& name : from.machines)
+    out.add_machines(name);
+  out.set_holds_shards(from.holds_shards);
   return out;
 }
 
@@ -295,6 +327,8 @@ change_result execute_change(const wire::Epoch& now, std::string_view change, lo
   wire::Change asked;
   if (!asked.ParseFromArray(change.data(), static_cast<int>(change.size())))
     return refused(errc::invalid_command, "this change of the cluster cannot be read");
+  if (now.plan() != 0)
+    return change_shard(now, asked, at);
   switch (asked.kind()) {
   case wire::Change::ADMIT:
     return admit(now, asked.node());

@@ -21,7 +21,8 @@ namespace quorate {
 ///  2  commands of nodes' own roles, several state machines beside each other
 ///  3  owners of `mencius` tell the others what is settled
 ///  4  stricter rules for grants, tokens and leases; revisions that do not repeat across restores
-inline constexpr std::uint32_t level_newest = 4;
+///  5  keyspaces
+inline constexpr std::uint32_t level_newest = 5;
 
 /// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
 [[nodiscard]] wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,

@@ -78,21 +78,31 @@ void membership::adopt(const epoch_view& newest, out& o) {
   if (newest.number != setup_.newest.number)
     absent_since_.clear();  // one at a time
   setup_.newest = newest;
+  choose_peers(o);
+}
+
+void membership::on(node_id, const shard_peers& msg, out& o) {
+  shard_peers_ = msg.nodes;
+  choose_peers(o);
+}
+
+void membership::choose_peers(out& o) {
   std::map<node_id, silence_meter> meters;
-  const auto keep = [&](const member& m) {
-    if (m.id == setup_.self)
+  const auto keep = [&](node_id id) {
+    if (id == setup_.self || meters.contains(id))
       return;
-    auto known = meters_.extract(m.id);
+    auto known = meters_.extract(id);
     if (!known) {
-      meters.emplace(m.id, silence_meter{setup_.heartbeat_every}).first->second.begin(o.now());
+      meters.emplace(id, silence_meter{setup_.heartbeat_every}).first->second.begin(o.now());
       return;
     }
     meters.insert(std::move(known));
   };
-  std::ranges::for_each(newest.members, keep);
+  std::ranges::for_each(setup_.members, keep, &member::id);
   // Who follows is heard by those who vote, and hears them.
   if (is_member(setup_.self))
-    std::ranges::for_each(newest.observers, keep);
+    std::ranges::for_each(setup_.newest.observers, keep, &member::id);
+  std::ranges::for_each(shard_peers_, keep);
   meters_ = std::move(meters);
   std::erase_if(reachable_, [&](const auto& one) { return !meters_.contains(one.first); });
   std::erase_if(claims_,
@@ -349,6 +359,23 @@ void membership::tell(out& o) {
   msg.traced = std::exchange(heard_, {});
   o.send_now(setup_.self, std::move(msg));
   o.send_now(setup_.self, std::move(seen));
+  if (setup_.reports_health)
+    report_health(o);
+}
+
+void membership::report_health(out& o) {
+  health_changed now{{{setup_.self, {true, false, claims_[setup_.self].disk}}}, !told_.majority_lost};
+  const auto votes = is_member(setup_.self);
+  for (const auto& [node, meter] : meters_) {
+    // A new peer counts as reachable until its first heartbeat is overdue.
+    const auto is_new = !meter.ever_heard() && meter.silence(o.now()) < setup_.suspect_after;
+    now.nodes[node] = {in_sight(node) || is_new, votes && !is_new && is_absent(node, o.now()),
+                       claims_[node].disk};
+  }
+  if (now.nodes == reported_.nodes && now.majority == reported_.majority)
+    return;
+  reported_ = now;
+  o.send_now(setup_.self, std::move(now));
 }
 
 void membership::verify() const {

@@ -11,6 +11,7 @@
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 #include <deque>
 #include <map>
@@ -55,6 +56,7 @@ struct membership_setup {
   boot_id boot = {};
   duration replace_after{0};  ///< absence after which a standby takes a member's place; 0: never
   epoch_view newest = {};
+  bool reports_health = false;  ///< the node has a reconciler, which gets `health_changed`
 };
 
 /// Sends heartbeats to the other members, tells node and balancer whom it hears, and the edge what need not be tried. A
@@ -65,8 +67,10 @@ struct membership_setup {
 /// that at most nine members send one another anyway.
 class membership {
 public:
-  using out = outbox<wire::Heartbeat, connectivity, nodes_seen, admission, client_admission, change_requests>;
-  using handles = messages<wire::Heartbeat, replica_load, disk_room, own_figures, traced_batches>;
+  using out = outbox<wire::Heartbeat, connectivity, nodes_seen, admission, client_admission, change_requests,
+                     health_changed>;
+  using handles =
+      messages<wire::Heartbeat, replica_load, disk_room, own_figures, traced_batches, shard_peers>;
   static constexpr role_kind kind = role_kind::membership;
 
   explicit membership(membership_setup setup);
@@ -78,6 +82,7 @@ public:
   void on(node_id from, const disk_room& msg, out& o);
   void on(node_id from, const own_figures& msg, out& o);
   void on(node_id from, const traced_batches& msg, out& o);
+  void on(node_id from, const shard_peers& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -100,6 +105,9 @@ private:
   };
   void measure_way(node_id from, const wire::Heartbeat& msg, out& o) const;
 
+  /// Starts and stops the heartbeats to the nodes that the newest epoch and `shard_peers_` call for.
+  void choose_peers(out& o);
+  void report_health(out& o);
   void look(out& o);
   [[nodiscard]] bool is_heard(node_id node, time_point now) const;
   [[nodiscard]] bool hears_us(node_id node, time_point now) const;
@@ -131,6 +139,8 @@ private:
   std::vector<traced_batch> to_tell_;           ///< with the next heartbeat
   std::vector<traced_batch> heard_;             ///< from others, for the node
   std::map<node_id, time_point> absent_since_;  ///< members that a majority does not hear
+  std::set<node_id> shard_peers_;
+  health_changed reported_;
 };
 
 }  // namespace quorate
