@@ -6,6 +6,7 @@
 #include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -45,9 +46,20 @@ std::string_view to_string(change_desk::stage stage) {
 
 void change_desk::look(const wire::Epoch& record) {
   const auto* seat = seat_.disk == disk_id{} ? nullptr : find_disk(record, seat_.disk);
-  outdated_ = seat != nullptr && is_member(record, self_) &&
+  described_ = seat_;
+  if (record.level() < shards_level) {
+    described_.zone.clear();
+    described_.machines.clear();
+    described_.holds_shards = false;
+  }
+  // The planner needs to know observers too.
+  outdated_ = seat != nullptr && (is_member(record, self_) || !described_.zone.empty()) &&
               (seat->address() != seat_.address || seat->http() != seat_.http ||
-               seat->level() != seat_.level || !std::ranges::equal(seat->protocols(), seat_.protocols));
+               seat->level() != seat_.level || !std::ranges::equal(seat->protocols(), seat_.protocols) ||
+               seat->zone() != described_.zone || seat->holds_shards() != described_.holds_shards ||
+               !std::ranges::equal(seat->machines(), described_.machines));
+  if (!outdated_)
+    renewed_at_.reset();
   std::map<std::uint32_t, joiner> joining;
   if (is_member(record, self_))
     for (const auto& o : record.observers())
@@ -174,13 +186,13 @@ command change_desk::order(sequence number, const wire::Change& change, principa
 }
 
 /// Where this node can be reached and what its program can do may be another matter since its last start.
-void change_desk::renew_seat(time_point now, steps& out) {
-  if (!outdated_ || (renewed_at_ && now - *renewed_at_ < executed_within))
+void change_desk::renew_seat(bool votes, time_point now, steps& out) {
+  if (!outdated_ || (renewed_at_ && now - *renewed_at_ < (votes ? executed_within : answer_within)))
     return;
   renewed_at_ = now;
   wire::Change change;
   change.set_kind(wire::Change::RENEW);
-  *change.mutable_node()->mutable_node() = to_wire(seat_);
+  *change.mutable_node()->mutable_node() = to_wire(described_);
   out.commands.push_back(order(sequence{change_nonce(self_, boot_, ++proposals_)}, change, {}));
 }
 
@@ -424,7 +436,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
 
 change_desk::steps change_desk::turn(const surroundings& around) {
   steps out;
-  renew_seat(around.now, out);
+  renew_seat(is_member(around.record, self_), around.now, out);
   adopt_left_behind(around);
   // Whoever has heard how far his wish is can ask again.
   while (wishes_.size() > wishes_max) {

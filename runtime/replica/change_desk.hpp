@@ -116,7 +116,7 @@ private:
   [[nodiscard]] bool holder_is_gone(wish& w, const plan& p, const surroundings& around, steps& out);
   void propose(wish& w, const wire::Change& change, const surroundings& around, steps& out);
   [[nodiscard]] command order(sequence number, const wire::Change& change, principal who) const;
-  void renew_seat(time_point now, steps& out);
+  void renew_seat(bool votes, time_point now, steps& out);
   void adopt_left_behind(const surroundings& around);
   void enter(wish& w, stage next, time_point now, std::string detail = {});
   void reply(wish& w, errc code, const std::string& text, steps& out) const;
@@ -127,6 +127,7 @@ private:
   node_id self_;
   boot_id boot_;
   member seat_;
+  member described_;  ///< the parts of `seat_` that the record's feature level has
   reconfiguration_planner planner_;
   bool outdated_ = false;  ///< the record says something else of this node
   std::optional<time_point> renewed_at_;

@@ -53,6 +53,15 @@ epoch_lifecycle::epoch_lifecycle(node_id self, wire::Epoch first)
     : self_(self), first_(std::move(first)), begun_(epoch_id{first_.number()}),
       closed_below_(first_.number()), retired_below_(first_.number()) {}
 
+void epoch_lifecycle::bar_below(epoch_id below) {
+  retired_below_ = std::max(retired_below_, below);
+  closed_below_ = std::max(closed_below_, below);
+}
+
+bool epoch_lifecycle::votes_in(const wire::Epoch& record) const {
+  return record.number() >= retired_below_.value && is_member(record, self_);
+}
+
 std::map<std::string, std::string> epoch_lifecycle::forced_rows(const wire::Epoch& record) {
   return {{std::string{replica_rows::forced}, record.SerializeAsString()},
           {std::string{replica_rows::retired}, retired_row(epoch_id{record.number()})}};
@@ -72,7 +81,7 @@ void epoch_lifecycle::recover(const journal_view& saved, epoch_id newest, cursor
                               const replica_log& log) {
   if (const auto row = saved.get(replica_rows::retired)) {
     byte_reader in{*row};
-    retired_below_ = epoch_id{in.little<std::uint64_t>()};
+    bar_below(epoch_id{in.little<std::uint64_t>()});
     if (!in.ok())
       fatal_storage_error("the record of retired epochs cannot be read");
   }
@@ -90,13 +99,12 @@ void epoch_lifecycle::recover(const journal_view& saved, epoch_id newest, cursor
     return true;
   });
   const epoch_id first{first_.number()};
-  if (retired_below_ <= first && is_member(first_, self_))
+  if (votes_in(first_))
     own_.try_emplace(first, own_epoch{first_, {}});
   for (auto& [number, own] : own_)
     own.at = number == newest ? here : last_cursor_in(number, log).value_or(own.at);
   open_ = own_.contains(newest);
   begun_ = open_ || newest == first ? std::optional{newest} : std::nullopt;
-  closed_below_ = std::max(closed_below_, retired_below_);
 }
 
 void epoch_lifecycle::begin(const wire::Epoch& newest, epoch_id previous, cursor here, const replica_log& log,
@@ -109,7 +117,7 @@ void epoch_lifecycle::begin(const wire::Epoch& newest, epoch_id previous, cursor
     last->second.at = last_cursor_in(previous, log).value_or(last->second.at);
     o.save(own_epoch_key(previous), own_epoch_row(last->second));
   }
-  if (is_member(newest, self_)) {
+  if (votes_in(newest)) {
     auto& own = own_[number];
     own = {newest, here};
     o.save(own_epoch_key(number), own_epoch_row(own));
@@ -123,7 +131,7 @@ void epoch_lifecycle::begin(const wire::Epoch& newest, epoch_id previous, cursor
 }
 
 bool epoch_lifecycle::open(epoch_id started, const wire::Epoch& newest) {
-  if (started.value != newest.number() || open_ || !is_member(newest, self_))
+  if (started.value != newest.number() || open_ || !votes_in(newest))
     return false;
   open_ = true;
   return true;
@@ -152,8 +160,10 @@ bool epoch_lifecycle::retire(const wire::Epoch& newest, const peer_progress& pee
   o.erase(own_epoch_key(epoch_id{0}), own_epoch_key(below));
   own_.erase(own_.begin(), own_.lower_bound(below));
   const auto stays = is_member(newest, self_) || observer_with_id(newest, self_) != nullptr;
-  o.note(severity::info, "the epochs before " + std::to_string(below.value) + " are closed" +
-                             (stays ? "" : ": this node is no longer a member and can be shut down"));
+  // Whether a node can be shut down is for group 0 to say.
+  o.note(newest.plan() == 0 ? severity::info : severity::debug,
+         "the epochs before " + std::to_string(below.value) + " are closed" +
+             (stays ? "" : ": this node is no longer a member and can be shut down"));
   return true;
 }
 

@@ -37,6 +37,9 @@ public:
   /// `first` is the founding epoch, which needs no saved row.
   epoch_lifecycle(node_id self, wire::Epoch first);
 
+  /// Before recovery: the epochs below are closed, and this node must never run their roles.
+  void bar_below(epoch_id below);
+
   /// The journal rows that force `record` to begin at its start index, and retire all earlier epochs.
   [[nodiscard]] static std::map<std::string, std::string> forced_rows(const wire::Epoch& record);
   /// The record that `forced_rows` has stored, if any.
@@ -69,6 +72,8 @@ public:
 
 private:
   friend struct testing::spoil<epoch_lifecycle>;
+
+  [[nodiscard]] bool votes_in(const wire::Epoch& record) const;
 
   node_id self_;
   wire::Epoch first_;

@@ -29,4 +29,12 @@ bool flush_schedule::due(log_index next, log_index flushed, time_point now) {
   return true;
 }
 
+bool flush_schedule::due_at_rest(log_index next, log_index flushed, time_point now) {
+  if (flushed >= next || asked_ >= next)
+    return false;
+  begin(next, now);
+  bytes_ = 0;
+  return true;
+}
+
 }  // namespace quorate

@@ -23,6 +23,8 @@ public:
   void replaced() { bytes_ = 0; }
   /// \returns whether to start a flush now; then it counts as started
   [[nodiscard]] bool due(log_index next, log_index flushed, time_point now);
+  /// The same for a state that is not going to change: any unflushed write is due.
+  [[nodiscard]] bool due_at_rest(log_index next, log_index flushed, time_point now);
 
 private:
   duration every_;

@@ -25,6 +25,7 @@ public:
   /// \returns whether that was what is under way; if not, nobody wants the hash any more
   /// \param rested of the time since it began
   [[nodiscard]] bool done(token id, time_point now, duration rested);
+  [[nodiscard]] bool running() const { return hashing_.has_value(); }
   /// Another state has taken the place of the one that is hashed.
   void replaced();
 

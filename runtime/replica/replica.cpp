@@ -37,6 +37,8 @@ wire::Epoch first_epoch_of(const replica_setup& setup) {
 }
 
 wire::Epoch founding_of(const replica_setup& setup) {
+  if (setup.shard)
+    return setup.shard->row->first();
   auto record = founding_epoch(setup.members, setup.protocol, setup.options,
                                setup.memory.of("replica.lag_max", 20'000));
   record.set_number(setup.epoch.value);
@@ -59,7 +61,13 @@ replica::replica(replica_setup setup)
       divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
       quarantine_(setup_.self),
       epochs_(setup_.self, first_epoch_of(setup_)), roster_{nullptr, 0, setup_.members, {}, {}},
-      desk_(setup_.self, setup_.boot, setup_.seat) {}
+      desk_(setup_.self, setup_.boot, setup_.seat) {
+  if (!setup_.shard)
+    return;
+  shard_.emplace(setup_.self, *setup_.shard);
+  executor_.run_as_shard();
+  epochs_.bar_below(setup_.shard->retired_below);
+}
 
 void replica::force_where_due(const std::optional<wire::Epoch>& record) {
   if (!record || record->start() != next().value || executor_.record().number() >= record->number())
@@ -127,6 +135,7 @@ void replica::start(out& o) {
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.first().value));
   o.set_timer(tick, setup_.timings.applied_every);
+  keep_awake(shard_sleep::work::shared, o);
   tell_rules();
   divergence_.applied(next(), executor_.point().state_hash);
   if (quarantine_.active()) {
@@ -142,6 +151,7 @@ void replica::start(out& o) {
     o.send_now(setup_.self, ready{});
   else
     turn_away(o);
+  serve_shard(o);
 }
 
 // --- commands ------------------------------------------------------------------------------------
@@ -156,9 +166,13 @@ std::optional<outcome> replica::refuse(const command& c) const {
     return outcome{
         c.id, errc::not_spoken,
         payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
-  const auto counts = c.kind == command_kind::machine || c.kind == command_kind::access;
+  if (c.kind == command_kind::shard_map && executor_.record().level() < shards_level)
+    return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
+  const auto counts =
+      c.kind == command_kind::machine || c.kind == command_kind::access || c.kind == command_kind::shard_map;
   // What became of somebody else's command is not for everybody who can count.
-  if (counts && executor_.access()->judged() && executor_.open_sessions().is_others(c.id.session, c.who))
+  if (counts && (shard_ || executor_.access()->judged()) &&
+      executor_.open_sessions().is_others(c.id.session, c.who))
     return outcome{c.id, errc::session_expired, {}};
   if (const auto* done = counts ? executor_.open_sessions().find(c.id) : nullptr)
     return done->again(c.id);
@@ -243,6 +257,8 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 }
 
 void replica::propose_now(propose fresh, out& o) {
+  if (!fresh.commands.empty())
+    keep_awake(shard_sleep::work::shared, o);
   // In between two epochs they wait: they are proposed when the new one's roles run.
   if (!fresh.commands.empty() && epochs_.is_open())
     o.send_now(to_epoch(), setup_.self, std::move(fresh));
@@ -318,6 +334,7 @@ void replica::on(node_id, const delivered& msg, out& o) {
 }
 
 void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
+  keep_awake(shard_sleep::work::shared, o);
   const auto index = next();
   const auto thrown = executor_.thrown();
   auto results = executor_.apply(value.body.view(), epoch, at, waiting_.size() > 0);
@@ -325,6 +342,8 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   if (const auto all = executor_.thrown(); std::bit_width(all) > std::bit_width(thrown))
     o.note(severity::warning, "the state machine threw an exception for " + std::to_string(all) +
                                   " commands" + why_thrown(results));
+  ++batches_executed_;
+  commands_executed_ += results.size();
   log_.append({epoch, at, value.body.size()});
   flushes_.wrote(value.body.size());
   log_server_.applied(index, {epoch, at, value});
@@ -354,7 +373,7 @@ void replica::answer(waiters::answers results, out& o) {
 void replica::answer_from_sessions(out& o) {
   const auto& sessions = executor_.open_sessions();
   answer(waiting_.take_known([&](const command& c) -> std::optional<outcome> {
-    const auto others = executor_.access()->judged() && sessions.is_others(c.id.session, c.who);
+    const auto others = (shard_ || executor_.access()->judged()) && sessions.is_others(c.id.session, c.who);
     if (const auto* done = others ? nullptr : sessions.find(c.id))
       return done->again(c.id);
     if (!others && sessions.is_open(c.id))
@@ -392,6 +411,8 @@ void replica::on(node_id, const drop_queries& msg, out& o) {
 }
 
 void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
+  if (wanted)
+    keep_awake(shard_sleep::work::shared, o);
   if (wanted && !is_member()) {
     // One member after the other: whoever is silent is asked again later.
     wire::ReadPoint question;
@@ -496,6 +517,7 @@ void replica::on(timer_tag, out& o) {
   if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
+  sleep_when_idle(o);
 }
 
 bool replica::batches_arrive() const {
@@ -509,7 +531,8 @@ void replica::broadcast_progress(out& o) {
   const auto lags = [&](const member& m) { return peers_.applied(m.id).value < executor_.record().start(); };
   const auto begins = epoch() > setup_.epoch && o.now() - epochs_.began_at() < 10s &&
                       std::ranges::any_of(roster_.members, lags);
-  const auto news = next() > marked_ || told_ != next() || epochs_.closed_below() < epoch() || begins;
+  const auto news = next() > marked_ || told_ != next() || epochs_.closed_below() < epoch() || begins ||
+                    (shard_ && shard_->sleep.working());
   if ((!news || only_follows()) && o.now() - told_at_ < 1s)
     return;
   told_ = next();
@@ -519,6 +542,16 @@ void replica::broadcast_progress(out& o) {
   if (all)
     told_followers_at_ = o.now();
   auto everyone = all ? others() : roster_.prompt_recipients;
+  everyone.push_back(setup_.self);
+  tell_progress(std::move(everyone), progress(), o);
+  if (shard_)
+    shard_->sleep.reported();
+}
+
+void replica::report_to_all(out& o) {
+  told_ = next();
+  told_at_ = o.now();
+  auto everyone = others();
   everyone.push_back(setup_.self);
   tell_progress(std::move(everyone), progress(), o);
 }
@@ -534,6 +567,10 @@ wire::Applied replica::progress() const {
   msg.set_durable(quarantine_.trusted(next()).value);
   msg.set_quarantined(quarantine_.active());
   divergence_.report(next(), msg);
+  if (shard_) {
+    msg.set_working(shard_->sleep.working());
+    msg.set_assigned(shard_->assigned().row->plan());
+  }
   return msg;
 }
 
@@ -554,6 +591,7 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
     return;
+  hear_shard_peer(from, msg, o);
   divergence_.heard(from, msg);
   compare_states(o);
   if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !quarantine_.active() &&
@@ -595,6 +633,8 @@ void replica::publish_stats(out& o) {
   figures.waiting = waiting_.size();
   figures.sessions = executor_.open_sessions().size();
   figures.thrown = executor_.thrown();
+  figures.batches = batches_executed_;
+  figures.commands = commands_executed_;
   figures.divergences = divergence_.differing().size();
   figures.quarantine = quarantine_.reason();
   figures.not_served_by = peers_.quarantined();
@@ -606,7 +646,8 @@ void replica::publish_stats(out& o) {
   figures.closed = epochs_.closed_below().value;
   figures.changes = desk_.under_way();
   o.send_now(setup_.self, std::move(figures));
-  o.send_now(setup_.self, replica_load{waiting_.size(), quarantine_.active()});
+  if (!shard_)
+    o.send_now(setup_.self, replica_load{waiting_.size(), quarantine_.active()});
 }
 
 }  // namespace quorate

@@ -30,8 +30,10 @@
 #include "runtime/replica/pending_reads.hpp"
 #include "runtime/replica/quarantine.hpp"
 #include "runtime/replica/replica_log.hpp"
+#include "runtime/replica/shard_duties.hpp"
 #include "runtime/replica/waiters.hpp"
 #include "runtime/replica/watch_currency.hpp"
+#include "runtime/shards/shard_view.hpp"
 #include "sync/messages.hpp"
 
 #include <map>
@@ -68,6 +70,8 @@ struct replica_setup {
   std::function<void(shared_rules)> rules_changed = {};
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
   std::uint32_t level = level_implied;  ///< the feature level of the first epoch
+  bool announces_cluster = false;  ///< of group 0, if the node has a reconciler: it gets `cluster_changed`
+  std::optional<shard_replica_setup> shard = std::nullopt;  ///< set if the group is a shard
 };
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
@@ -84,12 +88,13 @@ public:
                      withdrawn, read_job, query_results, wire::Applied, wire::ReadPoint, catch_up, log_part,
                      log_gone, came_to, other_begun, peer_lags, hash_state, replica_stats, replica_load,
                      ready, client_outcomes, quarantined, stop_serving, serve_again, state_moved, clock_moved,
-                     handover, epoch_began, record_changed, epochs_retired, not_a_member, client_replies>;
+                     handover, epoch_began, record_changed, epochs_retired, not_a_member, client_replies,
+                     cluster_changed, shard_progress, shard_sleeps>;
   using handles =
       messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries, delivered,
                reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log, apply_entries, begin_other,
                other_whole, state_hashed, watch_state, watch_clock, node_command, client_submission, newcomer,
-               change_requests, node_stops, stepped_aside>;
+               change_requests, node_stops, stepped_aside, shard_assignment>;
   static constexpr role_kind kind = role_kind::replica;
 
   explicit replica(replica_setup setup);
@@ -138,6 +143,7 @@ public:
   void on(node_id from, const change_requests& msg, out& o);
   void on(node_id from, const node_stops& msg, out& o);
   void on(node_id from, const stepped_aside& msg, out& o);
+  void on(node_id from, const shard_assignment& msg, out& o);
   void on(journal_rows rows, out& o);
   void on(timer_tag tag, out& o);
 
@@ -158,7 +164,10 @@ private:
 
   // --- epochs
   [[nodiscard]] epoch_id epoch() const { return epoch_id{executor_.record().number()}; }
-  [[nodiscard]] bool is_member() const { return quorate::is_member(executor_.record(), setup_.self); }
+  /// A shard's replica that returns to a node replays epochs in which an erased one has voted. It is no member of those.
+  [[nodiscard]] bool is_member() const {
+    return quorate::is_member(executor_.record(), setup_.self) && epoch() >= epochs_.retired_below();
+  }
   /// Whether this node has no vote, and follows all the same.
   [[nodiscard]] bool follows() const;
   /// And is not about to become a member.
@@ -181,6 +190,14 @@ private:
   [[nodiscard]] wire::Applied progress() const;
   void tell_progress(std::vector<node_id> to, wire::Applied msg, out& o);
 
+  // --- shards (replica_shards.cpp)
+  void announce_cluster(out& o);
+  void keep_awake(shard_sleep::work kind, out& o);
+  void hear_shard_peer(node_id from, const wire::Applied& msg, out& o);
+  /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move.
+  void serve_shard(out& o);
+  void sleep_when_idle(out& o);
+
   void take_in(const batch& value, epoch_id epoch, cursor at, out& o);
   /// Whether it has to be proposed: not known here, neither waiting nor executed; what is known goes to
   /// `known`.
@@ -200,6 +217,8 @@ private:
   /// Parts of a long batch come in from some member.
   [[nodiscard]] bool batches_arrive() const;
   void broadcast_progress(out& o);
+  /// Sends the progress to every recipient and to this replica, now.
+  void report_to_all(out& o);
   void take_other(log_index at, out& o);
   void trim(out& o);
   void ask_for_sync(out& o);
@@ -261,6 +280,11 @@ private:
   epoch_roster roster_;
   shared_rules told_rules_;
   change_desk desk_;
+  std::uint64_t batches_executed_ = 0;  ///< since the start
+  std::uint64_t commands_executed_ = 0;
+  cluster_changed announced_;
+  std::optional<shard_duties> shard_;
+  std::uint64_t shard_changes_ = 0;  ///< proposed since the start
 };
 
 }  // namespace quorate

@@ -57,6 +57,7 @@ void replica::mind_seal(out& o) {
   }
   release_reads(o);
   tell_news(o);
+  announce_cluster(o);
 }
 
 void replica::begin_epoch(out& o) {
@@ -67,11 +68,7 @@ void replica::begin_epoch(out& o) {
   count_members();
   if (before->number() != record.number())
     desk_.changed(*before, record);
-  told_ = next();
-  told_at_ = o.now();
-  auto everyone = others();
-  everyone.push_back(setup_.self);
-  tell_progress(std::move(everyone), progress(), o);
+  report_to_all(o);
   o.send(setup_.self, epoch_began{record, here()});
   publish_stats(o);
   if (!is_member())
@@ -122,6 +119,7 @@ void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
   if (epochs_.retire(executor_.record(), peers_, o)) {
     count_members();
     o.send(setup_.self, epochs_retired{epochs_.retired_below()});
+    serve_shard(o);
   }
   if (from == setup_.self)
     return;
@@ -153,6 +151,7 @@ void replica::on(node_id, const newcomer& msg, out& o) {
 }
 
 void replica::on(node_id, const node_stops& msg, out& o) {
+  keep_awake(shard_sleep::work::shared, o);
   if (epochs_.is_open() && is_member())
     o.send_now(to_epoch(), setup_.self, step_aside{msg.id});
   else
@@ -198,6 +197,11 @@ void replica::serve_desk(out& o) {
   propose fresh;
   for (auto& planned : steps.commands) {
     auto c = as_ordered(std::move(planned));
+    // An observer describes itself through a member, and sees the result in the record.
+    if (!is_member()) {
+      o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, handover{{std::move(c)}});
+      continue;
+    }
     static_cast<void>(waiting_.add(c.id, {setup_.self, false, 0, true, c}));
     fresh.commands.push_back(std::move(c));
   }

@@ -29,15 +29,22 @@ void replica::on(node_id, const fell_behind&, out& o) {
 void replica::ask_for_sync(out& o) {
   if (quarantine_.restoring())
     return;  // only a whole state helps
+  const auto copying = shard_ && shard_->copying() && !is_member();
+  const auto bytes_per_second = copying ? shard_->assigned().copy_bytes : 0;
+  if (copying && bytes_per_second == 0)
+    return;  // it is not this replica's turn
+  keep_awake(shard_sleep::work::local, o);
   auto ahead = peers_.ahead_of(next());
   const auto until = ahead.empty() ? log_index{} : peers_.applied(ahead.front());
   auto burdens = peers_.burdens(ahead, o.now());
-  o.send_now(setup_.self, catch_up{next(), std::move(ahead), until, std::move(burdens)});
+  o.send_now(setup_.self,
+             catch_up{next(), std::move(ahead), until, std::move(burdens), false, bytes_per_second});
 }
 
 void replica::on(node_id, const fetch_log& msg, out& o) {
   if (quarantine_.active())
     return;  // sync has been told
+  keep_awake(shard_sleep::work::local, o);
   auto answer = log_server_.asked(msg, log_, next());
   if (auto* part = std::get_if<log_part>(&answer)) {
     o.send_now(setup_.self, std::move(*part));
@@ -200,6 +207,8 @@ void replica::on(node_id, const begin_other& msg, out& o) {
 
 void replica::on(node_id, const other_whole& msg, out& o) {
   auto runs = std::make_unique<executor>(*setup_.machine, *msg.other, setup_.sessions);
+  if (shard_)
+    runs->run_as_shard();
   if (const auto failed = runs->load())
     fatal_storage_error(failed->message);
   if (quarantine_.active()) {

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The replica's messages about shards: the map in group 0, and moves and sleep in a shard.
+#include "runtime/messages/opening_nonce.hpp"
+#include "runtime/replica/replica.hpp"
+
+namespace quorate {
+
+void replica::announce_cluster(out& o) {
+  // A diverged state may hold a wrong map, and acting on it could erase data.
+  if (!setup_.announces_cluster || quarantine_.active())
+    return;
+  cluster_changed now{executor_.shards(), roster_.record, executor_.access()};
+  if (now.map == announced_.map && now.record == announced_.record && now.rules == announced_.rules)
+    return;
+  announced_ = now;
+  o.send_now(setup_.self, std::move(now));  // a majority has executed batches on disk
+}
+
+void replica::on(node_id, const shard_assignment& msg, out& o) {
+  if (!shard_)
+    return;
+  const auto new_row = msg.row != shard_->assigned().row;
+  shard_->assign(msg);
+  if (new_row) {
+    setup_.known = shard_->holders();
+    count_members();
+    report_to_all(o);
+  }
+  if (shard_->copying() && !peers_.ahead_of(next()).empty())
+    ask_for_sync(o);
+  serve_shard(o);
+}
+
+void replica::keep_awake(shard_sleep::work kind, out& o) {
+  if (!shard_ || !shard_->sleep.busy(kind, o.now()))
+    return;
+  o.send_now(setup_.self, shard_sleeps{false});
+  if (kind == shard_sleep::work::shared)
+    report_to_all(o);
+}
+
+void replica::hear_shard_peer(node_id from, const wire::Applied& msg, out& o) {
+  if (!shard_)
+    return;
+  shard_->mover.heard(from, msg);
+  if (msg.working())
+    keep_awake(shard_sleep::work::local, o);
+  serve_shard(o);
+}
+
+void replica::serve_shard(out& o) {
+  if (!shard_)
+    return;
+  const auto& record = executor_.record();
+  const auto member = is_member();
+  shard_->track_copy(member, next(), peers_);
+  if (const auto news = shard_->changed({record.plan(), epoch(), member, epochs_.closed_below() >= epoch(),
+                                         record.ended(), shard_->copying()}))
+    o.send_now(setup_.self, shard_progress{*news});  // of executed batches, which a majority has on disk
+
+  // A watch on a replica that is cut off must see time pass, so that it ends.
+  if (waiting_.size() > 0 || !reads_.empty() || quarantine_.active() || epochs_.retired_below() < epoch() ||
+      shard_->unsettled(record, next(), peers_) || (watched_ && shard_->majority_unreachable(record)))
+    keep_awake(shard_sleep::work::shared, o);
+
+  if (!member || !epochs_.is_open() || quarantine_.active())
+    return;
+  if (const auto change = shard_->mover.next_change(shard_->assigned(), record, next(), peers_, o.now())) {
+    // The mover repeats it until the record shows it, so its outcome is not needed.
+    command c;
+    c.kind = command_kind::change_cluster;
+    c.id = {session_id{0}, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
+    c.body = payload{change->SerializeAsString()};
+    propose_now(propose{{std::move(c)}}, o);
+  }
+}
+
+void replica::sleep_when_idle(out& o) {
+  if (!shard_)
+    return;
+  serve_shard(o);
+  if (!shard_->sleep.working() && shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
+    keep_awake(shard_sleep::work::shared, o);
+  if (!shard_->sleep.about_to_sleep(o.now()))
+    return;
+  const auto flushed = setup_.state->flushed().value_or(log_index{0});
+  if (flushes_.due_at_rest(next(), flushed, o.now()))
+    setup_.state->start_flush();
+  if (flushed >= next() && !hashes_.running() && shard_->sleep.try_to_sleep(o.now()))
+    o.send_now(setup_.self, shard_sleeps{true});
+}
+
+}  // namespace quorate

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a replica does in addition when its group is a shard.
+#pragma once
+
+#include "actors/origin.hpp"
+#include "actors/state_machine.hpp"
+#include "runtime/replica/shard_mover.hpp"
+#include "runtime/replica/shard_sleep.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace quorate {
+
+struct shard_replica_setup {
+  shard_row row;
+  epoch_id retired_below;  ///< see start_shard
+  duration sleep_after{};
+};
+
+/// Holds the replica's assignment, and derives from it whom the replica talks to, whether it may copy, and whether it has work.
+class shard_duties {
+public:
+  shard_duties(node_id self, const shard_replica_setup& setup)
+      : mover(self), sleep(setup.sleep_after), self_(self), assigned_{setup.row, {}, 0} {}
+
+  void assign(const shard_assignment& assigned) { assigned_ = assigned; }
+  [[nodiscard]] const shard_assignment& assigned() const { return assigned_; }
+  [[nodiscard]] std::vector<member> holders() const;
+
+  /// Tracks the first copy of a new replica. It ends at the position that the other replicas had when it began, so the
+  /// rate limit does not apply to later writes.
+  void track_copy(bool member, log_index next, const peer_progress& peers);
+  [[nodiscard]] bool copying() const { return copying_; }
+
+  /// Whether the row is unfinished, or a reachable member is at another or an unknown position.
+  [[nodiscard]] bool unsettled(const wire::Epoch& record, log_index next, const peer_progress& peers) const;
+  [[nodiscard]] bool majority_unreachable(const wire::Epoch& record) const;
+  /// Whether a clock of the machine must keep moving, as for a TTL. The result is cached by `next`.
+  [[nodiscard]] bool clock_awaited(const state_machine& machine, const changing_state& state, log_index next);
+
+  /// Returns `now` if it differs from the progress that was last returned.
+  [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
+
+  shard_mover mover;
+  shard_sleep sleep;
+
+private:
+  node_id self_;
+  shard_assignment assigned_;
+  bool copying_ = true;
+  std::optional<log_index> copy_until_;
+  std::optional<log_index> clocks_read_at_;
+  bool clock_awaited_ = false;
+  std::optional<shard_progress> reported_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replica/shard_mover.hpp"
+
+#include "protocols/quorum.hpp"
+#include "runtime/members/epoch_record.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr duration mover_stagger = std::chrono::milliseconds{500};  // between one member and the next
+constexpr duration move_proposed_again = std::chrono::seconds{1};
+constexpr duration target_heard_within = std::chrono::seconds{2};  // replicas report at least once a second
+constexpr std::uint64_t joiner_lag_max = 1'024;                    // batches
+
+wire::Change change_for_plan(const shards::Shard& row, const wire::Epoch& record,
+                             const peer_progress& peers) {
+  wire::Change change;
+  change.set_kind(wire::Change::RECONFIGURE);
+  change.set_plan(row.plan());
+  // Who needed an assignment was judged by this record's members.
+  change.set_expect(record.number());
+  change.set_protocol(row.protocol());
+  *change.mutable_options() = row.options();
+  change.set_level(std::max(row.level(), record.level()));
+  *change.mutable_nodes() = row.target();
+  for (const auto& node : row.target()) {
+    auto* seat = change.add_seats();
+    seat->set_id(node.id());
+    seat->set_durable(peers.durable_of(node_id{node.id()}).value);
+  }
+  return change;
+}
+
+}  // namespace
+
+void shard_mover::heard(node_id from, const wire::Applied& msg) {
+  auto& plan = assigned_[from];
+  plan = std::max(plan, msg.assigned());
+}
+
+bool shard_mover::target_is_ready(const shard_assignment& assigned, const wire::Epoch& record, log_index next,
+                                  const peer_progress& peers, time_point now) {
+  const auto& row = *assigned.row;
+  std::size_t responding = 0;
+  auto joiners_ready = true;
+  for (const auto& one : row.target()) {
+    const node_id node{one.id()};
+    const auto heard = peers.heard_at(node);
+    const auto responds =
+        node == self_ || (heard && now - *heard < target_heard_within &&
+                          !assigned.unreachable.contains(node) && !peers.quarantined().contains(node));
+    responding += responds ? 1 : 0;
+    if (is_member(record, node))
+      continue;
+    const auto durable = peers.durable_of(node);
+    const auto ready = responds && assigned_[node] >= row.plan() &&
+                       joiners_[node].caught_up(durable, next, now) &&
+                       durable.value + joiner_lag_max >= next.value;
+    joiners_ready = joiners_ready && ready;
+  }
+  return joiners_ready && majority{static_cast<std::size_t>(row.target_size())}.reached(responding);
+}
+
+std::optional<wire::Change> shard_mover::next_change(const shard_assignment& assigned,
+                                                     const wire::Epoch& record, log_index next,
+                                                     const peer_progress& peers, time_point now) {
+  const auto& row = *assigned.row;
+  if (plan_ != row.plan()) {
+    plan_ = row.plan();
+    joiners_.clear();
+    ready_since_.reset();
+    proposed_at_.reset();
+  }
+  const auto due = row.dropping()
+                       ? !record.ended()
+                       : row.plan() > record.plan() && target_is_ready(assigned, record, next, peers, now);
+  if (!due) {
+    ready_since_.reset();
+    return std::nullopt;
+  }
+  if (!ready_since_)
+    ready_since_ = now;
+  const auto rank = std::ranges::count_if(record.members(), [&](const wire::Member& m) {
+    return m.id() < self_.value && !assigned.unreachable.contains(node_id{m.id()});
+  });
+  if (now - *ready_since_ < rank * mover_stagger ||
+      (proposed_at_ && now - *proposed_at_ < move_proposed_again))
+    return std::nullopt;
+  proposed_at_ = now;
+  if (!row.dropping())
+    return change_for_plan(row, record, peers);
+  wire::Change end;
+  end.set_kind(wire::Change::END);
+  return end;
+}
+
+}  // namespace quorate
