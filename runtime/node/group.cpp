@@ -8,11 +8,41 @@
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/timekeeper.hpp"
+#include "runtime/shards/scoped_machine.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace quorate {
+
+namespace {
+
+/// Roles derive their tokens and nonces from the boot. This one differs for each start of a shard within a boot.
+boot_id boot_for_tokens(boot_id boot, const group_setup& setup) {
+  constexpr std::uint64_t starts_max = 4'096;  // keeps it within the 32 bits that nonces have for a boot
+  return setup.shard ? boot_id{boot.value + ((setup.shard->start % starts_max) << 20)} : boot;
+}
+
+/// Divides the node's budgets among a keyspace's shards, and leaves out what only group 0 has.
+void make_shard_replica(replica_setup& r, const group_setup::shard_parts& shard, const node_setup& node) {
+  constexpr std::uint64_t log_entries_min = 1'024;
+  constexpr std::uint64_t bytes_min = std::uint64_t{4} << 20;
+  const std::uint64_t shards = shard.row->shards();
+  const auto share = [shards](std::uint64_t whole, std::uint64_t least) {
+    return std::min(whole, std::max(whole / shards, least));
+  };
+  r.shard = shard_replica_setup{shard.row, shard.retired_below, node.shards.sleep_after};
+  r.state = shard.state;
+  r.seat = {};
+  r.users = false;
+  r.rules_changed = {};
+  r.announces_cluster = false;
+  r.limits.entries_max = share(r.limits.entries_max, log_entries_min);
+  r.limits.bytes_max = share(r.limits.bytes_max, bytes_min);
+  r.sessions.bytes_max = share(r.sessions.bytes_max, bytes_min);
+}
+
+}  // namespace
 
 group::group(const node_setup& node, group_setup setup, role_runner& runner)
     : node_(node), setup_(std::move(setup)), runner_(runner) {}
@@ -29,19 +59,34 @@ void node_identity::learn(const std::vector<member>& others) {
       members.push_back(m);
 }
 
+std::shared_ptr<state_machine> group::make_machine() const {
+  if (!setup_.shard)
+    return node_.make_machine();
+  const auto& row = *setup_.shard->row;
+  return make_scoped_machine(node_.shards.machines.at(row.machine())(), row.shard(), row.shards());
+}
+
 void group::start(node_identity& who) {
-  const std::shared_ptr<state_machine> machine = node_.make_machine();
+  const auto machine = make_machine();
+  const auto token_boot = boot_for_tokens(node_.boot, setup_);
+  const auto users = node_.users && !setup_.shard;
   replica_setup r;
   r.members = setup_.members;
   r.self = node_.self;
   r.epoch = setup_.epoch;
-  r.boot = node_.boot;
+  r.boot = token_boot;
   if (!node_.http.empty() || !node_.protocols.empty()) {
     const auto own = node_.addresses.find(node_.name);
     r.seat = {node_.self, node_.name, node_.disk, own == node_.addresses.end() ? "" : own->second,
               node_.http};
     r.seat.level = node_.level;
     r.seat.protocols = node_.protocols;
+    if (node_.shard_host != nullptr) {
+      r.seat.zone = node_.shards.zone.empty() ? node_.name : node_.shards.zone;
+      r.seat.holds_shards = node_.shards.holds_shards;
+      for (const auto& [name, make] : node_.shards.machines)
+        r.seat.machines.push_back(name);
+    }
   }
   r.protocol = node_.ordering->name;
   r.options = setup_.options;
@@ -65,6 +110,9 @@ void group::start(node_identity& who) {
   r.users = node_.users;
   r.rules_changed = node_.rules_changed;
   r.account = node_.account;
+  r.announces_cluster = node_.shard_host != nullptr;
+  if (setup_.shard)
+    make_shard_replica(r, *setup_.shard, node_);
   auto log = std::make_unique<role_host<replica>>(std::move(r));
   const auto at = lasting_role(role_kind::replica, setup_.id);
   log->recover(*node_.saved->view(at));
@@ -75,24 +123,27 @@ void group::start(node_identity& who) {
   who.learn(members_of(newest_));
   who.learn(observers_of(newest_));
   // A crash may have come between a retirement and the end of what its roles had saved.
-  if (const auto below = log->role().retired_below(); below > setup_.epoch)
-    runner_.retire(setup_.id, below);
+  retired_below_ = log->role().retired_below();
+  if (retired_below_ > setup_.epoch)
+    runner_.retire(setup_.id, retired_below_);
 
   auto everyone = members_of(newest_);
   for (const auto& m : setup_.known)
     if (std::ranges::none_of(everyone, [&](const member& known) { return known.id == m.id; }))
       everyone.push_back(m);
   runner_.run(std::move(log), who.of(at));
-  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, node_.users),
+  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
-                                                node_.memory, node_.users, machine),
+                                                node_.memory, users, machine),
               who.of(lasting_role(role_kind::feed, setup_.id)));
-  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, node_.boot, machine),
+  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, token_boot, machine),
               who.of(lasting_role(role_kind::timekeeper, setup_.id)));
+  // The node's strategy and sources are meant for group 0. A new shard replica must follow the log without delay.
+  const auto* strategy = setup_.shard ? sync::find_strategy("push-pull") : node_.catching_up;
   recover_and_run(
-      node_.catching_up->make({std::move(everyone), node_.self, node_.boot, node_.timings.pull_again,
-                               node_.memory, node_.account, node_.sync_options}),
+      strategy->make({std::move(everyone), node_.self, token_boot, node_.timings.pull_again, node_.memory,
+                      node_.account, setup_.shard ? sync::strategy_options{} : node_.sync_options}),
       who.of(lasting_role(role_kind::sync, setup_.id)), *node_.saved, runner_);
   for (const auto& own : epochs)
     run_epoch(own.record, own.at, who);
@@ -100,11 +151,12 @@ void group::start(node_identity& who) {
 
 void group::begin(const wire::Epoch& record, cursor at, const node_identity& who) {
   newest_ = record;
-  if (is_member(record, node_.self))
+  if (is_member(record, node_.self) && record.number() >= retired_below_.value)
     run_epoch(record, at, who);
 }
 
 void group::retire(epoch_id below) {
+  retired_below_ = std::max(retired_below_, below);
   running_.erase(running_.begin(), running_.lower_bound(below.value));
   runner_.retire(setup_.id, below);
 }

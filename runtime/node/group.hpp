@@ -5,8 +5,10 @@
 #include "actors/role.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/node/node_setup.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -43,6 +45,15 @@ struct group_setup {
   std::map<std::string, std::string> options;  ///< of the protocol, as they were founded
   std::vector<member> known = {};              ///< whom to ask for the log, beside the members
   std::uint32_t level = level_implied;         ///< the feature level of the first epoch
+  /// Set if the group is a shard.
+  struct shard_parts {
+    shard_row row;
+    epoch_id retired_below;  ///< see start_shard
+    store* state = nullptr;
+    /// Counts this boot's starts of the group, from 0. Tokens and nonces of one start must differ from the last one's.
+    std::uint64_t start = 0;
+  };
+  std::optional<shard_parts> shard = std::nullopt;
 };
 
 /// The roles of a group on this node: replica, reader and sync, which outlive epochs, and those of each epoch's protocol,
@@ -68,6 +79,7 @@ public:
   [[nodiscard]] epoch_view view() const { return {epoch(), members_of(newest_), observers_of(newest_)}; }
 
 private:
+  [[nodiscard]] std::shared_ptr<state_machine> make_machine() const;
   void run_epoch(const wire::Epoch& record, cursor at, const node_identity& who);
 
   const node_setup& node_;
@@ -75,6 +87,7 @@ private:
   role_runner& runner_;
   wire::Epoch newest_;
   std::set<std::uint64_t> running_;  ///< epochs that have roles here
+  epoch_id retired_below_;
 };
 
 }  // namespace quorate

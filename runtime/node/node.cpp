@@ -74,12 +74,15 @@ void node::on(const founded& message) {
 
   // The edge has been there before; from now on other members' replicas answer it.
   runner_.adopt(identity_.of(lasting_role(role_kind::edge)));
+  if (setup_.shard_host != nullptr)
+    run_shard_roles();
   group_->start(identity_);
   run(std::make_unique<role_host<balancer>>(
       balancer_setup{group_->members(), setup_.self, setup_.balancing, setup_.clients.requests_max}));
-  run(std::make_unique<role_host<membership>>(membership_setup{
-      group_->members(), setup_.self, setup_.timings.heartbeat_every, setup_.timings.suspect_after,
-      setup_.clients.requests_max, setup_.boot, setup_.timings.replace_after, group_->view()}));
+  run(std::make_unique<role_host<membership>>(
+      membership_setup{group_->members(), setup_.self, setup_.timings.heartbeat_every,
+                       setup_.timings.suspect_after, setup_.clients.requests_max, setup_.boot,
+                       setup_.timings.replace_after, group_->view(), setup_.shard_host != nullptr}));
   // Founding answers those who come later.
   adopt(role_kind::founding);
 }

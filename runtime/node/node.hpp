@@ -5,7 +5,9 @@
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/node/group.hpp"
 #include "runtime/node/node_setup.hpp"
+#include "runtime/shards/replica_messages.hpp"
 
+#include <map>
 #include <optional>
 
 namespace quorate {
@@ -27,6 +29,16 @@ public:
   void on(const record_changed& message);
   void on(const epochs_retired& message);
 
+  /// The same three from the replica of any group. They are ignored if that group no longer runs here.
+  void on(group_id from, const epoch_began& message);
+  void on(group_id from, const record_changed& message);
+  void on(group_id from, const epochs_retired& message);
+  void on(group_id from, const shard_sleeps& message);
+  /// If this program lacks the shard's machine, the replica is not started and its data is left alone.
+  void on(const start_shard& message);
+  void on(const erase_shard& message);
+  [[nodiscard]] std::vector<group_id> shards_running() const;
+
   [[nodiscard]] bool has_group() const { return group_.has_value(); }
   /// Of the newest epoch. \pre has_group
   [[nodiscard]] const wire::Epoch& record() const { return group_->record(); }
@@ -37,6 +49,9 @@ public:
 
 private:
   void run(std::unique_ptr<any_role> role);
+  void run_shard_roles();
+  /// Tells a shard's lasting roles who its members are now.
+  void adopt(const group& shard);
   void meet(const wire::Epoch& record);
   void tell_members();
   /// Tells a role that runs who the members are now.
@@ -46,6 +61,8 @@ private:
   role_runner& runner_;
   node_identity identity_;
   std::optional<group> group_;
+  std::map<group_id, group> shards_;
+  std::map<group_id, std::uint64_t> shard_starts_;  ///< in this boot
 };
 
 }  // namespace quorate

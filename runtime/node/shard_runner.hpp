@@ -17,7 +17,8 @@ public:
   /// `shard_erased` to the reconciler. It need not wait for any of this. The group may have no roles or store.
   virtual void erase_group(group_id group, bool set_aside) = 0;
   /// While a group is asleep, `out.now()` stands still for its roles and their timers do not fire. They still handle messages,
-  /// and what they save lazily still reaches the journal. A group starts awake.
+  /// and what they save lazily still reaches the journal. A group starts awake. Its feed never sleeps, because it
+  /// sets timers only while it has rows to deliver.
   virtual void set_asleep(group_id group, bool asleep) = 0;
 };
 

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/placement/reconciler.hpp"
+
+#include "actors/bytes.hpp"
+#include "actors/fatal_storage_error.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+constexpr timer_tag report_again{1};
+constexpr duration report_interval = std::chrono::milliseconds{500};
+
+constexpr std::string_view assignment_prefix = "g";
+constexpr std::string_view assignments_end = "h";
+constexpr std::string_view map_floor_key = "v";
+
+std::string assignment_key(group_id group) {
+  std::string key{assignment_prefix};
+  put_big(key, group.value);
+  return key;
+}
+
+std::string replica_label(const shards::Shard& row) {
+  return "shard " + std::to_string(row.shard()) + " of keyspace " + row.keyspace();
+}
+
+}  // namespace
+
+void reconciler::recover(const journal_view& saved) {
+  if (const auto row = saved.get(map_floor_key); row && !floor_.ParseFromString(*row))
+    fatal_storage_error("the version of the shard map cannot be read");
+  saved.scan(assignment_prefix, assignments_end, [&](journal_row&& row) {
+    byte_reader key{std::string_view{row.key}.substr(assignment_prefix.size())};
+    auto& held = holdings_[group_id{key.big<std::uint32_t>()}];
+    if (!key.ok() || !held.saved.ParseFromString(row.value))
+      fatal_storage_error("a shard assignment cannot be read");
+    if (held.saved.phase() == shards::Assignment::RUNNING)
+      held.row = std::make_shared<const shards::Shard>(held.saved.row());
+    held.saved.clear_row();
+    return true;
+  });
+}
+
+void reconciler::start(out& o) {
+  for (const auto& [group, held] : holdings_)
+    if (held.row)
+      o.send(setup_.self, start_shard{held.row, epoch_id{held.saved.retired_below()}});
+    else if (held.saved.phase() == shards::Assignment::ERASING)
+      o.send(setup_.self, erase_shard{group, held.saved.set_aside()});
+  update_peers(o);
+}
+
+void reconciler::on(node_id, const cluster_changed& msg, out& o) {
+  const auto changed = msg.map != cluster_.map;
+  cluster_ = msg;
+  publish_view(o);
+  if (changed)
+    follow_map(o);
+}
+
+void reconciler::on(node_id, const health_changed& msg, out& o) {
+  health_ = msg;
+  publish_view(o);
+  update_replicas(o);
+}
+
+void reconciler::on(node_id, const shard_progress& msg, out& o) {
+  const auto group = o.sender().group;
+  const auto held = holdings_.find(group);
+  if (held == holdings_.end() || !held->second.row)
+    return;
+  held->second.progress = msg;
+  update_replicas(o);
+  report(group, o);
+}
+
+void reconciler::on(node_id, const shard_erased& msg, out& o) {
+  const auto held = holdings_.find(msg.group);
+  if (held == holdings_.end() || held->second.saved.phase() != shards::Assignment::ERASING)
+    return;
+  held->second.saved.set_phase(shards::Assignment::ERASED);
+  save(msg.group, held->second, o);
+  // The map may have given the shard back meanwhile, or removed it.
+  follow_map(o);
+}
+
+void reconciler::on(timer_tag, out& o) {
+  reporting_ = false;
+  report(std::nullopt, o);
+}
+
+// --- assignments ---------------------------------------------------------------------------------
+
+bool reconciler::map_is_current() const {
+  const auto& map = cluster_.map;
+  return map && (map->history() != floor_.history() || map->version() >= floor_.version());
+}
+
+void reconciler::follow_map(out& o) {
+  if (!map_is_current())
+    return;
+  const auto& map = *cluster_.map;
+  for (const auto& row : map.held_by(setup_.self))
+    hold(row, o);
+  for (auto one = holdings_.begin(); one != holdings_.end();) {
+    auto& [group, held] = *one;
+    if (held.row)
+      release(group, held, o);
+    // No map at or above the floor has this group, so its tombstone is not needed.
+    if (held.saved.phase() == shards::Assignment::ERASED && map.was_removed(group)) {
+      save_floor(o);
+      o.erase(assignment_key(group), assignment_key(group) + '\0');
+      one = holdings_.erase(one);
+    } else {
+      ++one;
+    }
+  }
+  update_replicas(o);
+  update_peers(o);
+  // While the timer runs it repeats the reports. Each accepted one changes the map, and must not cause another round.
+  if (!reporting_)
+    report(std::nullopt, o);
+}
+
+void reconciler::hold(const shard_row& row, out& o) {
+  const group_id group{row->group()};
+  auto& held = holdings_[group];
+  if (held.saved.phase() == shards::Assignment::ERASING)
+    return;
+  if (held.row && (held.saved.history() != cluster_.map->history() || held.row->version() >= row->version()))
+    return;
+  const auto starts = !held.row;
+  held.row = row;
+  held.saved.set_phase(shards::Assignment::RUNNING);
+  held.saved.set_history(cluster_.map->history());
+  save_floor(o);
+  save(group, held, o);
+  if (!starts)
+    return;
+  o.note(severity::debug, "starting a replica of " + replica_label(*row));
+  o.send(setup_.self, start_shard{row, epoch_id{held.saved.retired_below()}});
+}
+
+void reconciler::release(group_id group, holding& held, out& o) {
+  const auto& map = *cluster_.map;
+  const auto row = map.find(group);
+  // A row of another history says nothing about who holds this group's data.
+  const auto left = row && held.saved.history() == map.history() && !is_holder(*row, setup_.self);
+  if (!left && !map.was_removed(group))
+    return;
+  const auto set_aside = map.was_replaced(group);
+  o.note(severity::info, (set_aside ? "setting aside the replica of " : "erasing the replica of ") +
+                             replica_label(*held.row));
+  auto tombstone = held.saved;
+  tombstone.set_phase(shards::Assignment::ERASING);
+  tombstone.set_set_aside(set_aside);
+  if (row)
+    tombstone.set_retired_below(std::max(tombstone.retired_below(), row->stable_epoch()));
+  held = {std::move(tombstone), nullptr, std::nullopt, std::nullopt};
+  save_floor(o);
+  save(group, held, o);
+  o.send(setup_.self, erase_shard{group, set_aside});
+}
+
+void reconciler::save(group_id group, const holding& held, out& o) {
+  auto whole = held.saved;
+  if (held.row)
+    *whole.mutable_row() = *held.row;
+  o.save(assignment_key(group), whole.SerializeAsString());
+}
+
+void reconciler::save_floor(out& o) {
+  const auto& map = *cluster_.map;
+  if (floor_.history() == map.history() && floor_.version() == map.version())
+    return;
+  floor_.set_history(map.history());
+  floor_.set_version(map.version());
+  o.save(std::string{map_floor_key}, floor_.SerializeAsString());
+}
+
+// --- what the other roles are told ---------------------------------------------------------------
+
+std::set<node_id> reconciler::unreachable_holders(const shards::Shard& row) const {
+  std::set<node_id> nodes;
+  for (const auto& holder : row.holders())
+    if (const auto health = health_.nodes.find(node_id{holder.id()});
+        health != health_.nodes.end() && !health->second.reachable)
+      nodes.insert(health->first);
+  return nodes;
+}
+
+std::size_t reconciler::grant_copies() {
+  std::vector<holding*> repairs;
+  std::vector<holding*> moves;
+  std::size_t granted = 0;
+  for (auto& [group, held] : holdings_) {
+    if (!held.progress || !held.progress->copying) {
+      held.may_copy = false;
+      continue;
+    }
+    const auto unreachable = unreachable_holders(*held.row);
+    // A replica without a source would only keep the others waiting.
+    if (unreachable.size() + 1 >= static_cast<std::size_t>(held.row->holders_size()))
+      held.may_copy = false;
+    else if (held.may_copy)
+      ++granted;
+    else
+      (unreachable.empty() ? moves : repairs).push_back(&held);
+  }
+  for (const auto* waiting : {&repairs, &moves})
+    for (auto* held : *waiting)
+      if (granted < copies_max) {
+        held->may_copy = true;
+        ++granted;
+      }
+  return granted;
+}
+
+void reconciler::update_replicas(out& o) {
+  const auto share = setup_.move_bytes / std::max<std::size_t>(grant_copies(), 1);
+  for (auto& [group, held] : holdings_) {
+    if (!held.progress)
+      continue;
+    shard_assignment now{held.row, unreachable_holders(*held.row), held.may_copy ? share : 0};
+    if (held.told && held.told->row == now.row && held.told->unreachable == now.unreachable &&
+        held.told->copy_bytes == now.copy_bytes)
+      continue;
+    held.told = now;
+    o.send(aim{group}, setup_.self, std::move(now));
+  }
+}
+
+void reconciler::update_peers(out& o) {
+  std::set<node_id> peers;
+  for (const auto& [group, held] : holdings_)
+    if (held.row)
+      for (const auto& holder : held.row->holders())
+        peers.emplace(holder.id());
+  peers.erase(setup_.self);
+  if (peers == peers_)
+    return;
+  peers_ = peers;
+  o.send_now(setup_.self, shard_peers{std::move(peers)});  // heartbeats reveal nothing
+}
+
+void reconciler::publish_view(out& o) const {
+  if (!cluster_.map)
+    return;
+  const auto view = std::make_shared<const shard_view>(
+      shard_view{cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority});
+  // send_now: group 0 has executed all of this, so a majority has it on disk.
+  o.send_now(setup_.self, node_view{view});
+  o.send_now(setup_.self, service_view{view});
+  o.send_now(setup_.self, router_view{view});
+  o.send_now(setup_.self, planner_view{view});
+}
+
+// --- reports -------------------------------------------------------------------------------------
+
+std::optional<shards::Report> reconciler::report_of(const holding& held) const {
+  if (!held.progress || !held.progress->member || !cluster_.map ||
+      held.saved.history() != cluster_.map->history())
+    return std::nullopt;
+  const auto& row = *held.row;
+  const auto& progress = *held.progress;
+  const auto finished = !row.dropping() && !is_stable(row) && progress.closed && progress.plan == row.plan();
+  const auto ended = progress.ended && !row.ended();
+  if (!finished && !ended)
+    return std::nullopt;
+  shards::Report report;
+  report.set_group(row.group());
+  report.set_ended(ended);
+  if (finished) {
+    report.set_plan(progress.plan);
+    report.set_epoch(progress.epoch.value);
+  }
+  return report;
+}
+
+void reconciler::report(std::optional<group_id> only, out& o) {
+  shard_reports due;
+  for (const auto& [group, held] : holdings_)
+    if (only.value_or(group) == group)
+      if (auto one = report_of(held))
+        *due.reports.add_list() = std::move(*one);
+  if (due.reports.list().empty())
+    return;
+  o.send_now(setup_.self, std::move(due));  // the shard's majority has all of it on disk
+  if (!std::exchange(reporting_, true))
+    o.set_timer(report_again, report_interval);
+}
+
+void reconciler::verify() const {
+  const auto who = [&] { return "reconciler " + text(setup_.self) + ": "; };
+  std::size_t copies = 0;
+  for (const auto& entry : holdings_) {
+    const auto& held = entry.second;
+    ENSURE((held.row != nullptr) == (held.saved.phase() == shards::Assignment::RUNNING),
+           who() + "a running replica has no row, or a tombstone has one");
+    ENSURE(held.row || (!held.progress && !held.may_copy), who() + "an erased replica is still in use");
+    ENSURE(!held.row || is_holder(*held.row, setup_.self), who() + "an assignment is for other nodes");
+    ENSURE(!held.row || held.saved.history() != floor_.history() || held.row->version() <= floor_.version(),
+           who() + "an assignment is newer than the saved version of the map");
+    copies += held.may_copy ? 1 : 0;
+  }
+  ENSURE(copies <= copies_max, who() + "too many replicas copy at once");
+}
+
+}  // namespace quorate

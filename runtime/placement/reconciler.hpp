@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Makes a node's shard replicas match the shard map.
+#pragma once
+
+#include "actors/ensure.hpp"
+#include "actors/journal.hpp"
+#include "actors/outbox.hpp"
+#include "runtime/placement/reconciler.pb.h"
+#include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/replica_messages.hpp"
+#include "runtime/shards/shard_view.hpp"
+
+#include <map>
+#include <optional>
+
+namespace quorate {
+
+struct reconciler_setup {
+  node_id self;
+  std::uint64_t move_bytes = 0;  ///< see shard_settings
+};
+
+/// Starts a replica for each row that lists this node as a holder, and erases it when the row no longer does. It also
+/// distributes the `shard_view`, decides which replicas may copy, and reports finished plans to group 0.
+/// Invariants: it never acts on an older map than one it has acted on, although group 0 can step back in a crash; a group is
+/// not started again while it is being erased; at most `copies_max` replicas copy.
+/// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
+/// boot starts from these rows alone, so shards run while group 0 is down.
+/// Source: docs/sharding.md.
+class reconciler {
+public:
+  using out = outbox<start_shard, erase_shard, shard_assignment, shard_reports, shard_peers, router_view,
+                     service_view, planner_view, node_view>;
+  using handles = messages<cluster_changed, health_changed, shard_progress, shard_erased>;
+  static constexpr role_kind kind = role_kind::reconciler;
+  static constexpr std::size_t copies_max = 2;
+
+  explicit reconciler(reconciler_setup setup) : setup_(setup) {}
+
+  void recover(const journal_view& saved);
+  void start(out& o);
+  void on(node_id from, const cluster_changed& msg, out& o);
+  void on(node_id from, const health_changed& msg, out& o);
+  void on(node_id from, const shard_progress& msg, out& o);
+  void on(node_id from, const shard_erased& msg, out& o);
+  void on(timer_tag tag, out& o);
+
+  void verify() const;
+
+private:
+  friend struct testing::spoil<reconciler>;
+
+  struct holding {
+    shards::Assignment saved;                ///< without its row
+    shard_row row;                           ///< null unless it is running
+    std::optional<shard_progress> progress;  ///< unset until the replica has started
+    std::optional<shard_assignment> told;    ///< last sent to the replica
+    bool may_copy = false;
+  };
+
+  [[nodiscard]] bool map_is_current() const;
+  void follow_map(out& o);
+  void hold(const shard_row& row, out& o);
+  void release(group_id group, holding& held, out& o);
+  void save(group_id group, const holding& held, out& o);
+  void save_floor(out& o);
+  [[nodiscard]] std::set<node_id> unreachable_holders(const shards::Shard& row) const;
+  /// Returns how many replicas may copy.
+  std::size_t grant_copies();
+  void update_replicas(out& o);
+  void update_peers(out& o);
+  void publish_view(out& o) const;
+  [[nodiscard]] std::optional<shards::Report> report_of(const holding& held) const;
+  /// Sends the reports of `only`, or of all groups, and keeps the timer running while there are any.
+  void report(std::optional<group_id> only, out& o);
+
+  reconciler_setup setup_;
+  std::map<group_id, holding> holdings_;
+  shards::MapFloor floor_;
+  cluster_changed cluster_;  ///< its map is null until group 0's replica has started
+  health_changed health_;
+  std::set<node_id> peers_;
+  bool reporting_ = false;  ///< the timer is set
+};
+
+}  // namespace quorate

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The reconciler starts and erases replicas as the shard map says, and only after saving why.
+#include "runtime/placement/reconciler.hpp"
+
+#include "actors/memory/memory_journal.hpp"
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/shards/map_editor.hpp"
+
+#include <doctest/doctest.h>
+
+namespace quorate::testing::reconciler_test {
+
+namespace {
+
+constexpr node_id self{1};
+constexpr std::uint64_t move_bytes = 8'000'000;
+
+member node_number(std::uint32_t id) {
+  return {node_id{id}, "n" + std::to_string(id), disk_id{id}};
+}
+
+std::vector<wire::Member> nodes(std::initializer_list<std::uint32_t> ids) {
+  std::vector<wire::Member> all;
+  for (const auto id : ids)
+    all.push_back(to_wire(node_number(id)));
+  return all;
+}
+
+/// A reconciler on a journal, and the maps of a keyspace whose shards begin on nodes 1, 2 and 3.
+class fixture {
+public:
+  explicit fixture(std::uint32_t shard_count = 1) {
+    shards::Keyspace keyspace;
+    keyspace.set_name("users");
+    keyspace.set_shards(shard_count);
+    keyspace.set_replicas(3);
+    edit([&](map_editor& editor) {
+      editor.put(keyspace);
+      for (std::uint32_t shard = 0; shard < shard_count; ++shard)
+        editor.put(editor.new_row(keyspace, shard, nodes({1, 2, 3})));
+    });
+    restart();
+  }
+
+  template <class Change>
+  shared_map edit(Change change) {
+    map_editor editor{*map, *record_, ++version_};
+    change(editor);
+    store_batch writes;
+    map = std::move(editor).finish(writes);
+    return map;
+  }
+  /// A finished plan with these holders.
+  shared_map settle(std::initializer_list<std::uint32_t> ids, std::uint64_t epoch) {
+    return edit([&](map_editor& editor) {
+      auto next = *row();
+      const auto holders = nodes(ids);
+      *next.mutable_holders() = {holders.begin(), holders.end()};
+      *next.mutable_target() = next.holders();
+      next.set_plan(editor.version());
+      next.set_stable_plan(editor.version());
+      next.set_stable_epoch(epoch);
+      editor.put(next);
+    });
+  }
+  [[nodiscard]] shard_row row(std::size_t shard = 0) const { return map->find("users")->shards.at(shard); }
+  [[nodiscard]] group_id group(std::size_t shard = 0) const { return group_id{row(shard)->group()}; }
+
+  void restart() {
+    role_.emplace(reconciler_setup{self, move_bytes});
+    role_->recover(*journal_.view(space_));
+    out_.clear();
+    role_->start(out_);
+  }
+  void show(const shared_map& which) {
+    deliver(cluster_changed{which, record_, std::make_shared<const access_rules>()});
+  }
+  template <class M>
+  void deliver(const M& msg, group_id from = {}) {
+    out_.clear();
+    out_.set_sender(lasting_role(role_kind::replica, from));
+    role_->on(self, msg, out_);
+    role_->verify();
+    std::vector<journal_op> ops;
+    const auto prefix = key_prefix_of(space_);
+    for (const auto& e : out_.list())
+      if (const auto* saved = std::get_if<save_effect>(&e))
+        ops.push_back({prefix + saved->key, saved->value, std::nullopt, false});
+      else if (const auto* erased = std::get_if<erase_effect>(&e))
+        ops.push_back({prefix + erased->from, prefix + erased->to, std::nullopt, true});
+    if (!ops.empty())
+      REQUIRE(!journal_.commit(std::move(ops), true));
+  }
+
+  template <class M>
+  [[nodiscard]] std::vector<M> sent() const {
+    std::vector<M> found;
+    for (const auto& e : out_.list())
+      if (const auto* send = std::get_if<send_effect>(&e); send != nullptr && send->message.get<M>())
+        found.push_back(*send->message.get<M>());
+    return found;
+  }
+  /// Whether the first M waits for an earlier save.
+  template <class M>
+  [[nodiscard]] bool sent_after_save() const {
+    auto saved = false;
+    for (const auto& e : out_.list()) {
+      saved = saved || std::holds_alternative<save_effect>(e);
+      if (const auto* send = std::get_if<send_effect>(&e); send != nullptr && send->message.get<M>())
+        return saved && !send->now;
+    }
+    return false;
+  }
+
+  shared_map map = std::make_shared<const shard_map>();
+
+private:
+  std::shared_ptr<const wire::Epoch> record_ = std::make_shared<const wire::Epoch>(
+      founding_epoch({node_number(1), node_number(2), node_number(3), node_number(4)}, "paxos", {}));
+  std::uint64_t version_ = 0;
+  memory_journal journal_;
+  role_address space_ = lasting_role(role_kind::reconciler);
+  reconciler::out out_;
+  std::optional<reconciler> role_;
+};
+
+}  // namespace
+
+TEST_CASE("a replica starts after its assignment is saved, and after a restart without group 0") {
+  fixture f;
+  f.show(f.map);
+  CHECK(f.sent_after_save<start_shard>());
+  CHECK(f.sent<shard_peers>().at(0).nodes == std::set{node_id{2}, node_id{3}});
+  f.restart();
+  CHECK(f.sent<start_shard>().at(0).row->group() == f.group().value);
+}
+
+TEST_CASE("a replica is erased after its tombstone is saved, and a restart finishes the erasure") {
+  fixture f;
+  f.show(f.map);
+  f.show(f.settle({2, 3, 4}, 1));
+  CHECK(f.sent_after_save<erase_shard>());
+  f.restart();
+  CHECK(f.sent<erase_shard>().size() == 1);
+  CHECK(f.sent<start_shard>().empty());
+}
+
+TEST_CASE("a replica that returns waits for the erasure, and may not vote in the earlier epochs") {
+  fixture f;
+  f.show(f.map);
+  f.show(f.settle({2, 3, 4}, 5));
+  f.show(f.settle({1, 2, 3}, 6));
+  CHECK(f.sent<start_shard>().empty());
+  f.deliver(shard_erased{f.group()});
+  CHECK(f.sent<start_shard>().at(0).retired_below == epoch_id{5});
+}
+
+TEST_CASE("an older map neither erases a replica nor revives a dropped one") {
+  fixture f;
+  const auto first = f.map;
+  const auto away = f.settle({2, 3, 4}, 1);
+  f.show(f.settle({1, 2, 3}, 2));
+  f.restart();
+  f.show(away);
+  CHECK(f.sent<erase_shard>().empty());
+
+  const auto group = f.group();
+  f.show(f.edit([](map_editor& editor) { editor.erase("users"); }));
+  CHECK(f.sent<erase_shard>().size() == 1);
+  f.deliver(shard_erased{group});
+  f.restart();
+  f.show(first);
+  CHECK(f.sent<start_shard>().empty());
+}
+
+TEST_CASE("two replicas copy at a time and share the rate limit") {
+  fixture f{3};
+  f.show(f.map);
+  shard_progress copying;
+  copying.copying = true;
+  f.deliver(copying, f.group(0));
+  CHECK(f.sent<shard_assignment>().at(0).copy_bytes == move_bytes);
+  f.deliver(copying, f.group(1));
+  CHECK(f.sent<shard_assignment>().at(1).copy_bytes == move_bytes / 2);
+  f.deliver(copying, f.group(2));
+  CHECK(f.sent<shard_assignment>().at(0).copy_bytes == 0);
+  f.deliver(shard_progress{}, f.group(0));
+  CHECK(f.sent<shard_assignment>().back().row == f.row(2));
+  CHECK(f.sent<shard_assignment>().back().copy_bytes == move_bytes / 2);
+}
+
+TEST_CASE("a plan is reported only once its epoch is closed") {
+  fixture f;
+  f.show(f.edit([&](map_editor& editor) {
+    auto next = *f.row();
+    next.set_plan(editor.version());
+    editor.put(next);
+  }));
+  shard_progress progress{f.row()->plan(), epoch_id{1}, true};
+  f.deliver(progress, f.group());
+  CHECK(f.sent<shard_reports>().empty());
+  progress.closed = true;
+  f.deliver(progress, f.group());
+  CHECK(f.sent<shard_reports>().at(0).reports.list(0).epoch() == 1);
+}
+
+}  // namespace quorate::testing::reconciler_test
