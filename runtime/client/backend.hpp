@@ -2,10 +2,7 @@
 // The byte-level connection to a cluster beneath the typed handles.
 #pragma once
 
-#include "actors/errors.hpp"
-#include "actors/payload.hpp"
-#include "actors/service.hpp"
-#include "runtime/messages/feed_messages.hpp"
+#include "runtime/client/client.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -21,18 +18,16 @@ namespace quorate {
 /// Invariant: every request gets exactly one response, within the backend's timeout.
 class backend {
 public:
-  struct response {
-    /// The meaning is that of client_core: only `unknown_outcome` leaves open whether a command was executed.
-    errc code = errc::ok;
-    payload body;               ///< the machine's result, or the error message
-    payload shown = {};         ///< see machine_answer
-    bool shown_before = false;  ///< see outcome
-  };
+  /// Only the code `unknown_outcome` leaves open whether a command was executed. Such a command is never
+  /// executed after one that was submitted after this response.
+  using response = client::answer;
   struct request {
-    bool is_query = false;  ///< queries are linearizable
+    bool is_query = false;
     std::string routing_key;
     payload body;  ///< begins with the service ID
     std::function<void(const response&)> done;
+    std::string idempotency = {};  ///< of a command; see client::submit
+    bool linearizable = true;      ///< of a query
   };
   /// Receives rows in order, each once, or finally a part whose code is not ok.
   using follower = std::function<void(const feed_part&)>;

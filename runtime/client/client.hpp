@@ -67,6 +67,7 @@ public:
     payload body;
     payload shown = {};         ///< to a command: what only its first answer has, see machine_answer
     bool shown_before = false;  ///< it was not the first: a query can make it again
+    std::size_t responder = 0;  ///< of a query: the client's number for the node that responded
   };
   /// What a query sees.
   enum class consistency : std::uint8_t {

@@ -56,7 +56,7 @@ void client_reads::on(std::size_t node, const result& answer, time_point now) {
   auto& e = found->second;
   if (!never_ordered(answer.code)) {
     current_ = node;
-    effects_.results.push_back({e.id, answer.code, answer.body});
+    effects_.results.push_back({e.id, answer.code, answer.body, node});
     open_.erase(found);
     return;
   }

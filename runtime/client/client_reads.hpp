@@ -29,6 +29,7 @@ public:
     token id;
     errc code = errc::ok;
     payload body;  ///< the state machine's answer, or why there is none
+    std::size_t responder = 0;
   };
   /// To be carried out in any order.
   struct effects {

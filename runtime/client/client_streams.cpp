@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client_streams.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -65,7 +66,20 @@ void client_streams::subscribe(token owner, stream& s, time_point now) {
   // The row that has come last comes again, and is dropped: where it is gone, the reader sees that something is missing.
   if (s.last)
     wanted = {s.wanted.service, s.last->empty() ? 0 : feed_row{*s.last, {}}.position(), false};
-  effects_.orders.push_back({s.node, order::kind::begin, s.id, wanted, credits});
+  s.withheld = s.unacknowledged < credits ? 0 : credits;
+  effects_.orders.push_back({s.node, order::kind::begin, s.id, wanted, credits - s.withheld});
+}
+
+void client_streams::acknowledge(token owner, std::size_t bytes) {
+  if (const auto found = streams_.find(owner); found != streams_.end()) {
+    found->second.unacknowledged -= std::min(bytes, found->second.unacknowledged);
+    return_credits(found->second);
+  }
+}
+
+void client_streams::return_credits(stream& s) {
+  if (s.withheld > 0 && s.unacknowledged < credits && s.id != token{})
+    effects_.orders.push_back({s.node, order::kind::more, s.id, {}, std::exchange(s.withheld, 0)});
 }
 
 void client_streams::leave(stream& s, time_point again_at) {
@@ -123,8 +137,12 @@ void client_streams::on(std::size_t node, feed_part part, time_point now) {
   else if (s.wanted.only_new && !s.last && part.code == errc::ok)
     // Nothing was there: from now on that is everything.
     s.last = "";
-  if (taken > 0 && part.code == errc::ok)
-    effects_.orders.push_back({node, order::kind::more, part.id, {}, taken});
+  if (s.wanted.paced)
+    for (const auto& row : part.rows)
+      s.unacknowledged += row.bytes.size();
+  s.withheld += taken;
+  if (part.code == errc::ok)
+    return_credits(s);
   const auto ends = part.code != errc::ok;
   if (ends) {
     owners_.erase(found);

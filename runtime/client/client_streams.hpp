@@ -21,6 +21,7 @@ public:
     std::uint8_t service = 0;
     std::uint64_t from = 0;
     bool only_new = false;  ///< from the row on that is written next, whatever `from` says
+    bool paced = false;     ///< the stream pauses while its owner is behind with `acknowledge`
   };
   /// What a node is to be told: see client_follow.
   struct order {
@@ -47,6 +48,8 @@ public:
   /// \pre no stream has this owner
   void begin(token owner, wish wanted, time_point now);
   void stop(token owner);
+  /// The owner of a paced stream has consumed rows with this many bytes.
+  void acknowledge(token owner, std::size_t bytes);
   void connected(std::size_t node, time_point now);
   void lost(std::size_t node, time_point now);
   void on(std::size_t node, feed_part part, time_point now);
@@ -72,9 +75,12 @@ private:
     std::optional<time_point> forbidden_since;
     bool stall_reported = false;
     std::string refusal;
+    std::size_t unacknowledged = 0;  ///< bytes that the owner of a paced stream has not consumed
+    std::uint64_t withheld = 0;      ///< credits that the current subscription has yet to get
   };
 
   void subscribe(token owner, stream& s, time_point now);
+  void return_credits(stream& s);
   void leave(stream& s, time_point again_at);
 
   std::vector<bool> connected_;

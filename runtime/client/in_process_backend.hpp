@@ -2,20 +2,13 @@
 // A backend for nodes that run in this process.
 #pragma once
 
-#include "runtime/client/backend.hpp"
-#include "runtime/client/client_core.hpp"
-
-#include <caf/fwd.hpp>
-
-#include <memory>
+#include "runtime/client/client_session.hpp"
 
 namespace quorate {
 
-class client_session;
-
 /// The C++ client without its network layer: it talks to the `client_service` actors of local nodes directly.
 /// A session outlives the restart of a node, so commands in flight are retried under their IDs.
-class in_process_backend : public backend {
+class in_process_backend : public client_session {
 public:
   struct options {
     std::string cluster;    ///< the name in the nodes' spec
@@ -31,23 +24,17 @@ public:
   /// Spawns one actor in `system`, which should be that of the nodes. Call `close` before `system` is destroyed.
   in_process_backend(caf::actor_system& system, options settings);
   ~in_process_backend() override;
-  in_process_backend(const in_process_backend&) = delete;
-  in_process_backend& operator=(const in_process_backend&) = delete;
 
   /// Connects to a node that has started or restarted. `client_service` is
   /// `links->own().find(lasting_role(role_kind::client_service))`, valid once the node_host is constructed.
   /// The backend notices by itself when that actor exits.
   void attach(std::size_t node, const caf::strong_actor_ptr& client_service);
 
-  void submit(std::vector<request> requests) override;
-  std::uint64_t follow(service_id service, std::uint64_t from, follower receive) override;
-  void acknowledge(std::uint64_t stream, std::size_t bytes) override;
-  void unfollow(std::uint64_t stream) override;
   /// Does not wait.
-  void close() override;
+  void close() final;
 
 private:
-  std::shared_ptr<client_session> session_;
+  std::atomic<std::uint64_t> attachments_{0};
 };
 
 }  // namespace quorate

@@ -1,0 +1,398 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/client/client_actor.hpp"
+
+#include "actors/shell/io_bound.hpp"
+#include "runtime/client/client_reads.hpp"
+#include "runtime/messages/shell/client_messages.hpp"
+
+#include <caf/actor_clock.hpp>
+#include <caf/actor_system.hpp>
+#include <caf/typed_event_based_actor.hpp>
+
+#include <random>
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds tick_every{10};
+constexpr milliseconds hello_retry{100};
+constexpr duration starts_within = std::chrono::seconds{1};
+constexpr duration silent_within = std::chrono::seconds{5};  // a node binds its port before it reads its disk
+constexpr std::size_t message_bytes_max = std::size_t{1} << 20;  // of several queries
+
+struct client_actor {
+  static inline const char* name = "client";
+
+  client_actor(answerer_actor::pointer self, std::shared_ptr<client_inbox> inbox, client_actor_setup setup)
+      : self_(self), inbox_(std::move(inbox)), setup_(std::move(setup)), number_(prng{~setup_.seed}.next()),
+        core_(setup_.nodes, setup_.limits, setup_.seed), reads_(setup_.nodes, setup_.limits.retry_after),
+        streams_(setup_.nodes, setup_.limits.retry_after), why_(setup_.nodes), services_(setup_.nodes),
+        attempts_(setup_.nodes) {}
+
+  answerer_actor::behavior_type make_behavior() {
+    self_->set_down_handler([this](caf::down_msg& msg) {
+      for (std::size_t node = 0; node < services_.size(); ++node)
+        if (services_[node] == msg.source) {
+          services_[node] = nullptr;
+          forget_connection(node);
+        }
+    });
+    tick();
+    return {
+        [this](const client_welcome& msg) { welcome(msg); },
+        [this](const client_refusal& msg) { refused(msg); },
+        [this](const client_results& msg) {
+          // Outcomes are valid whichever boot sent them. The node matters only for failure detection.
+          for (std::size_t node = 0; node < services_.size(); ++node)
+            if (services_[node] && services_[node] == self_->current_sender())
+              core_.on(node, msg.list, now());
+          take_fresh();
+        },
+        [this](const client_answers& msg) {
+          for (std::size_t node = 0; node < services_.size(); ++node)
+            if (services_[node] && services_[node] == self_->current_sender())
+              for (const auto& one : msg.list)
+                reads_.on(node, {one.id, one.code, one.body}, now());
+          take_fresh();
+        },
+        [this](const client_dialled& msg) {
+          if (!msg.handshake) {
+            know_why(msg.attempt % client_nodes_max, msg.why, msg.may_come ? starts_within : silent_within);
+            return;
+          }
+          why_[msg.attempt % client_nodes_max] = {};  // its response to the hello replaces earlier reasons
+          attempts_[msg.attempt % client_nodes_max] = msg.attempt;
+          send_hello(msg.handshake, msg.attempt);
+        },
+        [this](const client_wake&) { take_fresh(); },
+        [this](const client_members& msg) { follow(msg); },
+        [this](client_rows& msg) {
+          for (std::size_t node = 0; node < services_.size(); ++node)
+            if (services_[node] && services_[node] == self_->current_sender())
+              for (auto& part : msg.list)
+                streams_.on(node, std::move(part), now());
+          take_fresh();
+        },
+    };
+  }
+
+private:
+  [[nodiscard]] time_point now() const {
+    return std::chrono::duration_cast<time_point>(self_->clock().now().time_since_epoch());
+  }
+
+  template <class Message>
+  void enqueue(const caf::strong_actor_ptr& to, Message&& message) {
+    to->enqueue(self_->ctrl(), caf::make_message_id(), caf::make_message(std::forward<Message>(message)),
+                self_->context());
+  }
+
+  void send_hello(const caf::strong_actor_ptr& to, std::uint64_t attempt) {
+    enqueue(to, client_hello{.cluster = setup_.cluster,
+                             .client = number_,
+                             .attempt = attempt,
+                             .answerer = caf::actor_cast<caf::strong_actor_ptr>(self_),
+                             .principal = setup_.principal,
+                             .version_max = client_versions.newest});
+  }
+
+  /// The attempt is repeated, because the node's configuration or users may change.
+  void refused(const client_refusal& msg) {
+    const auto node = msg.attempt % client_nodes_max;
+    if (setup_.connections != nullptr) {
+      know_why(node, setup_.connections->address_of(node) + " rejected the connection: " + msg.reason);
+      return;
+    }
+    know_why(node, "the local node rejected the connection: " + msg.reason, starts_within);
+    self_->run_delayed(hello_retry, [this, node, attempt = msg.attempt, service = self_->current_sender()] {
+      if (service && attempts_[node] == attempt)
+        send_hello(service, attempt);
+    });
+  }
+
+  void set_connected(std::size_t node, bool connected) const {
+    if (setup_.connections != nullptr)
+      setup_.connections->set_connected(node, connected);
+  }
+
+  void welcome(const client_welcome& msg) {
+    const auto node = msg.attempt % client_nodes_max;
+    if (!msg.service || attempts_[node] != msg.attempt)
+      return;
+    if (services_[node] != msg.service) {
+      self_->monitor(caf::actor_cast<caf::actor>(msg.service));
+      // A restarted node's welcome may overtake the news that its predecessor has exited.
+      if (std::exchange(services_[node], nullptr))
+        forget_connection(node);
+    }
+    // One node under two names, such as "localhost" and 127.0.0.1, is one node.
+    for (std::size_t other = 0; setup_.connections != nullptr && other < services_.size(); ++other) {
+      if (other == node || services_[other] != msg.service)
+        continue;
+      if (other < node) {
+        setup_.connections->set_duplicate(node);
+        return;
+      }
+      services_[other] = nullptr;
+      setup_.connections->set_duplicate(other);
+      forget_connection(other);
+    }
+    services_[node] = msg.service;
+    reached_ = true;
+    inbox_->never_reached = false;
+    core_.connected(node, now());
+    reads_.connected(node, now());
+    streams_.connected(node, now());
+    carry_out();
+    set_connected(node, true);
+  }
+
+  void forget_connection(std::size_t node) {
+    core_.lost(node, now());
+    reads_.lost(node, now());
+    streams_.lost(node, now());
+    carry_out();
+    set_connected(node, false);
+  }
+
+  void follow(const client_members& members) {
+    if (setup_.connections == nullptr || members.epoch < epoch_)
+      return;
+    epoch_ = members.epoch;
+    const auto changes = setup_.connections->set_members(members.addresses);
+    for (std::size_t i = 0; i < changes.added; ++i) {
+      core_.add_node();
+      reads_.add_node();
+      streams_.add_node();
+      why_.emplace_back();
+      services_.emplace_back();
+      attempts_.emplace_back();
+    }
+    for (const auto node : changes.removed)
+      if (std::exchange(services_[node], nullptr))
+        forget_connection(node);
+    carry_out();
+  }
+
+  void know_why(std::size_t node, std::string why, duration holds_after = {}) {
+    // A reason that keeps changing must not postpone the report for ever.
+    auto& known = why_[node];
+    if (known.why.empty() || (known.may_start && holds_after != starts_within))
+      known.from = now() + holds_after;
+    else
+      known.from = std::min(known.from, now() + holds_after);
+    known.may_start = holds_after == starts_within && (known.may_start || known.why.empty());
+    known.why = std::move(why);
+    give_up_if_hopeless();
+  }
+
+  /// The reasons of all nodes if none was ever reached and none may still be starting; otherwise empty.
+  [[nodiscard]] std::string hopeless() const {
+    std::string all;
+    for (const auto& [why, from, may_start] : why_) {
+      if (reached_ || why.empty() || now() < from)
+        return {};
+      all += (all.empty() ? "" : "; ") + why;
+    }
+    return all;
+  }
+
+  void give_up_if_hopeless() {
+    const auto why = hopeless();
+    inbox_->never_reached = !why.empty();
+    if (!why.empty()) {
+      core_.refuse_waiting(errc::no_quorum);
+      reads_.close(errc::no_quorum, payload{why});
+      carry_out();
+    }
+  }
+
+  void tick() {
+    core_.tick(now());
+    reads_.tick(now());
+    streams_.tick(now());
+    if (!reached_)
+      give_up_if_hopeless();
+    carry_out();
+    self_->run_delayed(tick_every, [this] { tick(); });
+  }
+
+  void take_fresh() {
+    carry_out();
+    auto closed = false;
+    for (;;) {
+      // Both lists keep their memory.
+      auto& list = taken_;
+      list.clear();
+      std::vector<client_inbox::stream_request> streams;
+      {
+        const std::lock_guard lock{inbox_->mutex};
+        list.swap(inbox_->requests);
+        streams.swap(inbox_->stream_requests);
+        closed = inbox_->closed;
+      }
+      // A callback may have submitted more.
+      if (list.empty() && streams.empty())
+        break;
+      const auto at = now();
+      for (const auto& s : streams)
+        if (s.begins)
+          streams_.begin(s.owner, *s.begins, at);
+        else if (s.acknowledged)
+          streams_.acknowledge(s.owner, *s.acknowledged);
+        else
+          streams_.stop(s.owner);
+      for (auto& r : list) {
+        token id{callbacks_.size()};
+        if (free_.empty()) {
+          callbacks_.push_back(std::move(r.done));
+        } else {
+          id = free_.back();
+          free_.pop_back();
+          callbacks_[id.value] = std::move(r.done);
+        }
+        if (r.is_query)
+          reads_.submit(id, r.linearizable, std::move(r.body), at + setup_.limits.deadline, at);
+        else
+          core_.submit(id, std::move(r.routing_key), std::move(r.body), at, std::move(r.idempotency));
+      }
+      give_up_if_hopeless();
+      carry_out();
+    }
+    if (closed) {
+      core_.close();
+      reads_.close(errc::shutting_down, {});
+      streams_.close(errc::shutting_down);
+      carry_out();
+      self_->quit();
+    }
+  }
+
+  void carry_out() {
+    auto todo = core_.take();
+    for (auto& c : todo.commands)
+      if (services_[c.node])
+        enqueue(services_[c.node], client_commands{number_, std::move(c.list)});
+    for (auto& w : todo.withdrawals)
+      if (services_[w.node])
+        enqueue(services_[w.node], client_withdraw{number_, std::move(w.ids)});
+    carry_out_streams();
+    auto asked = reads_.take();
+    std::map<std::size_t, client_queries> queries;
+    std::map<std::size_t, std::size_t> bytes;
+    for (auto& a : asked.asks) {
+      auto& to = queries[a.node];
+      if (bytes[a.node] > 0 && bytes[a.node] + a.request.size() > message_bytes_max) {
+        if (services_[a.node])
+          enqueue(services_[a.node], std::exchange(to, {}));
+        bytes[a.node] = 0;
+      }
+      bytes[a.node] += a.request.size();
+      to.client = number_;
+      const auto left = std::chrono::duration_cast<milliseconds>(a.timeout).count();
+      to.list.push_back({a.id, a.linearizable, std::move(a.request),
+                         static_cast<std::uint64_t>(std::max<std::int64_t>(left, 1))});
+    }
+    for (auto& [node, list] : queries)
+      if (services_[node])
+        enqueue(services_[node], std::move(list));
+    for (auto& r : todo.results)
+      respond(r.id, {r.code, std::move(r.body), std::move(r.shown), r.shown_before});
+    for (auto& r : asked.results) {
+      {
+        const std::lock_guard lock{inbox_->mutex};
+        --inbox_->open_queries;
+      }
+      respond(r.id, {.code = r.code, .body = std::move(r.body), .responder = r.responder});
+    }
+  }
+
+  void carry_out_streams() {
+    auto todo = streams_.take();
+    for (const auto& o : todo.orders)
+      if (services_[o.node])
+        enqueue(services_[o.node],
+                client_follow{number_, o.id, static_cast<client_follow::step>(o.what), o.wanted.service,
+                              o.wanted.from, o.wanted.only_new, o.credits});
+    for (auto& refusal : todo.stalls) {
+      if (refusal.empty())
+        refusal = reached_ || hopeless().empty() ? "no node responds" : hopeless();
+      setup_.warn("a watch is interrupted and keeps trying: " + refusal);
+    }
+    for (auto& part : todo.parts) {
+      std::shared_ptr<client_inbox::stream_receiver> to;
+      {
+        const std::lock_guard lock{inbox_->mutex};
+        const auto found = inbox_->receivers.find(part.id);
+        if (found == inbox_->receivers.end())
+          continue;
+        to = found->second;
+      }
+      if (part.code != errc::ok && part.why.empty())
+        part.why = payload{default_error_message(part.code)};
+      {
+        const std::lock_guard lock{to->mutex};
+        if (!to->cancelled)
+          to->receive(part);
+      }
+      // Erased last, so that a concurrent `unfollow` waits for the callback.
+      if (part.code != errc::ok) {
+        const std::lock_guard lock{inbox_->mutex};
+        inbox_->receivers.erase(part.id);
+      }
+    }
+  }
+
+  void respond(token id, backend::response response) {
+    const auto done = std::exchange(callbacks_[id.value], nullptr);
+    free_.push_back(id);
+    if (response.code != errc::ok && response.body.empty()) {
+      const auto why = hopeless();
+      response.body = payload{why.empty() ? default_error_message(response.code) : why};
+    }
+    done(response);
+  }
+
+  answerer_actor::pointer self_;
+  std::shared_ptr<client_inbox> inbox_;
+  client_actor_setup setup_;
+  std::uint64_t number_;  ///< identifies this client to the nodes
+  client_core core_;
+  client_reads reads_;
+  client_streams streams_;
+  struct reason {
+    std::string why;
+    time_point from{};       ///< ignored until then, because the node may be starting
+    bool may_start = false;  ///< its port has only been closed so far
+  };
+  std::vector<reason> why_;  ///< why each node does not serve this client, if known
+  std::uint64_t epoch_ = 0;  ///< of the members that are followed
+  bool reached_ = false;     ///< some node has served us
+  std::vector<caf::strong_actor_ptr> services_;
+  std::vector<std::uint64_t> attempts_;
+  std::vector<client::callback> callbacks_;  ///< by token
+  std::vector<token> free_;
+  std::vector<backend::request> taken_;  ///< from the inbox
+};
+
+}  // namespace
+
+caf::strong_actor_ptr spawn_client_actor(caf::actor_system& system, std::shared_ptr<client_inbox> inbox,
+                                         client_actor_setup setup) {
+  using impl = answerer_actor::stateful_impl<client_actor>;
+  auto* loop = setup.loop;
+  return caf::actor_cast<caf::strong_actor_ptr>(
+      loop != nullptr ? system.spawn<io_bound<impl>>(loop, std::move(inbox), std::move(setup))
+                      : system.spawn<impl>(std::move(inbox), std::move(setup)));
+}
+
+std::uint64_t random_seed() {
+  std::random_device device;
+  return (std::uint64_t{device()} << 32) | device();
+}
+
+}  // namespace quorate
