@@ -4,7 +4,7 @@
 # no edit here. A line that names no folder names a file pair. What they use of others' libraries stands below.
 set(external_actors protobuf::libprotobuf)
 set(external_actors_shell CAF::core Threads::Threads)
-set(external_runtime_replicated_codec CAF::core protobuf::libprotobuf)
+set(external_runtime_replicated_codec CAF::core protobuf::libprotobuf nlohmann_json::nlohmann_json)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
 set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 # Debian has no CMake files for it; its headers and the library are where the compiler looks.

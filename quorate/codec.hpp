@@ -8,7 +8,7 @@
 // - Basic types: bool, integers, float, double, std::string, and standard containers of these and of structs.
 //
 // The encoding depends neither on CAF type IDs nor on the platform. Do not use std::unordered_set, whose
-// order differs between processes. docs/actors.md describes how types may change.
+// order differs between processes.
 #pragma once
 
 #include "runtime/replicated/codec/value_codec.hpp"
@@ -57,7 +57,7 @@ template <class T>
 /// 100 levels, and a container cannot have more elements than the input has bytes.
 template <class T>
 [[nodiscard]] std::optional<T> decode_value(std::string_view bytes) {
-  std::optional<T> value{T{}};
+  std::optional<T> value{std::in_place};
   auto decoded = false;
   if constexpr (detail::protobuf_message<T>)
     decoded = detail::decode_protobuf(bytes, *value);

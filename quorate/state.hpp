@@ -46,7 +46,7 @@ public:
 
   [[nodiscard]] std::optional<Value> get(const Key& key) const {
     const auto bytes = rows_.get(encoded(key));
-    return bytes ? std::optional<Value>{decoded(*bytes)} : std::nullopt;
+    return bytes ? std::optional<Value>{std::in_place, decoded(*bytes)} : std::nullopt;
   }
   [[nodiscard]] Value get_or(const Key& key, Value fallback = {}) const {
     return get(key).value_or(std::move(fallback));

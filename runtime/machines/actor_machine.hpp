@@ -2,8 +2,10 @@
 // The state machine of a cluster with replicated actors.
 #pragma once
 
+#include "runtime/machines/machines.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -16,5 +18,14 @@ inline constexpr std::string_view actor_machine_name = "services";
 /// local_options::make_machine or to node_of_spec. The actors are not registered anywhere else.
 /// \pre check_actors(actors) succeeds
 [[nodiscard]] machine_factory actor_machine(std::vector<replicated_actor> actors);
+/// The same with custom services.
+[[nodiscard]] machine_factory actor_machine(std::vector<replicated_actor> actors,
+                                            std::vector<service_row> custom);
+
+/// Returns the actors of a machine that `actor_machine` made, and none for any other.
+[[nodiscard]] std::span<const replicated_actor> actors_of(const state_machine& machine);
+
+/// Gives the built-in machine "services" these actors. Only for `run_process`, which owns its process.
+[[nodiscard]] status set_process_actors(std::vector<replicated_actor> actors);
 
 }  // namespace quorate

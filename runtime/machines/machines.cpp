@@ -3,12 +3,13 @@
 
 #include "actors/rows.hpp"
 #include "actors/wording.hpp"
+#include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
-#include "runtime/machines/services.hpp"
 
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -26,11 +27,16 @@ std::vector<service_row>& all_services() {
   return rows;
 }
 
+std::vector<replicated_actor>& process_actors() {
+  static std::vector<replicated_actor> actors;
+  return actors;
+}
+
 std::unique_ptr<state_machine> make_services() {
-  services::list list;
-  for (const auto& row : all_services())
-    list.emplace(row.id, row.make());
-  return std::make_unique<services>(std::move(list));
+  std::vector<service_row> custom;
+  std::ranges::copy_if(all_services(), std::back_inserter(custom),
+                       [](const service_row& row) { return row.id >= own_services_from; });
+  return actor_machine(process_actors(), std::move(custom))();
 }
 
 std::vector<machine_row>& all() {
@@ -75,6 +81,13 @@ status add_service(service_row own) {
   static std::deque<std::string> names;
   names.push_back(founded_machine(several));
   return add_machine({names.back(), "the services that the cluster was bootstrapped with", make_services});
+}
+
+status set_process_actors(std::vector<replicated_actor> actors) {
+  if (auto failed = check_actors(actors))
+    return failed;
+  process_actors() = std::move(actors);
+  return std::nullopt;
 }
 
 std::string founded_machine(std::string_view name) {

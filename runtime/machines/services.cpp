@@ -293,6 +293,10 @@ struct owned_part final : part_of<store_view> {
 
 }  // namespace
 
+std::unique_ptr<machine_state> state_of_service(machine_state& whole, service_id id) {
+  return std::make_unique<service_state>(id, whole);
+}
+
 std::shared_ptr<const store_view> view_of_service(std::shared_ptr<const store_view> whole, service_id id) {
   return std::make_shared<owned_part>(id, std::move(whole));
 }

@@ -64,5 +64,7 @@ private:
 /// What one service has of such a machine's state.
 [[nodiscard]] std::shared_ptr<const store_view> view_of_service(std::shared_ptr<const store_view> whole,
                                                                 service_id id);
+/// The same for writing. `whole` must outlive the result.
+[[nodiscard]] std::unique_ptr<machine_state> state_of_service(machine_state& whole, service_id id);
 
 }  // namespace quorate

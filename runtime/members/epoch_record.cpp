@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/member_features.hpp"
 
 #include <algorithm>
 #include <set>
@@ -60,7 +61,8 @@ std::string cannot_run(const wire::Member& node, const wire::Change& change) {
   if (node.level() != 0 && node.level() < change.level())
     return node.name() + " speaks level " + std::to_string(node.level()) + " at the most: update it first";
   const auto& known = node.protocols();
-  if (!known.empty() && std::ranges::find(known, change.protocol()) == known.end())
+  if (!std::ranges::all_of(known, is_feature_entry) &&
+      std::ranges::find(known, change.protocol()) == known.end())
     return node.name() + " runs a program that does not know " + quoted(change.protocol()) +
            ": update it first";
   return {};

@@ -6,6 +6,7 @@
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/member_features.hpp"
 
 #include <algorithm>
 #include <array>
@@ -373,6 +374,7 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
     return;
   disks_[*from] = disk_id{msg.disk()};
   levels_[*from] = founding_level(msg.founding());
+  features_[*from] = features_of(msg.founding().members(0));
   if (msg.phase() == wire::Hello::CONFIRMED)
     confirmed_[*from] = bytes_of(msg.founding());
   confirm_when_complete(o);
@@ -387,6 +389,10 @@ void founding::confirm_when_complete(out& o) {
   auto list = setup_.spec;
   for (const auto& [node, level] : levels_)
     set_founding_level(list, std::min(founding_level(list), level));
+  auto common = features_of(list.members(0));
+  for (const auto& [node, features] : features_)
+    common = common_features(common, features);
+  set_feature_entries(list, feature_entries(common));
   for (auto& m : *list.mutable_members())
     m.set_disk(disks_.at(node_id{m.id()}).value);
   for (const auto& [node, theirs] : confirmed_)
@@ -445,8 +451,10 @@ void founding::save(out& o) {
 
 void founding::announce(out& o) {
   founded msg;
-  for (const auto& m : list_.members())
+  for (const auto& m : list_.members()) {
     msg.members.push_back({node_id{m.id()}, m.name(), disk_id{m.disk()}});
+    msg.members.back().protocols = feature_entries(features_of(m));
+  }
   // Messages of a cluster of the same name that was founded otherwise must not count.
   msg.cluster = hash_bytes(cluster_hash(list_.cluster()), bytes_of(list_));
   msg.protocol = list_.protocol();

@@ -5,6 +5,7 @@
 #include "actors/messages.pb.h"
 #include "actors/origin.hpp"
 #include "actors/outbox.hpp"
+#include "actors/program_features.hpp"
 #include "actors/role.hpp"
 #include "actors/traffic.hpp"
 #include "runtime/messages/local_messages.hpp"
@@ -111,6 +112,7 @@ private:
   std::map<std::string, std::string> addresses_;  ///< of the last start
   std::map<node_id, disk_id> disks_;
   std::map<node_id, std::uint32_t> levels_;   ///< the feature level in each member's latest hello
+  std::map<node_id, feature_set> features_;   ///< the program features in each member's latest hello
   std::map<node_id, std::string> confirmed_;  ///< the lists that others stand by, serialized
   std::map<node_id, disk_id> strangers_;      ///< disks that are no member's and have been warned of
   std::map<node_id, std::string> told_;       ///< why there is no cluster yet, by who gave the reason

@@ -4,12 +4,14 @@
 #include "actors/ensure.hpp"
 #include "actors/role_host.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/member_features.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/timekeeper.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace quorate {
@@ -42,6 +44,7 @@ void group::start(node_identity& who) {
               node_.http};
     r.seat.level = node_.level;
     r.seat.protocols = node_.protocols;
+    std::ranges::move(feature_entries(*machine), std::back_inserter(r.seat.protocols));
   }
   r.protocol = node_.ordering->name;
   r.options = setup_.options;

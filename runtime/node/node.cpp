@@ -5,6 +5,7 @@
 #include "actors/role_host.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/members/member_features.hpp"
 #include "runtime/members/membership.hpp"
 
 #include <utility>
@@ -40,6 +41,8 @@ void node::start() {
   f.spec.set_machine(setup_.machine);
   f.spec.set_users(setup_.users);
   set_founding_level(f.spec, setup_.level);
+  if (setup_.make_machine)
+    set_feature_entries(f.spec, feature_entries(*setup_.make_machine()));
   f.unfounded = setup_.unfounded;
   f.addresses = setup_.addresses;
   f.self = setup_.self;

@@ -3,10 +3,12 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
+#include "actors/fatal_storage_error.hpp"
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "runtime/access/change_identity.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/store_keys.hpp"
 
@@ -22,6 +24,23 @@ namespace {
 /// What a repeated command hears, of which the first answer was lost.
 constexpr std::string_view thrown_earlier =
     "the state machine has refused it by an exception, whose text was in the first answer";
+
+/// Enables the program features that all members have. Stops a node that lacks one, which may be an observer or
+/// a member that went back to an older program.
+void enable_common_features(const state_machine& machine, const wire::Epoch& record, const store_view& below,
+                            store_batch& writes) {
+  const auto* hooks = program_features::of(machine);
+  if (hooks == nullptr || record.level() < program_features_level)
+    return;
+  const auto common = common_features(record);
+  if (common.empty())
+    return;
+  batch_state state{&below};
+  hooks->enable(common, state);
+  if (const auto missing = hooks->check_enabled(state))
+    fatal_storage_error(missing->message);
+  state.keep(writes, store_keys::machine);
+}
 
 }  // namespace
 
@@ -58,6 +77,9 @@ status executor::load() {
   if (const auto saved = store_.get(store_keys::epoch); saved && !record_.ParseFromString(*saved))
     return failure{errc::corrupt, "the epoch record in the store cannot be read"};
   ++record_version_;
+  if (const auto* hooks = program_features::of(machine_))
+    if (auto missing = hooks->check_enabled(machine_view{store_}))
+      return missing;
   auto rules = access_rules::load(store_, record_.users());
   if (auto* failed = std::get_if<failure>(&rules))
     return std::move(*failed);
@@ -144,6 +166,10 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   if (c.kind == command_kind::open_session)
     // An edge's own has no sender: whoever sends through it is judged each time.
     return c.who.direct ? access_->refuse(c.who, {}) : std::nullopt;
+  // Members of an older release reject such a command without checking permissions, and the outcomes must agree.
+  if (record_.level() < program_features_level)
+    if (const auto* hooks = program_features::of(machine_); hooks != nullptr && hooks->uses_features(c))
+      return access_->refuse(c.who, {});
   return access_->refuse(c.who, needs_of_command(machine_, c));
 }
 
@@ -151,6 +177,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   const auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
   const auto index = point_.next;
+  const auto record_version_before = record_version_;
 
   store_batch writes;
   // From the first batch on it is in every snapshot.
@@ -312,6 +339,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     if ((*commands)[i].who.direct && !(*commands)[i].who.name.empty())
       results[i].only_for = (*commands)[i].who.name;
   sessions_.save(index, writes);
+  if (index == log_index{0} || record_version_ != record_version_before)
+    enable_common_features(machine_, record_, below, writes);
 
   auto hash = hash_bytes(point_.state_hash, body);
   for (const auto& op : std::span{writes.ops()}.subspan(unhashed))

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -23,7 +24,8 @@ namespace limits {
 inline constexpr std::size_t actor_name_bytes_max = 64;
 inline constexpr std::size_t message_name_bytes_max = 255;
 inline constexpr std::size_t actor_key_bytes_max = 4000;  ///< the key of a message, or of a map entry
-inline constexpr std::size_t actor_messages_max = 1024;   ///< message types of all actors of a program
+/// Of the names of all actors and "ACTOR/MESSAGE" pairs of a program, which members advertise to each other.
+inline constexpr std::size_t actor_names_bytes_max = std::size_t{16} * 1024;
 
 }  // namespace limits
 
@@ -67,6 +69,10 @@ struct replicated_actor {
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;
 };
+
+/// Returns null if there is no actor of this name.
+[[nodiscard]] const replicated_actor* find_actor(std::span<const replicated_actor> actors,
+                                                 std::string_view name);
 
 /// Fails with bad_config if a name is invalid or used twice, or a limit is exceeded.
 [[nodiscard]] status check_actors(const std::vector<replicated_actor>& actors);

@@ -21,8 +21,6 @@ struct actor_envelope {
   std::string_view message_name;
   std::optional<std::string_view> key;
   std::string_view message;
-  /// Asks for the response to start with the name of its type and a zero byte.
-  bool named_response = false;
 };
 
 /// A request that is ready for `client::submit`, `client::query` or a `client_request`.
@@ -30,9 +28,9 @@ struct actor_envelope {
 /// The reply's code is one of these, or an error of the cluster such as no_quorum or forbidden:
 /// - ok: the body is the encoded response;
 /// - precondition_failed: the handler threw a `rejection`, and the body is its text;
-/// - invalid_command: a malformed message, an unknown actor or message type, or another exception;
-/// - not_spoken: only some members' programs handle the message type.
-/// With the last three, the state is unchanged.
+/// - invalid_command: a malformed message, a message type that is unknown or that not every member's program has
+///   yet, or another exception.
+/// With the last two, the state is unchanged.
 struct actor_request {
   bool is_query = false;
   std::string key;  ///< the routing key: "ACTOR/KEY", or "ACTOR/" for a message without a key

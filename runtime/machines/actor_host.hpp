@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The service that runs a program's replicated actors.
+#pragma once
+
+#include "actors/program_features.hpp"
+#include "runtime/replicated/actor_definition.hpp"
+#include "runtime/replicated/actor_request.hpp"
+
+#include <memory>
+#include <span>
+#include <vector>
+
+namespace quorate {
+
+/// Dispatches requests by actor and message name.
+///
+/// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR" with
+/// the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1 otherwise.
+/// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and the
+/// state, never on this program's actors.
+class actor_host final : public state_machine, public program_features {
+public:
+  using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
+
+  explicit actor_host(actor_list actors) : actors_(std::move(actors)) {}
+
+  [[nodiscard]] std::span<const replicated_actor> actors() const { return *actors_; }
+  /// Whether the cluster executes this command type. `rows` is the state of this service.
+  [[nodiscard]] static bool is_enabled(const store_view& rows, std::string_view actor,
+                                       std::string_view message);
+  /// Returns the value of state::version, or nothing if the actor is not enabled.
+  [[nodiscard]] static std::optional<std::uint32_t> enabled_version(const store_view& rows,
+                                                                    std::string_view actor);
+
+  [[nodiscard]] std::string_view name() const override { return "actors"; }
+  void apply(log_index index, std::span<const command_view> commands, machine_state& state,
+             std::vector<machine_answer>& answers) override;
+  [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+  [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
+  [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
+
+  [[nodiscard]] feature_set features() const override;
+  void enable(const feature_set& common, machine_state& state) const override;
+  [[nodiscard]] status check_enabled(const store_view& state) const override;
+  [[nodiscard]] bool uses_features(const command_view&) const override { return true; }
+
+private:
+  actor_list actors_;
+};
+
+}  // namespace quorate

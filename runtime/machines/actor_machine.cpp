@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/machines/actor_machine.hpp"
+
+#include "actors/ensure.hpp"
+#include "runtime/machines/actor_host.hpp"
+#include "runtime/machines/append_log.hpp"
+#include "runtime/machines/kv/key_value.hpp"
+#include "runtime/machines/services.hpp"
+
+namespace quorate {
+
+namespace {
+
+/// Services of which one is an actor_host, whose program features this forwards.
+class services_with_actors final : public services, public program_features {
+public:
+  services_with_actors(list machines, const actor_host& host) : services(std::move(machines)), host_(host) {}
+
+  [[nodiscard]] const actor_host& host() const { return host_; }
+
+  [[nodiscard]] feature_set features() const override { return host_.features(); }
+  void enable(const feature_set& common, machine_state& state) const override {
+    host_.enable(common, *state_of_service(state, actor_service));
+  }
+  [[nodiscard]] status check_enabled(const store_view& state) const override {
+    const std::shared_ptr<const store_view> borrowed{std::shared_ptr<void>{}, &state};
+    return host_.check_enabled(*view_of_service(borrowed, actor_service));
+  }
+  [[nodiscard]] bool uses_features(const command_view& command) const override {
+    return command.body.starts_with(static_cast<char>(actor_service));
+  }
+
+private:
+  const actor_host& host_;
+};
+
+}  // namespace
+
+machine_factory actor_machine(std::vector<replicated_actor> actors) {
+  return actor_machine(std::move(actors), {});
+}
+
+machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<service_row> custom) {
+  const auto wrong = check_actors(actors);
+  ENSURE(!wrong, wrong->message);
+  return [shared = std::make_shared<const std::vector<replicated_actor>>(std::move(actors)),
+          custom = std::move(custom)] {
+    services::list machines;
+    machines.emplace(append_log_service, std::make_unique<append_log>());
+    machines.emplace(key_value_service, std::make_unique<key_value>());
+    for (const auto& row : custom)
+      machines.emplace(row.id, row.make());
+    auto host = std::make_unique<actor_host>(shared);
+    const auto& hosted = *host;
+    machines[actor_service] = std::move(host);
+    return std::make_unique<services_with_actors>(std::move(machines), hosted);
+  };
+}
+
+std::span<const replicated_actor> actors_of(const state_machine& machine) {
+  const auto* hosting = dynamic_cast<const services_with_actors*>(&machine);
+  return hosting == nullptr ? std::span<const replicated_actor>{} : hosting->host().actors();
+}
+
+}  // namespace quorate

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replicated/actor_request.hpp"
+
+#include "actors/bytes.hpp"
+#include "runtime/replicated/actor_definition.hpp"
+
+namespace quorate {
+
+namespace {
+
+constexpr std::uint8_t has_key_flag = 1;
+
+}  // namespace
+
+actor_request make_actor_request(const actor_envelope& envelope, bool is_query) {
+  const auto key = envelope.key.value_or("");
+  std::string bytes(1, static_cast<char>(actor_service));
+  if (envelope.actor.size() > limits::actor_name_bytes_max ||
+      envelope.message_name.size() > limits::message_name_bytes_max ||
+      key.size() > limits::actor_key_bytes_max)
+    return {is_query, {}, payload{std::move(bytes)}};
+  bytes.reserve(6 + envelope.actor.size() + envelope.message_name.size() + key.size() +
+                envelope.message.size());
+  put_little(bytes, envelope.key ? has_key_flag : std::uint8_t{0});
+  for (const auto name : {envelope.actor, envelope.message_name}) {
+    put_little(bytes, static_cast<std::uint8_t>(name.size()));
+    bytes += name;
+  }
+  if (envelope.key) {
+    put_little(bytes, static_cast<std::uint16_t>(key.size()));
+    bytes += key;
+  }
+  bytes += envelope.message;
+  return {is_query, qualified_key(envelope), payload{std::move(bytes)}};
+}
+
+std::optional<actor_envelope> parse_envelope(std::string_view bytes) {
+  byte_reader in{bytes};
+  actor_envelope envelope;
+  const auto flags = in.little<std::uint8_t>();
+  envelope.actor = in.take(in.little<std::uint8_t>());
+  envelope.message_name = in.take(in.little<std::uint8_t>());
+  if (flags == has_key_flag)
+    envelope.key = in.take(in.little<std::uint16_t>());
+  envelope.message = in.take(in.left());
+  if (!in.ok() || flags > has_key_flag || envelope.key.value_or("").size() > limits::actor_key_bytes_max)
+    return std::nullopt;
+  return envelope;
+}
+
+std::string qualified_key(const actor_envelope& envelope) {
+  return std::string{envelope.actor}.append("/").append(envelope.key.value_or(""));
+}
+
+}  // namespace quorate

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replicated/codec/json_codec.hpp"
+
+#include "runtime/replicated/codec/value_codec.hpp"
+
+#include <google/protobuf/message.h>
+#include <google/protobuf/util/json_util.h>
+#include <nlohmann/json.hpp>
+
+#include <memory>
+#include <stdexcept>
+
+namespace quorate {
+
+namespace {
+
+template <class T>
+std::optional<std::string> basic_to_json(std::string_view bytes) {
+  T value{};
+  if (!detail::decode_inspected(
+          bytes, [](caf::deserializer& in, void* to) { return in.value(*static_cast<T*>(to)); }, &value))
+    return std::nullopt;
+  return nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+std::optional<std::string> protobuf_to_json(const std::string& type_name, std::string_view bytes) {
+  namespace pb = google::protobuf;
+  const auto* type = pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type_name);
+  if (type == nullptr)
+    return std::nullopt;
+  const std::unique_ptr<pb::Message> message{
+      pb::MessageFactory::generated_factory()->GetPrototype(type)->New()};
+  pb::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  if (!detail::decode_protobuf(bytes, *message) ||
+      !pb::util::MessageToJsonString(*message, &json, options).ok())
+    return std::nullopt;
+  return json;
+}
+
+}  // namespace
+
+std::string message_from_json(const google::protobuf::Message& prototype, std::string_view json) {
+  const std::unique_ptr<google::protobuf::Message> message{prototype.New()};
+  const auto parsed = google::protobuf::util::JsonStringToMessage(std::string{json}, message.get());
+  if (!parsed.ok())
+    throw std::invalid_argument{std::string{parsed.message()}};
+  return detail::encode_protobuf(*message);
+}
+
+bool has_json_form(std::string_view response_name) {
+  return response_name != "struct";
+}
+
+std::optional<std::string> response_to_json(const std::string& response_name, std::string_view bytes) {
+  if (response_name == "void")
+    return "{}";
+  if (response_name == "bool")
+    return basic_to_json<bool>(bytes);
+  if (response_name == "int64")
+    return basic_to_json<std::int64_t>(bytes);
+  if (response_name == "uint64")
+    return basic_to_json<std::uint64_t>(bytes);
+  if (response_name == "double")
+    return basic_to_json<double>(bytes);
+  if (response_name == "string")
+    return basic_to_json<std::string>(bytes);
+  return protobuf_to_json(response_name, bytes);
+}
+
+}  // namespace quorate

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Converts the messages and responses of replicated actors from and to JSON.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace google::protobuf {
+class Message;
+}
+
+namespace quorate {
+
+/// Returns the encoded message for JSON in Protobuf's mapping. Throws std::invalid_argument with the reason, for
+/// example an unknown field.
+[[nodiscard]] std::string message_from_json(const google::protobuf::Message& prototype,
+                                            std::string_view json);
+
+/// Whether responses with this message_handler::response_name have a JSON form.
+[[nodiscard]] bool has_json_form(std::string_view response_name);
+
+/// Returns the JSON for an encoded response, or nothing if it is malformed. A Protobuf message has the field
+/// names of its .proto file and includes default values. void is an empty object.
+[[nodiscard]] std::optional<std::string> response_to_json(const std::string& response_name,
+                                                          std::string_view bytes);
+
+}  // namespace quorate

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replicated/collection.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/replicated/ordered_keys.hpp"
+
+#include <algorithm>
+
+namespace quorate::detail {
+
+namespace {
+
+/// The lowest key above all that start with `prefix`, which begins with an actor's name.
+std::string after_all_with(std::string prefix) {
+  prefix.erase(prefix.find_last_not_of('\xff') + 1);
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
+/// A key below the row `key` and not below any earlier row. This needs no padding because no encoded key is a
+/// prefix of another.
+std::string just_before(std::string key) {
+  if (key.back() == '\0')
+    key.pop_back();
+  else
+    key.back() = static_cast<char>(key.back() - 1);
+  return key;
+}
+
+}  // namespace
+
+collection::collection(const handler_call& call, kind what, std::string_view name)
+    : call_(&call), prefix_(call.actor) {
+  prefix_.push_back('\0');
+  prefix_.push_back(static_cast<char>(what));
+  append_key_string(prefix_, name);
+}
+
+std::string collection::row(std::string_view key) const {
+  std::string full;
+  full.reserve(prefix_.size() + key.size());
+  return std::move(full.append(prefix_).append(key));
+}
+
+std::optional<std::string> collection::get(std::string_view key) const {
+  return call_->rows.get(row(key));
+}
+
+collection::entries collection::scan(std::string_view prefix, std::string_view from,
+                                     const std::optional<std::string>& to, std::size_t limit,
+                                     bool reverse) const {
+  const auto begin = row(std::max(prefix, from));
+  auto end = after_all_with(row(prefix));
+  if (to)
+    end = std::min(end, row(*to));
+  entries found;
+  if (limit == 0 || begin >= end)
+    return found;
+  if (!reverse) {
+    call_->rows.scan(begin, end, [&](std::string_view key, std::string_view value) {
+      found.emplace_back(key.substr(prefix_.size()), value);
+      return found.size() < limit;
+    });
+    return found;
+  }
+  for (auto upto = end; found.size() < limit && upto >= begin;) {
+    auto last = call_->rows.last(begin, upto);
+    if (!last)
+      break;
+    if (last->first != end)
+      found.emplace_back(last->first.substr(prefix_.size()), std::move(last->second));
+    upto = just_before(std::move(last->first));
+  }
+  return found;
+}
+
+void collection::put(std::string_view key, std::string value) const {
+  if (key.size() > limits::actor_key_bytes_max)
+    throw rejection{"A map key has " + std::to_string(key.size()) + " bytes, and the limit is " +
+                    std::to_string(limits::actor_key_bytes_max) + "."};
+  call_->writable->put(row(key), std::move(value));
+}
+
+void collection::erase(std::string_view key) const {
+  call_->writable->erase(row(key));
+}
+
+void collection::erase_range(std::string_view from, const std::optional<std::string>& to) const {
+  if (!to || from < *to)
+    call_->writable->erase_range(row(from), to ? row(*to) : after_all_with(prefix_));
+}
+
+void collection::throw_wrong_type() const {
+  auto name = std::string_view{prefix_}.substr(call_->actor.size() + 2);
+  throw std::runtime_error{"the data in " + quoted(take_key_string(name)) + " of the actor " +
+                           quoted(call_->actor) + " does not have the requested type"};
+}
+
+}  // namespace quorate::detail
