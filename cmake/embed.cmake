@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Run as a script: writes OUT, a C++ file that holds the console's files in FOLDER and its libraries in LIBRARIES
-# (runtime/console_files.hpp). Without the libraries it holds only a page that says so.
+# (runtime/server/console_files.hpp). Without the libraries it holds only a page that says so.
 if(EXISTS "${LIBRARIES}/preact-htm.js")
   file(GLOB files "${FOLDER}/*" "${LIBRARIES}/*")
   list(FILTER files EXCLUDE REGEX "/(missing\\.html|package(-lock)?\\.json|node_modules)$")
@@ -32,7 +32,7 @@ foreach(file IN LISTS files)
   string(REGEX REPLACE "([0-9a-f][0-9a-f])" "\\\\x\\1" bytes "${bytes}")
   string(APPEND rows "    {\"${name}\", {std::string_view{\"${bytes}\", ${size}}, \"${type}\"}},\n")
 endforeach()
-file(WRITE "${OUT}" "#include \"runtime/console_files.hpp\"
+file(WRITE "${OUT}" "#include \"runtime/server/console_files.hpp\"
 
 #include <utility>
 

@@ -19,6 +19,7 @@ set(external_runtime_edges_http Boost::headers Threads::Threads)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
+set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
 set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto)
 
@@ -131,13 +132,13 @@ file(GLOB console_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/console
 # Libraries copied from another machine may be older than the output, so a changed list also triggers the command.
 set(console_list "${PROJECT_BINARY_DIR}/console_files.txt")
 file(CONFIGURE OUTPUT "${console_list}" CONTENT "@console_files@" @ONLY)
-set(console_source "${PROJECT_BINARY_DIR}/generated/runtime/console_files.cpp")
+set(console_source "${PROJECT_BINARY_DIR}/generated/runtime/server/console_files.cpp")
 add_custom_command(OUTPUT "${console_source}"
   COMMAND "${CMAKE_COMMAND}" "-DFOLDER=${PROJECT_SOURCE_DIR}/runtime/console" "-DOUT=${console_source}"
     "-DLIBRARIES=${console_libraries}" -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
   DEPENDS ${console_files} "${console_list}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake")
 set_source_files_properties("${console_source}" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_sources(quorate_program PRIVATE "${console_source}")
+target_sources(quorate_runtime_server PRIVATE "${console_source}")
 
 # A role and the actor that it becomes need each other, where the program is linked: the object behind `any_role` names
 # its spawner (actors/role_host.hpp), and the spawner makes the role's actor. Of two libraries that need each other CMake
@@ -152,6 +153,9 @@ foreach(row IN LISTS rows)
     add_dependencies(quorate_${name}_shell quorate_generated)
   endif()
 endforeach()
+
+# The name that this library had in earlier releases.
+quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
 
 # Everything that a node is run with.
 quorate_library(runtime LINK ${quorate_parts_of_runtime})

@@ -3,8 +3,8 @@
 
 #include "actors/wording.hpp"
 #include "runtime/http_client/address.hpp"
+#include "runtime/server/version_report.hpp"
 #include "runtime/sockets/ip_address.hpp"
-#include "runtime/version_report.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>

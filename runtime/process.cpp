@@ -2,35 +2,28 @@
 #include "runtime/process.hpp"
 
 #include "actors/fatal_storage_error.hpp"
-#include "actors/rows.hpp"
-#include "balancers/registry.hpp"
-#include "protocols/registry.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/library_output.hpp"
-#include "runtime/log/logging.hpp"
-#include "runtime/machines/machines.hpp"
+#include "runtime/log/node_logger.hpp"
 #include "runtime/machines/plain_map.hpp"
-#include "runtime/members/founding.hpp"
-#include "runtime/messages/shell/register_messages.hpp"
-#include "runtime/offline.hpp"
-#include "runtime/replica/state_restore.hpp"
-#include "runtime/running_node.hpp"
-#include "runtime/self_restart.hpp"
-#include "runtime/sockets/ip_address.hpp"
-#include "runtime/supervisor.hpp"
-#include "sync/registry.hpp"
+#include "runtime/recovery/offline.hpp"
+#include "runtime/server/file_budget.hpp"
+#include "runtime/server/running_node.hpp"
+#include "runtime/storage/file_owner.hpp"
+#include "runtime/supervision/self_restart.hpp"
+#include "runtime/supervision/supervisor.hpp"
 
 #include <google/protobuf/stubs/logging.h>
 
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <mutex>
 
 namespace quorate {
 
@@ -38,16 +31,55 @@ namespace {
 
 constexpr unsigned stop_within_seconds = 5;
 constexpr std::chrono::milliseconds log_written_within{500};
+/// Restarts in a row that may end without verification finding anything.
+constexpr unsigned futile_restarts_max = 3;
+
+/// The value of `self_restarts` when the state was last found damaged.
+std::atomic<unsigned> confirmed_at_restart = 0;
 
 int fail(const failure& f) {
   say_last(f.message, line_form::of_program);
   return static_cast<int>(f.code == errc::bad_config ? exit_code::bad_config : exit_code::could_not_start);
 }
 
-/// Waits until somebody asks for the end, or `again` for a new start; returns how. \pre begin_process has blocked these
+/// Sleeps for `time`. Returns false at once on SIGTERM or SIGINT.
+bool sleep_unless_stopped(duration time) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time);
+  const timespec limit{seconds.count(), std::chrono::nanoseconds{time - seconds}.count()};
+  return sigtimedwait(&signals, nullptr, &limit) < 0;
+}
+
+/// The failed read has no result, and its thread cannot go on. Only a new process is sure to use nothing of this state.
+[[noreturn]] void restart_after_damage(const std::string& why, bool stopping) {
+  // Never released: other threads that meet the damage wait here for the restart.
+  static std::mutex first;
+  first.lock();
+  if (self_restarts() - confirmed_at_restart < futile_restarts_max) {
+    log(severity::warning, "storage", why + "; restarting to verify the state's files");
+    flush_logging(log_written_within);
+    if (!stopping)
+      restart_process();
+  }
+  end_process(why, "; check the disk. If this recurs and the cluster has other members, delete the directory "
+                   "'state' and start the node: it restores the state from its peers");
+}
+
+node_hooks process_hooks(const std::atomic<bool>& stopping) {
+  return {.log = process_logger(),
+          .fatal = [](const std::string& why) { end_process(why); },
+          .damaged = [&stopping](const std::string& why) { restart_after_damage(why, stopping); },
+          .repairing = [] { confirmed_at_restart = self_restarts(); },
+          .restart = [] { ::kill(::getpid(), SIGUSR2); },
+          .wait = sleep_unless_stopped};
+}
+
+/// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. \pre begin_process has blocked these
 /// signals
-int await_stop(running_node& running) {
-  const auto& again = running.again;
+int await_stop(running_node& node) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const auto signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
@@ -55,12 +87,14 @@ int await_stop(running_node& running) {
   for (;;) {
     int signal = 0;
     sigwait(&signals, &signal);
-    if (signal == SIGTERM || signal == SIGINT || again)
+    if (signal == SIGTERM || signal == SIGINT)
       return signal;
+    if (!node.restart_reason().empty())
+      return SIGUSR2;
     if (signal == SIGUSR2)
       continue;  // from somebody who thinks of another program
     // From a terminal that is closed, from whoever moves log files about, or has put new certificates there.
-    running.look_at_files();
+    node.reload_certificates();
     reopen_log();
     log(severity::info, "node",
         "received SIGHUP: reopening the log file if it was moved and reloading changed certificates; the "
@@ -68,103 +102,38 @@ int await_stop(running_node& running) {
   }
 }
 
-/// What was made by somebody else, or by an earlier version, may be open to others. What this process makes is not.
-void warn_of_loose_directory(const std::string& path) {
-  struct stat about = {};
-  if (::stat(path.c_str(), &about) == 0 && (about.st_mode & (S_IRWXG | S_IRWXO)) != 0)
-    log(severity::warning, "node",
-        "the data directory " + path +
-            " is accessible to other users of this machine; restrict it with chmod -R go=");
-}
-
-/// A process that has restarted itself still has --restore on its command line.
-bool has_restored_already(const running_node& r) {
-  const auto saved = founding::saved_in(*r.journal->view(lasting_role(founding::kind)));
-  return self_restarts() > 0 && saved && saved->phase() == wire::Hello::FOUNDED;
-}
-
 /// \returns the exit code; nothing where the node has to start anew, with a restored state or under the number that its
 /// disk has got
-std::optional<int> run_once(const options& opts, const cluster_spec& spec) {
-  const auto& self = *spec.find(opts.node);
-  running_node r{.spec = spec, .self = self};
-  auto failed = r.count_files();
-  if (!failed)
-    failed = r.lock_disk(opts.data_dir);
-  if (!failed)
-    failed = r.take_ports();
-  if (!failed)
-    failed = r.open_disk();
-  if (!failed && !opts.join.empty())
-    failed = r.join(opts.join);
-  if (!failed && !opts.restore.empty() && !has_restored_already(r))
-    failed = r.restore(opts.restore);
-  if (!failed)
-    failed = r.settle();
-  if (failed) {
-    r.stop();
+std::optional<int> run_once(const running_node_setup& setup) {
+  std::atomic<bool> stopping = false;
+  running_node node{setup, process_hooks(stopping)};
+  if (const auto failed = node.start()) {
+    node.stop();
     // Asked to stop while it waited to join.
-    if (failed->code == errc::shutting_down)
-      return static_cast<int>(exit_code::stopped);
-    return fail(*failed);
+    return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
   }
-  log(severity::info, "node", "boot " + std::to_string(r.disk->boot().value) + " on " + opts.data_dir);
-  warn_of_loose_directory(opts.data_dir);
-  if (spec.insecure)
-    log(severity::warning, "node",
-        "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach these ports "
-        "can read and write all data");
-  else if (is_restricted(spec, self))
-    log(severity::warning, "node",
-        "UNENCRYPTED AND UNAUTHENTICATED: this node listens beyond loopback without TLS. Any host that "
-        "reaches it can read and append to the log, or impersonate a peer. Remote clients get 403 for all "
-        "other features until you configure cluster.tls or set cluster.insecure = true");
-  else if (spec.tls.ca.empty())
-    log(severity::info, "node",
-        "listening on loopback only, without encryption (quorate cert init creates certificates)");
-
-  const auto awaits_state = state_restore::awaited_index(*r.state).has_value();
-  if (awaits_state)
-    r.state->when_replaced([&r] {
-      r.again = true;
-      ::kill(::getpid(), SIGUSR2);
-    });
-  failed = r.start();
-  if (failed) {
-    r.stop();
-    return fail(*failed);
-  }
-  log(severity::info, "node",
-      "serves clients on " + endpoint(self.http_host, self.http_port) + ", other nodes on " +
-          endpoint(self.listen_host, self.listen_port));
   tell_supervisor("READY=1");
-  const auto signal = await_stop(r);
+  const auto signal = await_stop(node);
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
   if (!again)
     tell_supervisor("STOPPING=1");
-  r.stopping = true;
+  stopping = true;
+  node.announce_stop();
   // Whoever sends clients here has to notice first.
-  if (const auto delay = spec.observe.shutdown_delay; !again && delay > duration{0}) {
+  if (const auto delay = setup.spec.observe.shutdown_delay; !again && delay > duration{0}) {
     log(severity::info, "node", "stopping in " + std::to_string(delay / std::chrono::seconds{1}) + " s");
     // Whoever asks a second time does not want to wait.
-    sigset_t signals;
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGTERM);
-    sigaddset(&signals, SIGINT);
-    const timespec most{delay / std::chrono::seconds{1}, 0};
-    static_cast<void>(sigtimedwait(&signals, nullptr, &most));
+    static_cast<void>(sleep_unless_stopped(std::chrono::floor<std::chrono::seconds>(delay)));
   }
   log(severity::info, "node",
-      again && !r.history->fence().empty() ? "stopping all roles; only the status endpoints keep running"
-      : again && awaits_state              ? "restarting with the restored state"
-      : again            ? "restarting with the node ID that the cluster assigned to this data directory"
+      again              ? node.restart_reason()
       : signal == SIGINT ? "stopping: SIGINT"
                          : "stopping: SIGTERM");
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since
   // what was acknowledged is durable already.
   end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
-  r.stop();
+  node.stop();
   if (!again)
     return static_cast<int>(exit_code::stopped);
   return std::nullopt;
@@ -177,40 +146,26 @@ int run(const options& opts, const cluster_spec& spec) {
   capture_library_output();
   for (const auto& warning : spec.warnings)
     log(severity::warning, "node", warning);
-  auto now = opts;
+  // An unprivileged node may run on another user's data, for example through the group of a volume.
+  static_cast<void>(create_files_as_owner_of(opts.data_dir));
+  // A process that has restarted itself has found damage, and still has --restore on its command line.
+  const auto restarted = self_restarts() > 0;
+  running_node_setup setup{.spec = spec,
+                           .node = opts.node,
+                           .data_dir = opts.data_dir,
+                           .join = opts.join,
+                           .restore = opts.restore,
+                           .restore_if_empty = restarted,
+                           .verify_state = restarted,
+                           .files_max = raise_file_limit()};
   for (;;) {
-    if (const auto code = run_once(now, spec))
+    if (const auto code = run_once(setup))
       return *code;
-    now.restore.clear();
+    setup.restore.clear();
+    setup.verify_state = false;
     has_ended_in_time();
   }
 }
-
-}  // namespace
-
-known_names registered_names() {
-  known_names known;
-  known.protocols = names_of(all_protocols());
-  known.balancers = names_of(all_balancers());
-  known.syncs = names_of(sync::all_strategies());
-  known.machines = names_of(machines());
-  known.check_options = [](const std::string& name,
-                           const std::map<std::string, std::string>& given) -> status {
-    const auto* p = find_protocol(name);
-    return p ? p->check_options(given) : std::nullopt;
-  };
-  known.check_sync = [](const std::string& name, const std::map<std::string, std::string>& options) {
-    return sync::find_strategy(name)->check_options(options);
-  };
-  known.check_balancer = [](const std::string& name,
-                            const std::map<std::string, std::string>& given) -> status {
-    const auto* b = find_balancer(name);
-    return b ? b->check_options(given) : std::nullopt;
-  };
-  return known;
-}
-
-namespace {
 
 int run_command(int argc, const char* const* argv) {
   const auto parsed =
@@ -241,8 +196,7 @@ int run_command(int argc, const char* const* argv) {
   // Keys, passwords and tokens are in memory.
   if (!spec.tls.ca.empty() && !opts.core_dumps)
     ::prctl(PR_SET_DUMPABLE, 0);
-  register_messages();
-  transport::register_messages();
+  running_node::register_messages();
   // Crash is the only recovery there is.
   set_fatal_storage_error_handler([](const std::string& message) { end_process(message); });
   // Whoever parses a message says what is wrong; Protobuf would write a line of its own for each.

@@ -8,14 +8,12 @@
 #include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/http_page.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/setup/registered_names.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <vector>
 
 namespace quorate {
-
-/// The names that this build knows, from its registries.
-[[nodiscard]] known_names registered_names();
 
 /// What a program of your own knows beside what is built in; a spec names it like that. samples/own_node is one.
 struct program_parts {

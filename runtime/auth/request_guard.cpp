@@ -86,12 +86,13 @@ bool request_guard::charge(std::size_t bytes) {
   return !why || reject(std::move(*why));
 }
 
+bool request_guard::authorize_reconfiguration(const cluster_wish& change) {
+  const auto is_node = right_ == required_right::admin_or_node && who().name.starts_with(node_prefix);
+  return !is_node || who().name == std::string{node_prefix} + change.node.name ||
+         forbid(who().name + " may only add itself.");
+}
+
 bool request_guard::authorize(const client_request& request) {
-  if (request.change) {
-    const auto is_node = right_ == required_right::admin_or_node && who().name.starts_with(node_prefix);
-    return !is_node || who().name == std::string{node_prefix} + request.change->node.name ||
-           forbid(who().name + " may only add itself.");
-  }
   if (request.about_users)
     return request.kind != request_kind::write || authorize_change(request);
   const auto checked = enforced_ && !rules_->is_admin(who());

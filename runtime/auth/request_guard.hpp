@@ -6,6 +6,8 @@
 
 namespace quorate {
 
+struct cluster_wish;
+
 /// Who may use an operation.
 enum class required_right : std::uint8_t {
   none,  ///< anybody, even without credentials
@@ -60,8 +62,10 @@ public:
   [[nodiscard]] bool admit(required_right right, audit_class audited = audit_class::never);
   /// Counts a request of this size against the user's rate limits.
   [[nodiscard]] bool charge(std::size_t bytes);
-  /// Checks a command, a query, or a change of users or members.
+  /// Checks a command, a query, or a change of users.
   [[nodiscard]] bool authorize(const client_request& request);
+  /// Checks a reconfiguration.
+  [[nodiscard]] bool authorize_reconfiguration(const cluster_wish& change);
   /// Checks an event stream.
   [[nodiscard]] bool authorize(std::vector<access_need> needs);
   /// Checks only what the replicas do not check at the cluster's feature level. `authorize` includes it.

@@ -4,7 +4,7 @@
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
-#include "runtime/snapshot_file.hpp"
+#include "runtime/recovery/snapshot_file.hpp"
 
 #include <nlohmann/json.hpp>
 

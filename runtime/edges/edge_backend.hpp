@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a client edge of any protocol (HTTP, …) is given by its node.
+// A node's interfaces as the function table that HTTP handlers receive.
 #pragma once
 
 #include "actors/errors.hpp"
@@ -8,6 +8,9 @@
 #include "actors/traffic.hpp"
 #include "balancers/contract.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/edges/admin_backend.hpp"
+#include "runtime/edges/data_backend.hpp"
+#include "runtime/edges/monitor_backend.hpp"
 #include "runtime/messages/audit_entry.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
@@ -21,29 +24,15 @@
 
 namespace quorate {
 
-class access_control;
-
-/// One of the things that have to be well.
-struct health_check {
-  std::string name;
-  std::string fault = {};      ///< one sentence; empty: it is well
-  errc why = errc::no_quorum;  ///< where it is not
-};
-
 /// A file of the console, and its type.
 struct web_file {
   std::string_view bytes;
   std::string_view type;
 };
 
-/// From which level on a node's log has lines, and what is said for some time about some parts.
-struct log_request {
-  std::string level;
-  std::string area = {};    ///< the first word of a line; empty: all
-  std::uint32_t for_s = 0;  ///< 0: until it is changed again
-};
-
 /// Where a gateway gets its answers. None of these may block or throw; all are called on the gateway's thread.
+/// A node fills it from its `data_backend`, `admin_backend` and `monitor_backend` (http_backend.hpp). The flat layout is
+/// public API and no longer grows: add new operations to those interfaces.
 struct edge_backend {
   /// Called once per turn of the gateway's event loop, with all requests that were read in that turn. Each must be
   /// answered once, through the gateway's `answer`.
@@ -99,6 +88,11 @@ struct edge_backend {
   /// The access control that the node's client ports share. If null, the gateway builds its own from `rules`,
   /// `needs`, `audit`, `audit_writes` and `audit_reads`.
   std::shared_ptr<access_control> access = {};
+
+  /// The interfaces behind the functions above. Null if a program fills the table itself.
+  data_backend* data = nullptr;
+  admin_backend* admin = nullptr;
+  monitor_backend* monitor = nullptr;
 };
 
 }  // namespace quorate

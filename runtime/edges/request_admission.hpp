@@ -28,7 +28,7 @@ enum class admission_verdict : std::uint8_t {
 
 /// The requests of one client edge, from when their bytes come in until they are answered: their names, how
 /// many they are, what they take, and who waits for them. `Asker` says where an answer goes.
-/// Invariant: exactly the requests that were admitted and not answered have an asker; each is in one batch.
+/// Invariant: exactly the requests that were admitted and not answered have an asker; each is in at most one batch.
 /// Invariant: bytes() is the bodies of these, and of those of which `body_grew` has told.
 template <class Asker>
 class request_admission {
@@ -44,6 +44,14 @@ public:
   /// Takes a request, which gets its name, or says why not.
   /// \pre its body is not among those that are coming in any more
   [[nodiscard]] admission_verdict admit(client_request&& request, Asker&& from) {
+    const auto verdict = admit_unbatched(request, std::move(from));
+    if (verdict == admission_verdict::admitted)
+      batch_.push_back(std::move(request));
+    return verdict;
+  }
+
+  /// Like `admit`, for a request that the caller passes to the node itself.
+  [[nodiscard]] admission_verdict admit_unbatched(client_request& request, Asker&& from) {
     if (stopping_)
       return admission_verdict::stopping;
     // Reads have room of their own: those who do not fetch their answers must not stop those who write.
@@ -61,7 +69,6 @@ public:
     reads_ += reads ? 1 : 0;
     request.id = request_token(edge_, ++last_number_);
     waiting_.emplace(request.id, waiter{std::move(from), bytes, reads});
-    batch_.push_back(std::move(request));
     return admission_verdict::admitted;
   }
 

@@ -26,11 +26,16 @@ status http_gateway::bind(listening_socket socket) {
 }
 
 status http_gateway::start() {
+  return start([](const std::function<void()>& loop) { loop(); });
+}
+
+status http_gateway::start(std::function<void(const std::function<void()>& loop)> wrapper) {
   if (!bound_)
     if (auto failed = bind())
       return failed;
   // What a handler throws is a broken invariant (or no memory): noexcept makes it end the process.
-  thread_ = std::thread{[this]() noexcept { loop_->run(); }};
+  thread_ =
+      std::thread{[this, wrapper = std::move(wrapper)]() noexcept { wrapper([this] { loop_->run(); }); }};
   return std::nullopt;
 }
 

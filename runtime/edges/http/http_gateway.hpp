@@ -31,6 +31,9 @@ public:
   [[nodiscard]] status bind(listening_socket socket);
   /// Begins to serve. Binds, where that has not been done. \pre called at most once.
   [[nodiscard]] status start();
+  /// The same, but the gateway's thread calls `wrapper` with its event loop, for example to catch exceptions. If the loop
+  /// throws, nothing more is served.
+  [[nodiscard]] status start(std::function<void(const std::function<void()>& loop)> wrapper);
 
   /// Takes no more connections, answers what is in flight within drain_timeout, closes. Not from the
   /// gateway's own thread. What is answered later is dropped.

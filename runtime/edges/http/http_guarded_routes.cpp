@@ -46,6 +46,8 @@ bool authorize_slow_page(request_guard& guard, http_call& call) {
 bool authorize_call(request_guard& guard, http_call& call) {
   if (call.slow)
     return authorize_slow_page(guard, call);
+  if (call.reconfiguration)
+    return guard.authorize_reconfiguration(*call.reconfiguration);
   // An endpoint for writes may turn a request into a query, which is audited as a read.
   if (call.page->right == page_right::content && call.page->kind == page_class::write &&
       call.request.kind != request_kind::write && !guard.admit(required_right::data, audit_class::read))

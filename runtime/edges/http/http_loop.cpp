@@ -283,8 +283,7 @@ void http_loop::tick() {
 admission_verdict http_loop::admit(client_request request, asker from) {
   const auto first = admission_.batch_empty();
   from.reads = request.kind != request_kind::write;
-  from.is_write =
-      from.page != nullptr && from.page->kind == page_class::write && !from.reads && !request.change;
+  from.is_write = from.page != nullptr && from.page->kind == page_class::write && !from.reads;
   const auto writes = from.is_write;
   const auto now = now_here();
   from.handed = now;
@@ -304,6 +303,24 @@ admission_verdict http_loop::admit(client_request request, asker from) {
   return verdict;
 }
 
+admission_verdict http_loop::reconfigure(http_call call, asker from) {
+  const auto reply = std::make_shared<reconfiguration_reply>();
+  from.handed = now_here();
+  from.answer = [this, reply, page = call.page, own = std::move(from.answer)](std::string_view) {
+    if (page->reconfigured != nullptr)
+      return page->reconfigured(*reply);
+    return own ? own(reply->encode()) : page->answer(reply->encode(), options_.node);
+  };
+  const auto verdict = admission_.admit_unbatched(call.request, std::move(from));
+  if (verdict == admission_verdict::admitted)
+    backend_.admin->reconfigure({*call.reconfiguration, call.request.timeout, call.request.who},
+                                [this, reply, id = call.request.id](reconfiguration_reply result) {
+                                  *reply = std::move(result);
+                                  answer({{id, reply->code, payload{reply->message}}});
+                                });
+  return verdict;
+}
+
 std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot,
                                                http_call call) {
   if (call.slow)
@@ -313,11 +330,15 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
     to.command = call.request.body;
   to.who = call.request.who;
   to.answer = std::move(call.answer);
-  to.audited = call.audited;
-  const auto verdict = admit(std::move(call.request), std::move(to));
+  const auto begun = to.audited = call.audited;
+  if (call.reconfiguration && backend_.admin == nullptr)
+    return audited(begun,
+                   error_answer(http_error::not_implemented, "This node does not support reconfiguration."));
+  const auto verdict = call.reconfiguration ? reconfigure(std::move(call), std::move(to))
+                                            : admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)
-    return audited(call.audited, verdict_answer(verdict, options_));
+    return audited(begun, verdict_answer(verdict, options_));
   return std::nullopt;
 }
 

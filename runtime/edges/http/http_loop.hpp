@@ -140,6 +140,8 @@ private:
   void audit_reply(const client_reply& reply, const asker& to, std::string_view outcome);
   /// Into the next batch for the node.
   [[nodiscard]] admission_verdict admit(client_request request, asker from);
+  /// Passes the call's reconfiguration to the node. \pre the backend has an `admin`
+  [[nodiscard]] admission_verdict reconfigure(http_call call, asker from);
 
   void take_parts(std::vector<feed_part> parts);
   void pass_parts();

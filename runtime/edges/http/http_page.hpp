@@ -6,6 +6,7 @@
 #include "runtime/edges/http/http_answer.hpp"
 #include "runtime/edges/http/http_query.hpp"
 #include "runtime/edges/http/stream_progress.hpp"
+#include "runtime/edges/reconfiguration.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/secrets/secret_text.hpp"
 
@@ -82,8 +83,10 @@ struct slow_page {
   std::optional<own_request> draft = {};
 };
 
-/// A request for the node, or the answer where that can be given at once; or what a stream is to have.
-using page_result = std::variant<client_request, http_answer, stream_wish, own_request, slow_page>;
+/// A request for the node, or the answer where that can be given at once; or what a stream is to have;
+/// or a reconfiguration.
+using page_result =
+    std::variant<client_request, http_answer, stream_wish, own_request, slow_page, cluster_wish>;
 
 /// One page, or some of the methods of one: a row of the table of all pages.
 struct http_page {
@@ -101,6 +104,8 @@ struct http_page {
   /// where it is not known how. Null where nothing is shown.
   payload (*again)(const payload& command, const payload& answer, const edge_backend& node) = nullptr;
   page_right right = page_right::content;
+  /// Makes the response to a successful reconfiguration. If null, `answer` gets the encoded reply.
+  http_answer (*reconfigured)(const reconfiguration_reply& reply) = nullptr;
 };
 
 /// The answer to a request for a page that is not answered at once.

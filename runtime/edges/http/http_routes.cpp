@@ -5,6 +5,7 @@
 #include "runtime/edges/http/json_text.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -106,10 +107,15 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     out.answer = std::move(own->answer);
   } else if (auto* slow = std::get_if<slow_page>(&result)) {
     out.slow = std::move(*slow);
+  } else if (auto* change = std::get_if<cluster_wish>(&result)) {
+    out.reconfiguration = std::make_shared<const cluster_wish>(std::move(*change));
   } else {
     ENSURE(page.kind != page_class::at_once, "a page that is answered at once has no answer");
     out.request = std::get<client_request>(std::move(result));
   }
+  // Handlers written for earlier releases put a reconfiguration into the request.
+  if (out.request.change)
+    out.reconfiguration = std::static_pointer_cast<const cluster_wish>(std::exchange(out.request.change, {}));
   const auto& how = std::get<patience>(read);
   out.request.timeout = how.timeout;
   out.request.wait = how.wait;
@@ -125,7 +131,8 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
 
 http_routes::http_routes(std::span<const http_page> pages) : pages_(pages) {
   for (const auto& page : pages) {
-    ENSURE(page.handle && (page.answer || page.events || page.kind == page_class::at_once),
+    ENSURE(page.handle &&
+               (page.answer || page.events || page.reconfigured || page.kind == page_class::at_once),
            "a page without a handler");
     allowed_somewhere_ |= page.methods;
     routes_.push_back({&page, split_path(page.path), page.path.starts_with(key_path)});

@@ -28,6 +28,8 @@ struct http_call {
   std::function<http_answer(std::string_view body)> answer = {};  ///< instead of the page's, see own_request
   std::shared_ptr<audit_entry> audited = {};                      ///< its end is to be written down, too
   std::optional<slow_page> slow = {};                             ///< comes first, and says what is asked
+  /// If set, this goes to the node, and `request` supplies only the timeout and the user.
+  std::shared_ptr<const cluster_wish> reconfiguration = {};
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.

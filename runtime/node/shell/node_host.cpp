@@ -4,9 +4,13 @@
 #include "actors/shell/actor_exceptions.hpp"
 #include "actors/shell/io_bound.hpp"
 #include "actors/shell/role_spawner.hpp"
-
+#include "balancers/balancer.hpp"
+#include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/members/membership.hpp"
+#include "runtime/replica/feed.hpp"
+#include "runtime/replica/replica.hpp"
 #include "runtime/storage/journal_actor.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -32,6 +36,20 @@ using node_actor =
                      caf::result<void>(origin, record_changed)>;
 using gateway_actor =
     caf::typed_actor<caf::result<void>(origin, client_replies), caf::result<void>(origin, feed_parts)>;
+
+/// The messages that the actor of every role accepts.
+using any_role_actor = caf::typed_actor<caf::result<void>(start_role), caf::result<void>(role_identity)>;
+
+/// Returns the local actor of this kind, or null if it does not run. \pre it implements `Handle`
+template <class Handle>
+Handle local_actor(const links& all, role_kind kind) {
+  return caf::actor_cast<Handle>(all.own().find(lasting_role(kind)));
+}
+
+template <class Role>
+actor_of<Role> local_role(const links& all) {
+  return local_actor<actor_of<Role>>(all, Role::kind);
+}
 
 /// What the node's actor, its runner and its owner share.
 struct shared_parts {
@@ -132,7 +150,7 @@ struct node_state : role_runner {
           parts_.board->set([&](auto& board) { board.replica = msg; });
         },
         // Only those that came before the edge could be found; it runs by now.
-        [this](const origin& from, const client_requests& msg) { pass_on(role_kind::edge, from, msg); },
+        [this](const origin& from, const client_requests& msg) { pass_on<edge>(from, msg); },
         [this](const origin&, const balancer_stats& msg) {
           parts_.board->set([&](auto& board) { board.balancer = msg; });
         },
@@ -142,14 +160,17 @@ struct node_state : role_runner {
         // The replica judges whether the sender counts, and answers it.
         [this](const origin& from, handover& msg) {
           const auto bytes = wire_size(msg);
-          if (!pass_on(role_kind::replica, from, submission{std::move(msg.commands)}))
+          if (!pass_on<replica>(from, submission{std::move(msg.commands)}))
             if (auto* link = parts_.environment->links->find(from.node))
               link->received(bytes);
         },
     };
   }
 
-  void adopt(const role_identity& identity) override { pass_on(identity.at.role, identity); }
+  void adopt(const role_identity& identity) override {
+    if (const auto role = local_actor<any_role_actor>(*parts_.environment->links, identity.at.role))
+      self_->send(role, identity);
+  }
 
   /// The owner, who finds them, and the clients of other processes, who follow them.
   void tell_members(const wire::Epoch& record) {
@@ -160,8 +181,9 @@ struct node_state : role_runner {
     for (const auto& m : record.members())
       if (!m.address().empty())
         places.addresses.push_back(m.address());
-    if (const auto service = parts_.environment->links->own().find(lasting_role(role_kind::client_service)))
-      caf::anon_send(caf::actor_cast<caf::actor>(service), std::move(places));
+    if (const auto service =
+            local_actor<client_service_actor>(*parts_.environment->links, role_kind::client_service))
+      caf::anon_send(service, std::move(places));
   }
   void restart() override {
     if (parts_.restart)
@@ -207,8 +229,7 @@ struct node_state : role_runner {
   /// would be lost, and nobody sends again within a node.
   void launch() {
     for (const auto& [address, handle] : spawned_) {
-      handle->enqueue(self_->ctrl(), caf::make_message_id(), caf::make_message(start_role{}),
-                      self_->context());
+      self_->send(caf::actor_cast<any_role_actor>(handle), start_role{});
       if (parts_.published)
         parts_.published(address, handle);
     }
@@ -217,13 +238,12 @@ struct node_state : role_runner {
 
 private:
   /// \returns whether there is such a role
-  template <class... Ts>
-  bool pass_on(role_kind to, Ts&&... message) {
-    const auto role = parts_.environment->links->own().find(lasting_role(to));
+  template <class Role, class Message>
+  bool pass_on(const origin& from, Message&& message) {
+    const auto role = local_role<Role>(*parts_.environment->links);
     if (role)
-      role->enqueue(self_->ctrl(), caf::make_message_id(), caf::make_message(std::forward<Ts>(message)...),
-                    self_->context());
-    return role != nullptr;
+      self_->send(role, from, std::forward<Message>(message));
+    return static_cast<bool>(role);
   }
 
   node_actor::pointer self_;
@@ -312,8 +332,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.node.machine,
                                setup.node.make_machine,
                                setup.access};
-  const auto clients =
-      caf::actor_cast<caf::strong_actor_ptr>(spawn_client_service(system, setup.loop, std::move(service)));
+  const auto clients = spawn_client_service(system, setup.loop, std::move(service));
   const auto aside = std::make_shared<std::promise<void>>();
   aside_ = aside->get_future().share();
   setup.replies.add(external_clients, [clients, aside, told = false](std::vector<client_reply> list) mutable {
@@ -321,7 +340,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
         !std::exchange(told, true))
       aside->set_value();
     if (!list.empty())
-      caf::anon_send(caf::actor_cast<caf::actor>(clients), client_replies{std::move(list)});
+      caf::anon_send(clients, client_replies{std::move(list)});
   });
   const auto feeds = [clients, edges = std::move(setup.feeds)](std::vector<feed_part> parts) {
     const auto theirs = std::stable_partition(
@@ -330,14 +349,14 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
       feed_parts out;
       out.list.assign(std::make_move_iterator(theirs), std::make_move_iterator(parts.end()));
       parts.erase(theirs, parts.end());
-      caf::anon_send(caf::actor_cast<caf::actor>(clients), std::move(out));
+      caf::anon_send(clients, std::move(out));
     }
     if (edges && !parts.empty())
       edges(std::move(parts));
   };
   auto replies = spawn_gateway(system, setup.loop, std::move(setup.replies), feeds);
   parts.keep(lasting_role(role_kind::gateway), caf::actor_cast<caf::strong_actor_ptr>(replies));
-  parts.keep(lasting_role(role_kind::client_service), clients);
+  parts.keep(lasting_role(role_kind::client_service), caf::actor_cast<caf::strong_actor_ptr>(clients));
   auto node = system.spawn<node_actor::stateful_impl<node_state>>(std::move(setup.node), parts);
   node_ = caf::actor_cast<caf::strong_actor_ptr>(node);
   vital_.watch(node_, "node");
@@ -349,10 +368,10 @@ node_host::~node_host() {
 }
 
 void node_host::step_aside(std::chrono::milliseconds within) {
-  const auto handle = environment_->links->own().find(lasting_role(role_kind::replica));
+  const auto handle = local_role<replica>(*environment_->links);
   if (!handle)
     return;
-  caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, node_stops{host_asks});
+  caf::anon_send(handle, own_, node_stops{host_asks});
   aside_.wait_for(within);
 }
 
@@ -387,27 +406,27 @@ void node_host::stop() {
 }
 
 status node_host::change_policy(balancers::chosen_policy chosen) {
-  const auto handle = environment_->links->own().find(lasting_role(role_kind::balancer));
+  const auto handle = local_role<balancer>(*environment_->links);
   if (!handle)
     return failure{errc::not_founded, "This node does not belong to a cluster yet."};
-  caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, policy_change{std::move(chosen)});
+  caf::anon_send(handle, own_, policy_change{std::move(chosen)});
   return std::nullopt;
 }
 
 void node_host::tell_figures(wire::Figures now) {
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::membership)))
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, own_figures{std::move(now)});
+  if (const auto handle = local_role<membership>(*environment_->links))
+    caf::anon_send(handle, own_, own_figures{std::move(now)});
 }
 
 void node_host::tell_traced(traced_batch what) {
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::membership)))
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, traced_batches{{std::move(what)}});
+  if (const auto handle = local_role<membership>(*environment_->links))
+    caf::anon_send(handle, own_, traced_batches{{std::move(what)}});
 }
 
 void node_host::tell_room(disk_level level) {
   // Before there is a cluster nobody needs to know; it is told again.
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::membership)))
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, disk_room{level});
+  if (const auto handle = local_role<membership>(*environment_->links))
+    caf::anon_send(handle, own_, disk_room{level});
 }
 
 void node_host::save(std::vector<journal_op> rows, bool sync) {
@@ -415,25 +434,24 @@ void node_host::save(std::vector<journal_op> rows, bool sync) {
 }
 
 void node_host::subscribe(feed_subscribe request) {
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::feed))) {
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, std::move(request));
+  if (const auto handle = local_role<feed>(*environment_->links)) {
+    caf::anon_send(handle, own_, std::move(request));
     return;
   }
-  const auto gateway = environment_->links->own().find(lasting_role(role_kind::gateway));
-  if (gateway)
+  if (const auto gateway = local_actor<gateway_actor>(*environment_->links, role_kind::gateway))
     caf::anon_send(
-        caf::actor_cast<caf::actor>(gateway), own_,
+        gateway, own_,
         feed_parts{{{request.id, {}, errc::not_founded, payload{"this node has no cluster yet"}}}});
 }
 
 void node_host::give_credit(feed_credit credit) {
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::feed)))
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, credit);
+  if (const auto handle = local_role<feed>(*environment_->links))
+    caf::anon_send(handle, own_, credit);
 }
 
 void node_host::change(std::vector<change_request> requests) {
-  if (const auto handle = environment_->links->own().find(lasting_role(role_kind::replica))) {
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, change_requests{std::move(requests)});
+  if (const auto handle = local_role<replica>(*environment_->links)) {
+    caf::anon_send(handle, own_, change_requests{std::move(requests)});
     return;
   }
   client_replies refused;
@@ -443,11 +461,12 @@ void node_host::change(std::vector<change_request> requests) {
 }
 
 void node_host::submit(std::vector<client_request> requests) {
-  auto handle = environment_->links->own().find(lasting_role(role_kind::edge));
-  if (!handle)
-    handle = environment_->links->own().find(lasting_role(role_kind::node));
-  if (handle) {
-    caf::anon_send(caf::actor_cast<caf::actor>(handle), own_, client_requests{std::move(requests)});
+  if (const auto handle = local_role<edge>(*environment_->links)) {
+    caf::anon_send(handle, own_, client_requests{std::move(requests)});
+    return;
+  }
+  if (const auto handle = local_actor<node_actor>(*environment_->links, role_kind::node)) {
+    caf::anon_send(handle, own_, client_requests{std::move(requests)});
     return;
   }
   client_replies refused;

@@ -2,8 +2,8 @@
 // Founding among several nodes: hellos are lost, doubled and late, nodes restart, disks are wiped, and each
 // node's owner lists the nodes in an order of his own and edits the spec between two starts.
 #include "actors/memory/memory_journal.hpp"
-#include "runtime/founded_spec.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/recovery/founded_spec.hpp"
 
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/core/lone_role.hpp"

@@ -2,7 +2,7 @@
 // GET /snapshot: a backup of the whole state.
 #include "runtime/edges/http/pages/pages.hpp"
 
-#include "runtime/access/access.pb.h"
+#include "runtime/auth/request_guard.hpp"
 #include "runtime/edges/http/http_options.hpp"
 
 namespace quorate::pages {
@@ -33,8 +33,8 @@ http_answer stream_backup(const edge_backend& backend, bool current) {
 }  // namespace
 
 page_result get_snapshot(const page_request& asked, const edge_backend& backend) {
-  client_request barrier;
-  barrier.kind = request_kind::read;
+  // Once this read returns, the local state holds every acknowledged write. The router sets its timeout.
+  auto barrier = request_guard::catch_up_query({});
   if (auto wrong = read_consistency(asked.query, barrier.kind))
     return std::move(*wrong);
   if (barrier.kind == request_kind::read_local)
@@ -43,11 +43,6 @@ page_result get_snapshot(const page_request& asked, const edge_backend& backend)
     return error_answer(health.why,
                         "A current backup is not possible: " + health.reason +
                             ". Use consistency=local for this node's own state, which may be stale.");
-  // Once this read returns, the local state holds every acknowledged write.
-  access::Query nothing;
-  nothing.set_what(access::Query::NOTHING);
-  barrier.about_users = true;
-  barrier.body = payload{nothing.SerializeAsString()};
   return own_request{std::move(barrier),
                      [&backend](std::string_view) { return stream_backup(backend, true); }};
 }

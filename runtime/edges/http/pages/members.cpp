@@ -29,9 +29,7 @@ page_result wished(const page_request& asked, cluster_wish wish) {
   }
   if (auto fault = asked.query.read_flag("force", wish.force))
     return error_answer(http_error::bad_parameter, *fault);
-  client_request request;
-  request.change = std::make_shared<const cluster_wish>(std::move(wish));
-  return request;
+  return wish;
 }
 
 page_result read_and_wish(const page_request& asked, cluster_wish wish,
@@ -109,8 +107,8 @@ page_result get_change(const page_request& asked, const edge_backend&) {
   return wished(asked, std::move(wish));
 }
 
-http_answer change_status_answer(std::string_view body, std::string_view) {
-  const auto change = change_status::decode(body);
+http_answer change_status_answer(const reconfiguration_reply& reply) {
+  const auto& change = reply.looked_up;
   if (!change)
     return error_answer(
         http_error::not_found,
@@ -129,20 +127,20 @@ http_answer change_status_answer(std::string_view body, std::string_view) {
 }
 
 http_answer change_answer(std::string_view body, std::string_view) {
-  const auto head = body.substr(0, body.find('\n'));
-  const auto line = head.substr(0, head.rfind('\t'));
-  wire::Epoch record;
-  if (head.size() == body.size() ||
-      !record.ParseFromArray(body.data() + head.size() + 1, static_cast<int>(body.size() - head.size() - 1)))
+  return reconfiguration_answer(reconfiguration_reply::decode(cluster_wish::kind::add, errc::ok, body));
+}
+
+http_answer reconfiguration_answer(const reconfiguration_reply& reply) {
+  if (reply.state.empty())
     return error_answer(http_error::internal, "The node's response cannot be parsed.");
-  const auto state = line.substr(0, line.find(' '));
-  const auto closed = state == "closed";
+  const auto& record = reply.epoch;
+  const auto& id = reply.id;
+  const auto closed = reply.complete();
   nlohmann::ordered_json out;
   out["status"] = closed ? "success" : "accepted";
-  out["state"] = state;
-  if (state.size() < line.size())
-    out["detail"] = line.substr(state.size() + 1);
-  const auto id = head.substr(std::min(head.size(), line.size() + 1));
+  out["state"] = reply.state;
+  if (!reply.detail.empty())
+    out["detail"] = reply.detail;
   if (!id.empty())
     out["change"] = id;
   out["epoch"] = record.number();
@@ -156,7 +154,7 @@ http_answer change_answer(std::string_view body, std::string_view) {
   http_answer answer{.status = closed ? 200u : 202u,
                      .body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
   if (!id.empty())
-    answer.fields.add("Location", "/cluster/changes/" + std::string{id});
+    answer.fields.add("Location", "/cluster/changes/" + id);
   return answer;
 }
 

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The interface through which a client protocol administers a node and its cluster.
+#pragma once
+
+#include "balancers/contract.hpp"
+#include "runtime/edges/reconfiguration.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace quorate {
+
+/// A change of a node's log level.
+struct log_request {
+  std::string level;
+  std::string area = {};    ///< the first word of a line; empty: all
+  std::uint32_t for_s = 0;  ///< 0: until it is changed again
+};
+
+/// Reconfiguration, backup and settings. The caller checks permissions. Thread-safe, and no function blocks.
+class admin_backend {
+public:
+  virtual ~admin_backend() = default;
+
+  /// Calls `done` once, on any thread, unless the node stops first. `done` must not block.
+  virtual void reconfigure(reconfiguration_request request,
+                           std::function<void(reconfiguration_reply)> done) = 0;
+  /// Returns the serialized wire::Hello that a joining node starts from; nothing if no node has this disk.
+  [[nodiscard]] virtual std::optional<std::string> welcome(disk_id newcomer) const = 0;
+  /// Returns a generator of a snapshot file of the current state (see http_answer::pieces), or null before the
+  /// node has a cluster. The caller sets `head.current`; this function sets the other fields.
+  [[nodiscard]] virtual std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const = 0;
+
+  [[nodiscard]] virtual status set_balancer(balancers::chosen_policy policy) = 0;
+  [[nodiscard]] virtual status set_log(const log_request& request) = 0;
+  /// Returns the log levels as a JSON object.
+  [[nodiscard]] virtual std::string log_levels() const = 0;
+};
+
+}  // namespace quorate

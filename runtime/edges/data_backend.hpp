@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The interface through which a client protocol reads and writes a node's data.
+#pragma once
+
+#include "actors/service.hpp"
+#include "actors/store.hpp"
+#include "actors/traffic.hpp"
+#include "runtime/messages/feed_messages.hpp"
+#include "runtime/messages/local_messages.hpp"
+
+#include <memory>
+#include <vector>
+
+namespace quorate {
+
+class access_control;
+
+/// Commands, queries and event streams. Thread-safe, and no function blocks.
+/// Replies and stream parts go to the sink that the node has for the edge ID in the request's token.
+class data_backend {
+public:
+  virtual ~data_backend() = default;
+
+  /// Each request gets exactly one reply. Pass all requests that are ready: they share a batch.
+  virtual void submit(std::vector<client_request> requests) = 0;
+  /// Opens an event stream. A credit with `stop` ends it.
+  virtual void subscribe(feed_subscribe request) = 0;
+  virtual void credit(feed_credit credit) = 0;
+  /// Returns a view of the service's local state, which may be stale; null while the node is unhealthy.
+  [[nodiscard]] virtual std::shared_ptr<const store_view> state(service_id service) const = 0;
+
+  [[nodiscard]] virtual health_state health() const = 0;
+  /// Whether commands and queries begin with a service ID (actors/service.hpp).
+  [[nodiscard]] virtual bool has_services() const = 0;
+  /// Fails if the cluster's state machine or feature level cannot serve the route with this path pattern.
+  [[nodiscard]] virtual status check_route(std::string_view path) const = 0;
+  /// The access control that all client ports share. Never null.
+  [[nodiscard]] virtual std::shared_ptr<access_control> access() const = 0;
+};
+
+}  // namespace quorate

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Presents a node's interfaces to HTTP handlers.
+#pragma once
+
+#include "runtime/edges/edge_backend.hpp"
+
+namespace quorate {
+
+/// Returns a function table that forwards to the three interfaces, which must outlive it.
+/// The console is served only if `console_files` is set.
+[[nodiscard]] edge_backend http_backend(data_backend& data, admin_backend& admin, monitor_backend& monitor,
+                                        std::optional<web_file> (*console_files)(std::string_view name));
+
+}  // namespace quorate

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Turns a node's cumulative counters into the rates and quantiles that consoles show.
+#pragma once
+
+#include "actors/messages.pb.h"
+#include "runtime/messages/traffic_counts.hpp"
+#include "runtime/observe/process_figures.hpp"
+
+#include <chrono>
+#include <optional>
+
+namespace quorate {
+
+/// Computes figures for the interval between two samples. Not thread-safe.
+class figures_sampler {
+public:
+  /// Totals since the node started.
+  struct counters {
+    std::chrono::steady_clock::time_point at;
+    const http_traffic& http;
+    std::map<errc, std::uint64_t> client_commands = {};  ///< outcomes on the native client port
+    time_counts journal_syncs = {};
+    process_figures process = {};
+    std::optional<std::chrono::seconds> certificate_left = std::nullopt;  ///< empty without TLS
+  };
+
+  /// Returns whether `latest` has new figures, which it does from the second call on.
+  bool add(const counters& now);
+  [[nodiscard]] const wire::Figures& latest() const { return latest_; }
+
+private:
+  struct totals {
+    std::chrono::steady_clock::time_point at;
+    time_counts writes;
+    time_counts syncs;
+    std::uint64_t acknowledged = 0;
+    std::uint64_t refused = 0;
+    double cpu_seconds = 0;
+  };
+
+  std::optional<totals> previous_;
+  wire::Figures latest_;
+};
+
+}  // namespace quorate

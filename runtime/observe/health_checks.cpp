@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/observe/health_checks.hpp"
+
+#include "runtime/observe/cluster_page.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr std::chrono::seconds loop_silent_max{5};
+constexpr std::chrono::seconds journal_sync_max{5};
+constexpr std::uint64_t batches_behind_max = 10'000;
+
+std::string whole_seconds(duration time) {
+  return std::to_string(std::chrono::floor<std::chrono::seconds>(time).count()) + " s";
+}
+
+}  // namespace
+
+std::vector<health_check> liveness_checks(const status_board::contents& board, duration heartbeat,
+                                          std::chrono::steady_clock::time_point now) {
+  const auto silent = now - board.peers_at;
+  health_check loop{"node loop"};
+  if (board.founded && board.peers_at.time_since_epoch().count() != 0 &&
+      silent > std::max<duration>(loop_silent_max, 3 * heartbeat))
+    loop.fault = "The node's event loop has been stalled for " + whole_seconds(silent) + ".";
+  return {{"client loop"}, loop};
+}
+
+std::vector<health_check> readiness_checks(const status_board::contents& board,
+                                           const readiness_facts& facts) {
+  std::vector<health_check> out;
+  out.push_back({"running"});
+  if (facts.stopping)
+    out.back() = {"running", "This node is stopping.", errc::shutting_down};
+  if (facts.certificate)
+    out.push_back(*facts.certificate);
+  out.push_back({"cluster"});
+  if (const auto health = health_of(board, facts.self); !health.ok)
+    out.back() = {"cluster", health.reason, health.why};
+  std::uint64_t newest = 0;
+  for (const auto& [other, next] : board.replica.others)
+    newest = std::max(newest, next);
+  out.push_back({"log"});
+  if (newest > board.replica.next + batches_behind_max)
+    out.back() = {
+        "log", "This node is " + std::to_string(newest - board.replica.next) + " batches behind the others.",
+        errc::not_caught_up};
+  out.push_back({"disk"});
+  if (board.peers.disk >= disk_level::full)
+    out.back() = {"disk", "This node's free disk space is below the reserve.", errc::disk_full};
+  else if (facts.journal_syncing_for > journal_sync_max)
+    out.back() = {"disk",
+                  "The journal has waited for the disk for " + whole_seconds(facts.journal_syncing_for) + ".",
+                  errc::not_caught_up};
+  return out;
+}
+
+}  // namespace quorate

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides from a node's figures whether it is alive and ready.
+#pragma once
+
+#include "runtime/messages/health_check.hpp"
+#include "runtime/observe/status_board.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace quorate {
+
+/// A failure means that the process should be restarted. `heartbeat` is the interval at which `board` is updated.
+[[nodiscard]] std::vector<health_check> liveness_checks(const status_board::contents& board,
+                                                        duration heartbeat,
+                                                        std::chrono::steady_clock::time_point now);
+
+/// What readiness depends on besides the roles' figures.
+struct readiness_facts {
+  node_id self;
+  bool stopping = false;
+  std::optional<health_check> certificate = std::nullopt;  ///< empty without TLS
+  duration journal_syncing_for{};
+};
+
+/// A failure means that clients should use another node.
+[[nodiscard]] std::vector<health_check> readiness_checks(const status_board::contents& board,
+                                                         const readiness_facts& facts);
+
+}  // namespace quorate

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Turns reports of slow or traced requests into spans and log lines.
+#pragma once
+
+#include "runtime/observe/span_export.hpp"
+#include "runtime/observe/stage_board.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace quorate {
+
+/// Keeps one node's spans, exports them, and logs slow requests. Only `report` is not thread-safe.
+class request_tracer {
+public:
+  static constexpr std::uint64_t slow_lines_per_second = 10;
+
+  struct setup {
+    std::string cluster;
+    std::string node;
+    std::string collector;            ///< the URL of an OTLP endpoint; empty: spans are not exported
+    std::function<time_point()> now;  ///< the monotonic clock of request and batch times
+    std::function<std::string(node_id)> name_of;
+    std::function<void(const std::string& line)> warn;
+  };
+
+  explicit request_tracer(setup given);
+
+  /// Where the node's roles record the progress of batches.
+  [[nodiscard]] stage_board& stages() { return stages_; }
+
+  /// Returns true if the caller should ask the other nodes to add their votes for the request's batch.
+  [[nodiscard]] bool report(const request_report& request);
+  /// Adds this node's votes for batches that other nodes have traced.
+  void add_votes(const std::vector<traced_batch>& batches);
+  /// Returns the trace as a JSON object; nothing if this node has no span of it.
+  [[nodiscard]] std::optional<std::string> find(const std::string& trace) const;
+
+private:
+  void keep(std::vector<span> spans);
+  [[nodiscard]] bool may_log_slow_request();
+  void log_slow_request(const request_report& request, const stage_times& parts,
+                        const std::optional<reached_stages>& batch);
+  [[nodiscard]] std::chrono::nanoseconds wall_clock_offset() const;
+
+  setup setup_;
+  stage_board stages_;
+  kept_traces traces_;
+  std::unique_ptr<span_export> collector_;
+  std::optional<time_point> slow_since_;  ///< the start of the second that `slow_count_` covers
+  std::uint64_t slow_count_ = 0;
+};
+
+}  // namespace quorate

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/recovery/backup.hpp"
+
+#include "actors/limits.hpp"
+#include "actors/wording.hpp"
+#include "protocols/registry.hpp"
+#include "runtime/auth/authenticator.hpp"
+#include "runtime/machines/kv/reading.hpp"
+#include "runtime/machines/services.hpp"
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/members/founding.hpp"
+#include "runtime/recovery/random_number.hpp"
+#include "runtime/recovery/snapshot_file.hpp"
+#include "runtime/replica/executor.hpp"
+#include "runtime/replica/forced_start.hpp"
+#include "runtime/replica/machine_view.hpp"
+#include "runtime/replica/store_keys.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// Returns why this snapshot cannot be restored, or an empty string.
+std::string fault_of(const wire::SnapshotHead& head, const std::optional<applied_point>& point,
+                     bool has_record, const known_names& known) {
+  const auto* protocol = find_protocol(head.epoch().protocol());
+  if (!point || !has_record || point->next.value != head.next())
+    return "the snapshot is incomplete";
+  if (head.epoch().next_node() == 0 || head.epoch().next_node() >= limits::node_numbers_max - 1'000)
+    return "no node ID is left for this node";
+  if (protocol == nullptr || protocol->check_options(quorate::options_of(head.epoch())))
+    return "this program does not support the protocol " + quorate::quoted(head.epoch().protocol()) +
+           " with its options";
+  if (std::ranges::find(known.machines, head.founding().machine()) == known.machines.end())
+    return "this program does not support the state machine " + quorate::quoted(head.founding().machine());
+  if (head.epoch().level() > level_newest)
+    return "the snapshot was created by a newer version; upgrade this program";
+  return {};
+}
+
+}  // namespace
+
+std::function<bool(std::string&)> begin_backup(const node_storage& storage, std::string_view machine,
+                                               wire::SnapshotHead& head) {
+  const auto saved = storage.bootstrap();
+  const auto now = storage.state->view();
+  const auto applied = now->get(store_keys::applied);
+  const auto point = applied ? decode_applied_point(*applied) : std::nullopt;
+  const auto record = now->get(store_keys::epoch);
+  if (!saved || saved->phase() != wire::Hello::FOUNDED || !point || !record ||
+      !head.mutable_epoch()->ParseFromString(*record))
+    return {};
+  *head.mutable_founding() = saved->founding();
+  head.set_next(point->next.value);
+  head.set_node(storage.disk->node());
+  head.set_taken_ms(wall_clock_ms());
+  if (machine.starts_with("services"))
+    head.set_revision(
+        kvs::head_of(*view_of_service(std::make_shared<machine_view>(now), key_value_service)).revision);
+  else if (machine == "key_value")
+    head.set_revision(kvs::head_of(machine_view{now}).revision);
+  return write_snapshot(now, head);
+}
+
+status restore_backup(const node_storage& storage, const std::string& cluster_name, const std::string& file,
+                      const known_names& known, node_logger& log) {
+  const auto& [disk, journal, state] = storage;
+  const auto place = lasting_role(founding::kind);
+  const auto saved = storage.bootstrap();
+  if (!saved || saved->phase() != wire::Hello::BLANK)
+    return failure{errc::bad_config, "--restore: " + disk->path().string() +
+                                         " already belongs to a cluster; use an empty data directory"};
+  auto opened = snapshot_file::open(file);
+  if (auto* failed = std::get_if<failure>(&opened))
+    return failure{errc::bad_config, "--restore: " + failed->message};
+  auto& from = std::get<snapshot_file>(opened);
+  const auto& head = from.head();
+  if (head.founding().cluster() != cluster_name)
+    return failure{errc::bad_config, "--restore: " + file + " is a snapshot of the cluster " +
+                                         quorate::quoted(head.founding().cluster()) +
+                                         ", but the config file describes " + quorate::quoted(cluster_name)};
+  // After a failure, a start without --restore must not bootstrap an empty cluster.
+  const auto mark = key_prefix_of(place) + std::string{restore_begun};
+  if (auto failed = journal->commit({{mark, file, std::nullopt, false}}, true))
+    return failed;
+  wire::Member alone;
+  alone.set_id(head.epoch().next_node());
+  alone.set_name(disk->node());
+  alone.set_disk(disk->disk().value);
+  const auto record = forced_epoch(head.epoch(), alone, log_index{head.next()});
+  auto begun = state->begin_other();
+  if (auto* failed = std::get_if<failure>(&begun))
+    return std::move(*failed);
+  const auto other = std::get<std::shared_ptr<other_state>>(std::move(begun));
+  std::optional<applied_point> point;
+  auto has_record = false;
+  for (;;) {
+    auto rows = from.next();
+    if (auto* failed = std::get_if<failure>(&rows))
+      return failure{errc::bad_config, "--restore: " + failed->message};
+    auto& list = std::get<std::vector<snapshot_file::row>>(rows);
+    if (list.empty())
+      break;
+    store_batch changes;
+    for (auto& [key, value] : list) {
+      has_record = has_record || key == store_keys::epoch;
+      if (key == store_keys::applied)
+        point = decode_applied_point(value);
+      changes.put(std::move(key), std::move(value));
+    }
+    if (auto failed = other->fill(changes))
+      return failed;
+  }
+  if (const auto why = fault_of(head, point, has_record, known); !why.empty())
+    return failure{errc::bad_config, "--restore: " + file + ": " + why};
+  if (auto failed = other->settle())
+    return failed;
+  if (auto failed = state->take_other(log_index{head.next()}))
+    return failed;
+  // Written last, so that an interrupted restore can simply be repeated.
+  wire::Hello cluster;
+  *cluster.mutable_founding() = head.founding();
+  cluster.set_admitted(alone.id());
+  *cluster.mutable_epoch() = record;
+  log.write(severity::warning, "node",
+            "restoring a single-node cluster from " + file + ", the state at index " +
+                std::to_string(head.next()));
+  // Writes after the snapshot are lost, as in a forced recovery.
+  auto rows = rows_by_force(record, cluster, random_number(), wall_clock_ms());
+  rows.push_back({mark, mark + '\0', std::nullopt, true});
+  return journal->commit(std::move(rows), true);
+}
+
+status check_restore_finished(const node_storage& storage) {
+  const auto saved = storage.bootstrap();
+  if (saved && saved->phase() == wire::Hello::BLANK &&
+      (storage.state->get(store_keys::applied) ||
+       storage.journal->view(lasting_role(founding::kind))->get(restore_begun)))
+    return failure{errc::corrupt,
+                   storage.disk->path().string() +
+                       ": a restore was interrupted here; run --restore again or empty the directory"};
+  return std::nullopt;
+}
+
+}  // namespace quorate

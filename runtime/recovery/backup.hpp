@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Writes a node's state to a snapshot file, and starts a new cluster from one.
+#pragma once
+
+#include "runtime/recovery/node_storage.hpp"
+
+namespace quorate {
+
+/// A key among the bootstrap rows that exists from the start of a restore until its end.
+inline constexpr std::string_view restore_begun = "r";
+
+/// Returns a generator of a snapshot file (snapshot_file.hpp), or null before the node has a cluster.
+/// Sets all fields of `head` except `current`. `machine` is the name of the cluster's state machine.
+[[nodiscard]] std::function<bool(std::string&)>
+begin_backup(const node_storage& storage, std::string_view machine, wire::SnapshotHead& head);
+
+/// Makes an empty data directory the only member of a cluster with the state in `file`.
+/// Errors: bad_config if the directory is in use by a cluster or the file does not fit, io_failed.
+[[nodiscard]] status restore_backup(const node_storage& storage, const std::string& cluster_name,
+                                    const std::string& file, const known_names& known, node_logger& log);
+
+/// Fails with `corrupt` if a restore into this directory did not finish.
+[[nodiscard]] status check_restore_finished(const node_storage& storage);
+
+}  // namespace quorate

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/recovery/history_watch.hpp"
+
+#include "runtime/members/founding.hpp"
+
+#include <utility>
+
+namespace quorate {
+
+history_watch::history_watch(std::shared_ptr<segment_journal> journal, const wire::DirectoryPoint& start,
+                             hooks on)
+    : journal_(std::move(journal)), guard_(*journal_->view(lasting_role(founding::kind)), start),
+      on_(std::move(on)), fence_(founding::fence_in(*journal_->view(lasting_role(founding::kind)))),
+      fenced_(!fence_.empty()) {}
+
+status history_watch::begin() {
+  return journal_->commit({guard_.boot_row()}, true);
+}
+
+void history_watch::detach() {
+  const std::lock_guard lock{mutex_};
+  on_ = {};
+}
+
+status history_watch::finish() {
+  const std::lock_guard lock{mutex_};
+  std::vector<journal_op> rows;
+  for (auto& [key, row] : std::exchange(queued_, {}))
+    rows.push_back(std::move(row));
+  return rows.empty() ? std::nullopt : journal_->commit(std::move(rows), true);
+}
+
+void history_watch::find_cluster() {
+  if (guard_.has_cluster())
+    return;
+  const auto saved = founding::saved_in(*journal_->view(lasting_role(founding::kind)));
+  if (saved && saved->phase() == wire::Hello::FOUNDED)
+    guard_.belong_to(saved->founding());
+}
+
+std::string history_watch::describe(disk_id peer) {
+  const std::lock_guard lock{mutex_};
+  find_cluster();
+  return guard_.describe(peer, journal_->durable_commits()).SerializeAsString();
+}
+
+std::string history_watch::check(const std::string& name, disk_id peer, const std::string& history) {
+  wire::History theirs;
+  if (!theirs.ParseFromString(history))
+    return "its history cannot be read";
+  const std::lock_guard lock{mutex_};
+  find_cluster();
+  auto verdict = guard_.check(name, peer, theirs);
+  const auto stops = !verdict.fence.empty() && !fenced_;
+  if (stops) {
+    fence_ = "this node has stopped serving because " + verdict.fence;
+    fenced_ = true;
+    if (on_.log_error)
+      on_.log_error(fence_);
+    verdict.rows.push_back(founding::fence_row(fence_));
+  }
+  for (const auto& row : verdict.rows)
+    queued_.insert_or_assign(row.key, row);
+  if (on_.save && !verdict.rows.empty())
+    on_.save(std::move(verdict.rows), verdict.sync || stops);
+  if (on_.restart && stops)
+    on_.restart();
+  return verdict.refusal;
+}
+
+std::string history_watch::fence() const {
+  return fenced_ ? fence_ : std::string{};
+}
+
+}  // namespace quorate

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Connects a node's history guard to its journal and its transport.
+#pragma once
+
+#include "runtime/members/history_guard.hpp"
+#include "runtime/storage/segment_journal.hpp"
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <variant>
+
+namespace quorate {
+
+/// Saves the evidence from peers' handshakes, and fences the node when it shows an old copy or a split. Thread-safe.
+/// Durability: a fence is saved at once, and again by `finish`.
+class history_watch {
+public:
+  struct hooks {
+    /// Queues rows for the journal's writer.
+    std::function<void(std::vector<journal_op>, bool sync)> save;
+    /// Stops all roles. After the restart they find the fence and do not start.
+    std::function<void()> restart;
+    /// Logs why the node has stopped serving. Optional.
+    std::function<void(const std::string& line)> log_error = {};
+  };
+
+  history_watch(std::shared_ptr<segment_journal> journal, const wire::DirectoryPoint& start, hooks on);
+
+  /// Records this boot. \pre the journal has no other writer yet
+  [[nodiscard]] status begin();
+  /// Ends the use of the hooks.
+  void detach();
+  /// Saves what may still have been queued. \pre the journal has no other writer any more
+  [[nodiscard]] status finish();
+
+  /// See transport_setup::describe_history and transport_setup::check_history.
+  [[nodiscard]] std::string describe(disk_id peer);
+  [[nodiscard]] std::string check(const std::string& name, disk_id peer, const std::string& history);
+
+  /// Why this node has stopped serving, with the remedy; empty if it has not.
+  [[nodiscard]] std::string fence() const;
+
+private:
+  void find_cluster();
+
+  std::shared_ptr<segment_journal> journal_;
+  mutable std::mutex mutex_;
+  history_guard guard_;
+  hooks on_;
+  std::map<std::string, journal_op> queued_;  ///< the latest row for each key
+  std::string fence_;                         ///< written once, before `fenced_`
+  std::atomic<bool> fenced_ = false;
+};
+
+}  // namespace quorate

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/recovery/join.hpp"
+
+#include "actors/limits.hpp"
+#include "actors/wording.hpp"
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/members/founding.hpp"
+#include "runtime/recovery/joining.hpp"
+#include "runtime/recovery/waiting_room.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+namespace quorate {
+
+status join(const node_storage& storage, const join_setup& setup, node_logger& log) {
+  const auto& at = setup.member;
+  const auto& spec = setup.spec;
+  const auto& self = setup.self;
+  const auto& tls = setup.tls;
+  const auto& disk = storage.disk;
+  member_to_ask host{at};
+  stream_factory for_waiting_clients = plain_streams;
+  if (tls && spec.tls.clients) {
+    for_waiting_clients = tls->streams_for_anybody([](const std::string&, const std::string&) {});
+    host.streams = tls->streams([&](const std::string&, const std::string& why) {
+      log.write(severity::warning, "node", "cannot verify the identity of " + setup.member + ": " + why);
+    });
+  }
+  const auto saved = storage.bootstrap();
+  if (!saved || saved->phase() == wire::Hello::CONFIRMED)
+    return std::nullopt;  // the rows are unreadable, which is reported later, or a bootstrap is under way
+  member own{{}, self.name, disk->disk(), address_of(self), client_address_of(self)};
+  own.purpose = purpose_of(self);
+  const auto save = [&](const wire::Hello& welcome) {
+    return storage.journal->commit({founding::saved_as(welcome)}, true);
+  };
+  const auto founded = saved->phase() == wire::Hello::FOUNDED;
+  if (founded) {
+    if (const auto record = storage.epoch(); !record || find_disk(*record, disk->disk()) != nullptr) {
+      // The node starts whatever the response is, since it may be the first one up. But all members that it knows may have left.
+      const auto now = fetch_welcome(host, disk->disk());
+      if (!now || now->founding().SerializeAsString() != saved->founding().SerializeAsString() ||
+          node_id{now->admitted()} != founding::number_in(*saved, self.name))
+        return std::nullopt;
+      if (own.purpose == observer_purpose::joining)
+        ask_again(host, own);
+      return save(*now);
+    }
+  }
+  log.write(severity::info, "node", "contacting " + at + " to join its cluster");
+  const auto joined = [&] {
+    waiting_room waits{setup.http_port.share(), setup.facts, for_waiting_clients};
+    if (const auto& failed = waits.failed())
+      log.write(severity::warning, "gateway", failed->message);
+    return join_cluster(host, spec.name, own, setup.wait, [&](const std::string& why) {
+      log.write(severity::warning, "node", why);
+      waits.say(why);
+    });
+  }();
+  if (const auto* failed = std::get_if<failure>(&joined))
+    return *failed;
+  const auto& welcome = std::get<wire::Hello>(joined);
+  if (welcome.admitted() >= limits::node_numbers_max)
+    return failure{errc::bad_config, "--join: " + at + " assigned this node an invalid ID"};
+  if (welcome.founding().cluster() != spec.name)
+    return failure{errc::bad_config, "--join: " + at + " belongs to the cluster " +
+                                         quorate::quoted(welcome.founding().cluster()) +
+                                         ", but the config file describes " + quorate::quoted(spec.name)};
+  if (founded) {
+    if (node_id{welcome.admitted()} == founding::number_in(*saved, self.name))
+      return save(welcome);
+    return failure{errc::bad_config,
+                   "--join: this data directory belongs to a node that the cluster no longer knows; empty " +
+                       disk->path().string() + " to join again"};
+  }
+  return save(welcome);
+}
+
+std::optional<std::string> welcome_for(disk_id newcomer, const wire::Epoch& record,
+                                       const node_storage& storage, const cluster_spec& spec) {
+  const auto* seat = find_disk(record, newcomer);
+  const auto saved = storage.bootstrap();
+  if (seat == nullptr || !saved || saved->phase() != wire::Hello::FOUNDED)
+    return std::nullopt;
+  wire::Hello out;
+  out.set_phase(wire::Hello::FOUNDED);
+  *out.mutable_founding() = saved->founding();
+  out.set_admitted(seat->id());
+  *out.mutable_epoch() = record;
+  // The record has no addresses for the initial members.
+  for (auto& m : *out.mutable_epoch()->mutable_members())
+    if (const auto* known = spec.find(m.name());
+        known != nullptr && m.address().empty() && !known->host.empty())
+      m.set_address(endpoint(known->host, known->port));
+  return out.SerializeAsString();
+}
+
+}  // namespace quorate

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Both sides of a join: the new node's start, and the member's reply.
+#pragma once
+
+#include "runtime/observe/cluster_page.hpp"
+#include "runtime/recovery/node_storage.hpp"
+#include "runtime/sockets/listening_socket.hpp"
+#include "runtime/tls/tls_context.hpp"
+
+namespace quorate {
+
+struct join_setup {
+  std::string member;  ///< "host:port" of a member's HTTP port
+  const cluster_spec& spec;
+  const node_spec& self;
+  std::shared_ptr<tls_context> tls;  ///< null without TLS
+  listening_socket& http_port;       ///< serves the status endpoints while the node waits
+  page_facts facts;
+  /// Waits between two attempts. Returns false to give up.
+  std::function<bool(duration)> wait;
+};
+
+/// Obtains a node ID from the cluster and saves it. A node that already has one only refreshes its list of members.
+/// Errors: bad_config, io_failed, and shutting_down if `wait` gave up.
+[[nodiscard]] status join(const node_storage& storage, const join_setup& setup, node_logger& log);
+
+/// Returns the serialized wire::Hello for the node with this disk; nothing if `record` does not list the disk.
+/// `spec` supplies addresses that the record lacks.
+[[nodiscard]] std::optional<std::string> welcome_for(disk_id newcomer, const wire::Epoch& record,
+                                                     const node_storage& storage, const cluster_spec& spec);
+
+}  // namespace quorate

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/recovery/joining.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/encoding/hex.hpp"
+#include "runtime/http_client/connection.hpp"
+#include "runtime/observe/hexadecimal.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+using nlohmann::json;
+using namespace std::chrono_literals;
+
+constexpr std::size_t answer_bytes_max = std::size_t{4} << 20;
+
+struct answer {
+  unsigned status = 0;  ///< 0: there is none
+  json body;
+  std::string error = {};  ///< why there is none
+  bool needs_tls = false;
+
+  [[nodiscard]] std::string text(const char* field) const {
+    const auto found = body.is_object() ? body.find(field) : body.end();
+    return found != body.end() && found->is_string() ? found->get<std::string>() : std::string{};
+  }
+};
+
+answer ask(const member_to_ask& member, const http_client::request& request) {
+  const auto place = split_endpoint(member.at);
+  if (!place)
+    return {0, {}, "it is not of the form host:port"};
+  http_client::connection connection{{place->first, place->second}, member.streams};
+  const auto result = connection.send(
+      request,
+      {.connect = 2s, .deadline = std::chrono::steady_clock::now() + 3s, .body_bytes_max = answer_bytes_max});
+  if (const auto* failed = std::get_if<http_client::error>(&result))
+    return {0, {}, failed->message, failed->cause == http_client::error::kind::tls};
+  const auto& response = std::get<http_client::response>(result);
+  return {response.status, json::parse(response.body, nullptr, false)};
+}
+
+std::optional<wire::Hello> read_welcome(const std::string& digits) {
+  const auto bytes = encoding::from_hex(digits);
+  wire::Hello out;
+  if (!bytes || !out.ParseFromString(*bytes) || out.admitted() == 0)
+    return std::nullopt;
+  return out;
+}
+
+std::string wish_of(const member& self) {
+  json wish{{"name", self.name}, {"disk", hexadecimal(self.disk.value)}};
+  if (const auto place = split_endpoint(self.address)) {
+    // Members join host and port as they are, so an IPv6 address keeps its brackets.
+    wish["host"] = self.address.starts_with('[') ? "[" + place->first + "]" : place->first;
+    wish["port"] = place->second;
+  }
+  if (!self.http.empty())
+    wish["http"] = self.http;
+  if (self.purpose == observer_purpose::standby)
+    wish["standby"] = true;
+  else if (self.purpose == observer_purpose::permanent)
+    wish["votes"] = false;
+  return wish.dump();
+}
+
+}  // namespace
+
+std::optional<wire::Hello> fetch_welcome(const member_to_ask& member, disk_id disk) {
+  const auto found = ask(member, {"GET", "/cluster/welcome?disk=" + hexadecimal(disk.value)});
+  return found.status == 200 ? read_welcome(found.text("welcome")) : std::nullopt;
+}
+
+void ask_again(const member_to_ask& member, const quorate::member& self) {
+  static_cast<void>(ask(member, {"POST", "/cluster/nodes?timeout_ms=1", wish_of(self)}));
+}
+
+std::variant<wire::Hello, failure> join_cluster(const member_to_ask& member, const std::string& cluster,
+                                                const quorate::member& self,
+                                                const std::function<bool(duration)>& wait,
+                                                const std::function<void(const std::string&)>& tell) {
+  const auto wish = wish_of(self);
+  const auto& at = member.at;
+  std::string told;
+  do {
+    // Before it is asked for anything: a wish would stay there.
+    if (const auto name = ask(member, {"GET", "/cluster"}).text("name"); !name.empty() && name != cluster)
+      return failure{errc::bad_config, "--join: " + at + " belongs to the cluster " + quorate::quoted(name) +
+                                           ", but the config file describes " + quorate::quoted(cluster)};
+    const auto asked = ask(member, {"POST", "/cluster/nodes?timeout_ms=300", wish});
+    if (asked.needs_tls)
+      return failure{errc::bad_config,
+                     "--join: " + at + " speaks HTTPS only; configure cluster.tls as on the members"};
+    // Nobody can mend these by waiting.
+    if (asked.status == 400 || asked.status == 404 || asked.text("error") == "address_in_use")
+      return failure{errc::bad_config, "--join: " + at + " rejected the request: " + asked.text("message")};
+    if (auto found = fetch_welcome(member, self.disk))
+      return *std::move(found);
+    const auto why = asked.status == 0     ? "no response from " + at + ": " + asked.error
+                     : asked.status >= 300 ? at + " responded: " + asked.text("message")
+                                           : std::string{};
+    if (!why.empty() && std::exchange(told, why) != why)
+      tell("waiting to join: " + why);
+  } while (wait(300ms));
+  return failure{errc::shutting_down, "stopped before this node joined the cluster"};
+}
+
+}  // namespace quorate

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/recovery/waiting_room.hpp"
+
+#include "runtime/edges/http/pages/pages.hpp"
+
+#include <utility>
+
+namespace quorate {
+
+waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
+    : facts_(std::move(facts)) {
+  http_options options;
+  options.node = facts_.name;
+  options.streams = std::move(streams);
+  options.pages = http_pages();
+  edge_backend backend;
+  backend.submit = [this](std::vector<client_request> requests) {
+    std::vector<client_reply> replies;
+    for (const auto& r : requests)
+      replies.push_back(
+          {r.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
+    http_->answer(std::move(replies));
+  };
+  backend.admin = this;
+  backend.health = [this] { return health_of(board(), facts_.self); };
+  backend.cluster = [this] { return cluster_page(facts_, board()); };
+  backend.balance = std::bind_front(&waiting_room::set_balancer, this);
+  http_ = std::make_unique<http_gateway>(socket.address(), options, std::move(backend));
+  failed_ = http_->bind(std::move(socket));
+  if (!failed_)
+    failed_ = http_->start();
+}
+
+waiting_room::~waiting_room() {
+  http_->stop();
+}
+
+void waiting_room::reconfigure(reconfiguration_request, std::function<void(reconfiguration_reply)> done) {
+  done({errc::not_founded, "this node has no cluster yet: " + board().reason});
+}
+
+status waiting_room::set_balancer(balancers::chosen_policy) {
+  return failure{errc::not_founded, "This node does not belong to a cluster yet."};
+}
+
+void waiting_room::say(const std::string& reason) {
+  std::lock_guard lock{mutex_};
+  reason_ = reason;
+}
+
+status_board::contents waiting_room::board() const {
+  std::lock_guard lock{mutex_};
+  status_board::contents out;
+  out.reason = reason_;
+  return out;
+}
+
+}  // namespace quorate

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Answers clients of a node that has nothing to serve them with yet.
+#pragma once
+
+#include "runtime/edges/http/http_gateway.hpp"
+#include "runtime/observe/cluster_page.hpp"
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+namespace quorate {
+
+/// Serves the pages of a node that waits to be taken into a cluster: they say what it waits for, and all else is told that there is no
+/// cluster yet. Ends with the object; whoever has connected since and was not answered is the next gateway's.
+class waiting_room : private admin_backend {
+public:
+  /// `facts`: of the node, as its page shows them.
+  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
+  ~waiting_room() override;
+  waiting_room(const waiting_room&) = delete;
+  waiting_room& operator=(const waiting_room&) = delete;
+
+  /// What the node waits for, from now on.
+  void say(const std::string& reason);
+  /// Why the port is not being served, if it is not.
+  [[nodiscard]] const status& failed() const { return failed_; }
+
+private:
+  void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
+  [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
+  [[nodiscard]] std::optional<std::string> welcome(disk_id) const override { return std::nullopt; }
+  [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead&) const override { return {}; }
+  [[nodiscard]] status set_log(const log_request&) override { return set_balancer({}); }
+  [[nodiscard]] std::string log_levels() const override { return "{}"; }
+
+  [[nodiscard]] status_board::contents board() const;
+
+  page_facts facts_;
+  status failed_;
+  mutable std::mutex mutex_;
+  std::string reason_ = "this node is waiting to join";
+  std::unique_ptr<http_gateway> http_;
+};
+
+}  // namespace quorate

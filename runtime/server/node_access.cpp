@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/node_access.hpp"
+
+#include "runtime/observe/console_feed.hpp"
+#include "runtime/replica/command_runner.hpp"
+#include "runtime/sockets/refusals.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+node_access::node_access(const cluster_spec& spec, const node_storage& storage,
+                         const std::shared_ptr<const state_machine>& machine,
+                         std::function<std::uint32_t()> level, console_board& console, node_logger& log)
+    : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()) {
+  const auto record = storage.epoch();
+  auto stored = access_rules::load(*storage.state->view(),
+                                   record && record->members_size() > 0 ? record->users() : spec.users);
+  auto* readable = std::get_if<access_rules>(&stored);
+  rules_.set(std::make_shared<access_rules>(readable != nullptr ? std::move(*readable) : access_rules{true}));
+
+  access_control_setup setup;
+  setup.rules = [this] { return rules_.get(); };
+  setup.needs = [machine](const client_request& request) {
+    if (request.kind != request_kind::write)
+      return needs_of_query(*machine, request.body.view());
+    command_view command;
+    command.key = request.key;
+    command.body = request.body.view();
+    return needs_of_command(*machine, command);
+  };
+  setup.needs_in_state = [machine, level = std::move(level), &storage](const command_view& command) {
+    std::optional<machine_view> view;
+    return needs_in_state(*machine, command, [&]() -> const store_view* {
+      return level() >= strict_access_level ? nullptr : &view.emplace(storage.state->view());
+    });
+  };
+  setup.alternative_needs = [machine](const client_request& request, const principal& who) {
+    return alternative_needs_of_query(*machine, request.body.view(), who, nullptr);
+  };
+  setup.redactor = [machine](service_id service) {
+    const auto* hooks = dynamic_cast<const partial_access*>(machine.get());
+    return hooks == nullptr ? nullptr : hooks->redactor_of(service);
+  };
+  setup.audit = [this, &console](const audit_entry& entry) {
+    show_audit_entry(console, entry);
+    return audit_.write(entry);
+  };
+  setup.audit_writes = spec.audit.writes;
+  setup.audit_reads = spec.audit.reads;
+  control_ = std::make_shared<access_control>(std::move(setup));
+}
+
+void node_access::set_rules(shared_rules rules) {
+  auto warnings = rules->warnings();
+  for (const auto& warning : warnings)
+    if (std::ranges::find(logged_warnings_, warning) == logged_warnings_.end())
+      log_.write(severity::warning, "access", warning);
+  logged_warnings_ = std::move(warnings);
+  rules_.set(std::move(rules));
+}
+
+std::string node_access::identity_of_token(std::string_view text) const {
+  const auto known = rules_.get();
+  const auto who = known ? authenticator::owner_of(*known, text) : std::nullopt;
+  if (who)
+    return who->name + "#" + std::to_string(who->token);
+  control_->count_authentication_failure();
+  return {};
+}
+
+std::function<void(const std::string&, const std::string&)>
+node_access::refusal_recorder(std::string_view port) {
+  const auto logged = std::make_shared<refusals>(
+      [this, port](const std::string& line) { log_.write(severity::warning, port, line); });
+  return [this, logged, port](const std::string& address, const std::string& why) {
+    logged->add(address, why);
+    audit_.write({"", "", address, "connect to " + std::string{port}, why});
+  };
+}
+
+}  // namespace quorate

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Connects a node's access control to its rules, its state machine and its audit log.
+#pragma once
+
+#include "actors/state_machine.hpp"
+#include "runtime/auth/access_control.hpp"
+#include "runtime/observe/audit_log.hpp"
+#include "runtime/observe/console_board.hpp"
+#include "runtime/observe/rules_board.hpp"
+#include "runtime/recovery/node_storage.hpp"
+
+namespace quorate {
+
+/// Owns the access control and the audit log of all ports of a node. Thread-safe, except for `set_rules`.
+class node_access {
+public:
+  /// Starts with the rules in the stored state, since clients may connect before the replica has published any.
+  /// `level` returns the cluster's feature level, or 0 while it is unknown. The references must outlive the object.
+  node_access(const cluster_spec& spec, const node_storage& storage,
+              const std::shared_ptr<const state_machine>& machine, std::function<std::uint32_t()> level,
+              console_board& console, node_logger& log);
+
+  [[nodiscard]] const std::shared_ptr<access_control>& control() const { return control_; }
+  [[nodiscard]] audit_log& audit() { return audit_; }
+
+  /// Publishes the replica's new rules, and logs new warnings about them.
+  void set_rules(shared_rules rules);
+  /// Returns the identity "user/alice#7" for a valid token on the peer port, or an empty string.
+  [[nodiscard]] std::string identity_of_token(std::string_view text) const;
+  /// Returns a function that logs and audits refused connections. `port` is a literal that names the port.
+  [[nodiscard]] std::function<void(const std::string& address, const std::string& why)>
+  refusal_recorder(std::string_view port);
+
+private:
+  node_logger& log_;
+  rules_board rules_;
+  audit_log audit_;
+  std::shared_ptr<access_control> control_;
+  std::vector<std::string> logged_warnings_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A node's administrative operations.
+#pragma once
+
+#include "runtime/edges/admin_backend.hpp"
+#include "runtime/node/shell/node_host.hpp"
+#include "runtime/recovery/history_watch.hpp"
+#include "runtime/recovery/node_storage.hpp"
+
+#include <map>
+#include <mutex>
+
+namespace quorate {
+
+class node_admin final : public admin_backend {
+public:
+  /// The edge ID in the tokens of reconfigurations.
+  static constexpr edge_id edge{254};
+
+  /// The references must outlive the object.
+  struct parts {
+    node_host& host;
+    const node_storage& storage;
+    const history_watch& history;
+    const cluster_spec& spec;
+    node_logger& log;
+  };
+
+  explicit node_admin(parts given) : parts_(given) {}
+
+  void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
+  [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const override;
+  [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const override;
+  [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
+  [[nodiscard]] status set_log(const log_request& request) override;
+  [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
+
+  /// Takes the replica's replies for `edge`.
+  void deliver(const std::vector<client_reply>& replies);
+
+private:
+  struct pending {
+    cluster_wish::kind kind;
+    std::function<void(reconfiguration_reply)> done;
+  };
+
+  parts parts_;
+  std::mutex mutex_;
+  std::map<token, pending> pending_;
+  std::uint64_t last_number_ = 0;
+};
+
+}  // namespace quorate

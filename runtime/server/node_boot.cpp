@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/node_boot.hpp"
+
+#include "actors/wording.hpp"
+#include "protocols/registry.hpp"
+#include "runtime/members/feature_level.hpp"
+#include "runtime/migration/migrate.hpp"
+#include "runtime/recovery/backup.hpp"
+#include "runtime/recovery/founded_spec.hpp"
+#include "runtime/recovery/join.hpp"
+#include "runtime/server/node_monitor.hpp"
+#include "runtime/server/node_tls.hpp"
+#include "runtime/setup/registered_names.hpp"
+
+#include <sys/stat.h>
+
+namespace quorate {
+
+namespace {
+
+/// Moves the value of `result` into `out`, or returns its failure.
+template <class T>
+status take_value(std::variant<T, failure> result, T& out) {
+  if (auto* failed = std::get_if<failure>(&result))
+    return std::move(*failed);
+  out = std::get<T>(std::move(result));
+  return std::nullopt;
+}
+
+status count_files(booted_node& node, std::uint64_t files_max, node_logger& log) {
+  const auto& spec = node.spec;
+  if (auto failed =
+          take_value(file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes), node.files))
+    return failed;
+  if (node.files.connections < spec.limits.connections)
+    log.write(severity::warning, "node",
+              "accepting at most " + std::to_string(node.files.connections) +
+                  " client connections instead of " + std::to_string(spec.limits.connections) +
+                  " (cluster.limits.connections): only " + std::to_string(node.files.granted) +
+                  " open files are allowed (ulimit -n)");
+  return std::nullopt;
+}
+
+status lock_directory(booted_node& node, const std::string& path, node_logger& log) {
+  if (auto failed = take_value(data_directory::open(path, node.spec.name, node.self.name,
+                                                    system_calls::real(), migration::oldest_format),
+                               node.storage.disk))
+    return failed;
+  for (const auto& note : node.storage.disk->notes())
+    log.write(severity::warning, "node", note);
+  return std::nullopt;
+}
+
+status bind_ports(booted_node& node) {
+  const auto& self = node.self;
+  if (auto failed = take_value(listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
+                               node.peer_port))
+    return failed;
+  return take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port);
+}
+
+status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
+  auto& disk = *node.storage.disk;
+  if (auto failed = migration::migrate(disk, journal_sizes(node.spec)))
+    return failed;
+  if (auto failed = disk.begin())
+    return failed;
+  storage_options options{.verify_files = verify, .on_damage = hooks.damaged, .on_repair = hooks.repairing};
+  options.sizes.memory = staggered(options.sizes.memory, node.self.id);
+  if (auto failed = open_storage(node.storage, node.spec, options, *hooks.log))
+    return failed;
+  return disk.fresh() ? disk.mark_initialized() : std::nullopt;
+}
+
+status join_if_requested(booted_node& node, const std::string& member, const node_hooks& hooks) {
+  if (member.empty())
+    return std::nullopt;
+  return join(node.storage,
+              {member, node.spec, node.self, node.tls, node.http_port,
+               static_facts(node.spec, node.self, *node.storage.disk),
+               [&](duration time) { return hooks.wait && hooks.wait(time); }},
+              *hooks.log);
+}
+
+status restore_if_requested(const booted_node& node, const running_node_setup& setup,
+                            const known_names& known, node_logger& log) {
+  if (setup.restore.empty())
+    return std::nullopt;
+  if (const auto saved = node.storage.bootstrap();
+      setup.restore_if_empty && saved && saved->phase() == wire::Hello::FOUNDED)
+    return std::nullopt;
+  return restore_backup(node.storage, node.spec.name, setup.restore, known, log);
+}
+
+/// Replaces the settings of the config file with those that were fixed at bootstrap.
+status apply_bootstrap_settings(booted_node& node, const known_names& known, node_logger& log) {
+  founded_spec founded;
+  if (auto failed =
+          take_value(spec_as_founded(node.spec, node.self.name, *node.storage.journal, known), founded)) {
+    failed->message = node.storage.disk->path().string() + ": " + failed->message;
+    return failed;
+  }
+  if (!founded.warning.empty())
+    log.write(severity::warning, "founding", founded.warning);
+  node.spec = std::move(founded.spec);
+  node.members_at_join = std::move(founded.told);
+  node.self = *node.spec.find(node.self.name);
+  if (founded.self != node_id{})
+    node.self.id = founded.self;
+  return check_restore_finished(node.storage);
+}
+
+status check_epoch_supported(const node_storage& storage) {
+  const auto record = storage.epoch();
+  if (record && find_protocol(record->protocol()) == nullptr)
+    return failure{errc::bad_config, "the cluster now runs " + quorate::quoted(record->protocol()) +
+                                         ", which this program does not support; upgrade this program"};
+  if (record && record->level() > level_newest)
+    return failure{errc::bad_config, level_unsupported(record->level(), level_newest)};
+  return std::nullopt;
+}
+
+void log_exposure(const running_node_setup& setup, node_logger& log) {
+  const auto& spec = setup.spec;
+  // A directory that another program or an earlier release has created may be open to others.
+  struct stat about = {};
+  if (::stat(setup.data_dir.c_str(), &about) == 0 && (about.st_mode & (S_IRWXG | S_IRWXO)) != 0)
+    log.write(severity::warning, "node",
+              "the data directory " + setup.data_dir +
+                  " is accessible to other users of this machine; restrict it with chmod -R go=");
+  if (spec.insecure)
+    log.write(
+        severity::warning, "node",
+        "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach these ports "
+        "can read and write all data");
+  else if (is_restricted(spec, *spec.find(setup.node)))
+    log.write(
+        severity::warning, "node",
+        "UNENCRYPTED AND UNAUTHENTICATED: this node listens beyond loopback without TLS. Any host that "
+        "reaches it can read and append to the log, or impersonate a peer. Remote clients get 403 for all "
+        "other features until you configure cluster.tls or set cluster.insecure = true");
+  else if (spec.tls.ca.empty())
+    log.write(severity::info, "node",
+              "listening on loopback only, without encryption (quorate cert init creates certificates)");
+}
+
+}  // namespace
+
+status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks) {
+  auto& log = *hooks.log;
+  const auto* self = setup.spec.find(setup.node);
+  if (self == nullptr)
+    return failure{errc::bad_config, "the spec has no node named " + quorate::quoted(setup.node)};
+  node.spec = setup.spec;
+  node.self = *self;
+  auto known = registered_names();
+  if (setup.machine)
+    known.machines = {setup.spec.machine};
+
+  auto failed = count_files(node, setup.files_max, log);
+  if (!failed)
+    failed = lock_directory(node, setup.data_dir, log);
+  if (!failed)
+    failed = bind_ports(node);
+  if (!failed)
+    failed = open_databases(node, setup.verify_state, hooks);
+  if (!failed)
+    failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
+  if (!failed)
+    failed = join_if_requested(node, setup.join, hooks);
+  if (!failed)
+    failed = restore_if_requested(node, setup, known, log);
+  if (!failed)
+    failed = apply_bootstrap_settings(node, known, log);
+  if (!failed)
+    failed = check_epoch_supported(node.storage);
+  if (failed)
+    return failed;
+  log.write(severity::info, "node",
+            "boot " + std::to_string(node.storage.disk->boot().value) + " on " + setup.data_dir);
+  log_exposure(setup, log);
+  return std::nullopt;
+}
+
+}  // namespace quorate

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The first half of a node's start: everything before its threads and roles run.
+#pragma once
+
+#include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/file_budget.hpp"
+#include "runtime/server/running_node.hpp"
+#include "runtime/sockets/listening_socket.hpp"
+#include "runtime/tls/tls_context.hpp"
+
+namespace quorate {
+
+/// The resources and settings that a node's roles start from.
+struct booted_node {
+  cluster_spec spec;  ///< with the settings fixed at bootstrap
+  node_spec self;
+  wire::Epoch members_at_join;  ///< empty for an initial member
+  file_budget files;
+  node_storage storage;
+  std::shared_ptr<tls_context> tls;  ///< null without TLS
+  listening_socket peer_port;
+  listening_socket http_port;
+};
+
+/// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.
+/// It writes nothing until it holds the lock and both ports. Errors: as for `running_node::start`.
+[[nodiscard]] status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks);
+
+/// Lowers a flush threshold by up to a quarter, depending on the node. Replicas write the same bytes at the same time, so with
+/// equal thresholds they would all flush at once and no majority would be left undisturbed.
+template <class Amount>
+[[nodiscard]] Amount staggered(Amount limit, node_id self) {
+  return limit / 16 * (16 - self.value % 5);
+}
+
+}  // namespace quorate

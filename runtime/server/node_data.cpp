@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/node_data.hpp"
+
+#include "runtime/machines/services.hpp"
+#include "runtime/observe/cluster_page.hpp"
+#include "runtime/replica/machine_view.hpp"
+#include "runtime/server/route_support.hpp"
+
+namespace quorate {
+
+void node_data::submit(std::vector<client_request> requests) {
+  if (requests.empty())
+    return;
+  const auto fence = parts_.history.fence();
+  if (fence.empty())
+    return parts_.host.submit(std::move(requests));
+  std::vector<client_reply> refused;
+  refused.reserve(requests.size());
+  for (const auto& request : requests)
+    refused.push_back({request.id, errc::not_founded, payload{fence}});
+  parts_.replies.deliver(std::move(refused));
+}
+
+std::shared_ptr<const store_view> node_data::state(service_id service) const {
+  if (!health().ok)
+    return nullptr;
+  auto rows = std::make_shared<machine_view>(parts_.state.view());
+  return has_services() ? view_of_service(std::move(rows), service) : rows;
+}
+
+health_state node_data::health() const {
+  return health_of(parts_.host.figures(), parts_.self);
+}
+
+status node_data::check_route(std::string_view path) const {
+  return check_route_support(path, parts_.machine, [this] {
+    const auto record = parts_.host.figures().replica.epoch;
+    return record ? record->level() : level_newest;
+  });
+}
+
+}  // namespace quorate

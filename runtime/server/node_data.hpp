@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The path of commands, queries and streams from a node's client ports to its roles.
+#pragma once
+
+#include "runtime/edges/data_backend.hpp"
+#include "runtime/node/shell/node_host.hpp"
+#include "runtime/recovery/history_watch.hpp"
+
+namespace quorate {
+
+class node_data final : public data_backend {
+public:
+  /// The references must outlive the object.
+  struct parts {
+    node_host& host;
+    const store& state;
+    const history_watch& history;
+    reply_router replies;
+    std::shared_ptr<access_control> access;
+    node_id self;
+    std::string machine;  ///< the state machine's name
+  };
+
+  explicit node_data(parts given) : parts_(std::move(given)) {}
+
+  void submit(std::vector<client_request> requests) override;
+  void subscribe(feed_subscribe request) override { parts_.host.subscribe(std::move(request)); }
+  void credit(feed_credit credit) override { parts_.host.give_credit(credit); }
+  [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const override;
+  [[nodiscard]] health_state health() const override;
+  [[nodiscard]] bool has_services() const override { return parts_.machine.starts_with("services"); }
+  [[nodiscard]] status check_route(std::string_view path) const override;
+  [[nodiscard]] std::shared_ptr<access_control> access() const override { return parts_.access; }
+
+private:
+  parts parts_;
+};
+
+}  // namespace quorate

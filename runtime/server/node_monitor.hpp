@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Collects the figures of a node's parts for its status endpoints, metrics and console.
+#pragma once
+
+#include "runtime/edges/http/http_gateway.hpp"
+#include "runtime/edges/monitor_backend.hpp"
+#include "runtime/node/shell/node_host.hpp"
+#include "runtime/observe/audit_log.hpp"
+#include "runtime/observe/cluster_page.hpp"
+#include "runtime/observe/console_board.hpp"
+#include "runtime/observe/figures_sampler.hpp"
+#include "runtime/observe/measures.hpp"
+#include "runtime/observe/request_tracer.hpp"
+#include "runtime/recovery/node_storage.hpp"
+#include "runtime/storage/disk_watch.hpp"
+#include "runtime/tls/tls_watch.hpp"
+#include "runtime/transport/transport.hpp"
+
+#include <atomic>
+
+namespace quorate {
+
+/// Returns the facts that are known before the node's roles run.
+[[nodiscard]] page_facts static_facts(const cluster_spec& spec, const node_spec& self,
+                                      const data_directory& disk);
+
+/// It is created before the parts that it observes, because they record into it from their first moment.
+class node_monitor final : public monitor_backend {
+public:
+  /// None of these is null, except `certificates` without TLS.
+  struct observed {
+    node_host* host = nullptr;
+    const transport* network = nullptr;
+    const quorate::links* links = nullptr;
+    const http_gateway* http = nullptr;
+    const disk_watch* disks = nullptr;
+    const tls_watch* certificates = nullptr;
+    audit_log* audit = nullptr;
+  };
+
+  /// The references must outlive the object.
+  node_monitor(const cluster_spec& spec, page_facts facts, const node_storage& storage,
+               std::shared_ptr<const state_machine> machine, node_logger& log);
+
+  /// Makes the roles record their measurements here.
+  void instrument(node_host_setup& setup);
+  /// Call it before the node accepts connections.
+  void observe(const observed& parts) { parts_ = parts; }
+  /// Fails the readiness check from now on. Thread-safe.
+  void set_stopping() { stopping_ = true; }
+
+  [[nodiscard]] console_board& timeline() { return *console_; }
+  [[nodiscard]] const std::shared_ptr<transport_accounts>& accounts() const { return accounts_; }
+
+  [[nodiscard]] std::string cluster() const override;
+  [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
+  [[nodiscard]] std::string metrics() const override;
+  [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
+    return tracer_.find(id);
+  }
+  [[nodiscard]] std::string console(std::uint64_t since) const override;
+  void warn(const std::string& line) override { log_.write(severity::warning, "gateway", line); }
+  void sample(const http_traffic& traffic) override;
+  void report(const request_report& request) override;
+
+private:
+  [[nodiscard]] page_facts facts() const;
+  [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
+
+  const page_facts facts_;
+  const duration heartbeat_;
+  const node_storage& storage_;
+  const std::shared_ptr<const state_machine> machine_;
+  node_logger& log_;
+  observed parts_;
+  std::atomic<bool> stopping_ = false;
+  std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node
+  std::shared_ptr<transport_accounts> accounts_ = std::make_shared<transport_accounts>();
+  std::shared_ptr<outcome_counts> client_commands_ = std::make_shared<outcome_counts>();
+  measures_board measures_;
+  request_tracer tracer_;
+  figures_sampler sampler_;
+};
+
+}  // namespace quorate

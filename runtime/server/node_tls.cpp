@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/node_tls.hpp"
+
+#include "actors/access.hpp"
+
+namespace quorate {
+
+tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node) {
+  if (spec.tls.ca.empty())
+    return std::shared_ptr<tls_context>{};
+  const auto own = [&](std::string path) {
+    constexpr std::string_view placeholder = "{node}";
+    for (auto at = path.find(placeholder); at != std::string::npos;
+         at = path.find(placeholder, at + node.size()))
+      path.replace(at, placeholder.size(), node);
+    return path;
+  };
+  const tls_files files{own(spec.tls.ca), own(spec.tls.certificate), own(spec.tls.key), own(spec.tls.crl),
+                        own(spec.tls.users_ca)};
+  auto made = tls_context::load(files, spec.name);
+  if (const auto* tls = std::get_if<std::shared_ptr<tls_context>>(&made);
+      tls != nullptr && (*tls)->identity() != std::string{node_prefix} + node)
+    return failure{errc::bad_config,
+                   files.certificate + " is for " + (*tls)->identity() + ", but this node is " + node};
+  return made;
+}
+
+}  // namespace quorate

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Loads a node's certificates.
+#pragma once
+
+#include "runtime/spec/cluster_spec.hpp"
+#include "runtime/tls/tls_context.hpp"
+
+namespace quorate {
+
+/// Returns the TLS context that the spec describes for this node, or null if the spec has no TLS.
+[[nodiscard]] tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node);
+
+}  // namespace quorate

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/peer_addresses.hpp"
+
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace quorate {
+
+std::vector<member> known_nodes(const wire::Epoch& record, const wire::Epoch& at_join) {
+  auto all = members_of(record);
+  for (const auto& o : observers_of(record))
+    all.push_back(o);
+  for (const auto& m : members_of(at_join))
+    if (std::ranges::none_of(all, [&](const member& known) { return known.id == m.id; }))
+      all.push_back(m);
+  std::ranges::sort(all, std::greater{}, &member::id);
+  return all;
+}
+
+std::vector<transport_peer> peers_among(const std::vector<member>& nodes, const cluster_spec& spec,
+                                        const node_spec& self, const wire::Epoch& at_join) {
+  std::set<std::string> names{self.name};
+  std::vector<transport_peer> peers;
+  for (const auto& m : nodes) {
+    if (m.id == self.id || m.name == self.name)
+      continue;
+    transport_peer p{.id = m.id, .name = m.name, .disk = m.disk};
+    // An older ID of a name is dialled only if it has a different address, from which it may still vote.
+    const auto newest = std::ranges::find(nodes, m.name, &member::name);
+    if (names.insert(m.name).second || (!m.address.empty() && m.address != newest->address)) {
+      std::vector<std::pair<std::string, std::uint16_t>> addresses;
+      const auto add = [&](const std::string& host, std::uint16_t port) {
+        if (!host.empty() && std::ranges::find(addresses, std::pair{host, port}) == addresses.end())
+          addresses.emplace_back(host, port);
+      };
+      const auto read = [&](const std::string& address) {
+        if (const auto place = split_endpoint(address))
+          add(place->first, place->second);
+      };
+      read(m.address);
+      if (const auto* known = spec.find(m.name))
+        add(known->host, known->port);
+      for (const auto& t : at_join.members())
+        if (t.name() == m.name)
+          read(t.address());
+      if (!addresses.empty())
+        std::tie(p.host, p.port) = addresses[0];
+      if (addresses.size() > 1)
+        std::tie(p.other_host, p.other_port) = addresses[1];
+    }
+    peers.push_back(std::move(p));
+  }
+  return peers;
+}
+
+}  // namespace quorate

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides which peers a node connects to, and at which addresses.
+#pragma once
+
+#include "actors/messages.pb.h"
+#include "runtime/spec/cluster_spec.hpp"
+#include "runtime/transport/transport.hpp"
+
+namespace quorate {
+
+/// Returns the members and observers of `record`, highest ID first. It adds the members of `at_join`, because a node that
+/// joins starts in an old epoch whose members may all be gone.
+[[nodiscard]] std::vector<member> known_nodes(const wire::Epoch& record, const wire::Epoch& at_join);
+
+/// Returns all of `nodes` except `self`, each with up to two addresses: from its record, the spec or `at_join`.
+/// \pre `nodes` is a result of `known_nodes`
+[[nodiscard]] std::vector<transport_peer> peers_among(const std::vector<member>& nodes,
+                                                      const cluster_spec& spec, const node_spec& self,
+                                                      const wire::Epoch& at_join);
+
+}  // namespace quorate

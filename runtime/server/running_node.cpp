@@ -1,0 +1,396 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/running_node.hpp"
+
+#include "runtime/edges/http/http_backend.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/machines/machines.hpp"
+#include "runtime/messages/shell/register_messages.hpp"
+#include "runtime/observe/console_feed.hpp"
+#include "runtime/observe/hexadecimal.hpp"
+#include "runtime/recovery/random_number.hpp"
+#include "runtime/replica/state_restore.hpp"
+#include "runtime/server/console_files.hpp"
+#include "runtime/server/failure_latch.hpp"
+#include "runtime/server/latched_store.hpp"
+#include "runtime/server/node_access.hpp"
+#include "runtime/server/node_admin.hpp"
+#include "runtime/server/node_boot.hpp"
+#include "runtime/server/node_data.hpp"
+#include "runtime/server/node_monitor.hpp"
+#include "runtime/server/peer_addresses.hpp"
+#include "runtime/setup/node_of_spec.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+
+#include <algorithm>
+#include <thread>
+
+namespace quorate {
+
+namespace {
+
+constexpr std::chrono::milliseconds step_aside_within{1'000};
+constexpr edge_id http_edge{0};
+
+transport_peer peer_of(const node_spec& n) {
+  return {.id = n.id, .name = n.name, .host = n.host, .port = n.port};
+}
+
+}  // namespace
+
+/// Creates a node's parts and connects them. A part may use those that are declared before it.
+class running_node::assembly {
+public:
+  assembly(running_node_setup setup, node_hooks hooks)
+      : setup_(std::move(setup)), hooks_(std::move(hooks)), log_(*hooks_.log), failure_(hooks_.fatal) {
+    hooks_.damaged = [this, report = std::move(hooks_.damaged)](const std::string& why) {
+      report(why);
+      failure_.set();
+    };
+  }
+
+  status start();
+  void stop();
+
+private:
+  friend class running_node;
+
+  [[nodiscard]] status start_parts();
+  void create_actor_system();
+  void watch_certificates();
+  [[nodiscard]] status create_transport();
+  [[nodiscard]] http_options gateway_options();
+  void start_roles(const http_options& http);
+  void connect_replies(node_host_setup& host);
+  void watch_disks();
+  void set_members(const wire::Epoch& record);
+  /// `reason` is a literal.
+  void request_restart(const char* reason);
+
+  running_node_setup setup_;
+  node_hooks hooks_;
+  node_logger& log_;
+  failure_latch failure_;
+  std::atomic<const char*> restart_reason_ = "";
+  bool stopped_ = false;
+
+  booted_node boot_;
+  std::uint64_t lineage_ = 0;  ///< changes with each restore or forced recovery
+  std::unique_ptr<latched_store> state_;
+  std::shared_ptr<history_watch> history_;
+  std::unique_ptr<node_monitor> monitor_;
+  std::unique_ptr<node_access> access_;
+  std::unique_ptr<tls_watch> certificates_;
+  caf::actor_system_config config_;
+  std::unique_ptr<caf::actor_system> system_;
+  std::shared_ptr<links> links_;
+  std::unique_ptr<transport> network_;
+  std::unique_ptr<node_host> host_;
+  std::unique_ptr<disk_watch> disks_;
+  std::unique_ptr<node_data> data_;
+  std::unique_ptr<node_admin> admin_;
+  std::unique_ptr<http_gateway> http_;
+};
+
+status running_node::assembly::start() {
+  status failed = failure{errc::io_failed, "the data directory " + setup_.data_dir + " cannot be read"};
+  failure_.guard([&] {
+    failed = boot_node(boot_, setup_, hooks_);
+    if (!failed)
+      failed = start_parts();
+  });
+  return failed;
+}
+
+status running_node::assembly::start_parts() {
+  const auto& spec = boot_.spec;
+  const auto& storage = boot_.storage;
+  if (!setup_.machine)
+    setup_.machine = find_machine(spec.machine)->make;
+  const std::shared_ptr<const state_machine> machine = setup_.machine();
+  lineage_ = storage.bootstrap().value_or(wire::Hello{}).founding().lineage();
+  auto facts = static_facts(spec, boot_.self, *storage.disk);
+  facts.lineage = lineage_;
+  monitor_ = std::make_unique<node_monitor>(spec, std::move(facts), storage, machine, log_);
+  const auto level = [this] {
+    const auto record = host_->figures().replica.epoch;
+    return record ? record->level() : 0U;
+  };
+  access_ = std::make_unique<node_access>(spec, storage, machine, level, monitor_->timeline(), log_);
+  watch_certificates();
+  create_actor_system();
+  if (auto failed = create_transport())
+    return failed;
+
+  const auto options = gateway_options();
+  start_roles(options);
+  watch_disks();
+  http_ = std::make_unique<http_gateway>(
+      endpoint(boot_.self.http_host, boot_.self.http_port), options,
+      http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
+  monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
+                     certificates_.get(), &access_->audit()});
+
+  auto failed = http_->bind(std::move(boot_.http_port));
+  if (!failed)
+    failed = network_->start();
+  if (!failed)
+    failed = http_->start(std::bind_front(&failure_latch::guard, &failure_));
+  if (!failed)
+    log_.write(severity::info, "node",
+               "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
+                   ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
+  return failed;
+}
+
+void running_node::assembly::watch_certificates() {
+  if (!boot_.tls)
+    return;
+  const auto renewed = [this](const std::string& line) {
+    log_.write(severity::info, "node", line);
+    monitor_->timeline().happened(console_time(), "certificate", {}, line);
+    access_->audit().write({"", "", "", "renew certificates", "ok"});
+  };
+  certificates_ = std::make_unique<tls_watch>(
+      boot_.tls, tls_watch::listener{renewed, [this](const std::string& line) {
+                                       log_.write(severity::warning, "node", line);
+                                     }});
+}
+
+void running_node::assembly::create_actor_system() {
+  // On a small machine, waking a thread on another core costs more than it gains.
+  config_.set("caf.scheduler.policy", "sharing");
+  if (std::thread::hardware_concurrency() <= 4)
+    config_.set("caf.scheduler.max-threads", 1);
+  transport::load(config_, boot_.spec.timeouts.suspect);
+  failure_.guard_threads(config_);
+  system_ = std::make_unique<caf::actor_system>(config_);
+}
+
+status running_node::assembly::create_transport() {
+  const auto& self = boot_.self;
+  const auto& [disk, journal, state] = boot_.storage;
+  transport_setup t;
+  std::vector<node_id> ids;
+  for (const auto& n : boot_.spec.nodes) {
+    ids.push_back(n.id);
+    if (n.id != self.id && n.name != self.name)
+      t.others.push_back(peer_of(n));
+  }
+  t.links = links_ = std::make_shared<links>(self.id, ids, boot_.spec.limits.link_bytes);
+  t.cluster = boot_.spec.name;
+  t.self = peer_of(self);
+  t.listen_host = self.listen_host;
+  t.listen_port = self.listen_port;
+  t.disk = disk->disk();
+  t.boot = disk->boot();
+  t.accounts = monitor_->accounts();
+  t.log = [this](severity level, const std::string& line) { log_.write(level, "transport", line); };
+  t.fatal = std::bind_front(&failure_latch::fail, &failure_);
+  if (boot_.tls)
+    t.streams = boot_.tls->streams(access_->refusal_recorder("transport"),
+                                   std::bind_front(&node_access::identity_of_token, access_.get()));
+
+  wire::DirectoryPoint start;
+  start.set_boot(disk->boot().value);
+  start.set_nonce(random_number());
+  start.set_commits(journal->durable_commits());
+  history_ = std::make_shared<history_watch>(
+      journal, start,
+      history_watch::hooks{
+          [this](std::vector<journal_op> rows, bool sync) { host_->save(std::move(rows), sync); },
+          [this] { request_restart("stopping all roles; only the status endpoints keep running"); },
+          [this](const std::string& line) { log_.write(severity::error, "node", line); }});
+  t.describe_history = std::bind_front(&history_watch::describe, history_);
+  t.check_history = std::bind_front(&history_watch::check, history_);
+  if (auto failed = history_->begin())
+    return failed;
+
+  network_ = std::make_unique<transport>(*system_, std::move(t));
+  network_->listen(std::move(boot_.peer_port));
+  return std::nullopt;
+}
+
+http_options running_node::assembly::gateway_options() {
+  using std::chrono::milliseconds;
+  const auto& spec = boot_.spec;
+  http_options options;
+  options.node = boot_.self.name;
+  options.edge = http_edge;
+  options.restricted = is_restricted(spec, boot_.self);
+  options.lineage = lineage_ == 0 ? "" : hexadecimal(lineage_);
+  options.connections_max = boot_.files.connections;
+  options.streams_max = spec.limits.streams;
+  options.turned_away_max = boot_.files.turned_away;
+  options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
+  options.answer_timeout = std::chrono::duration_cast<milliseconds>(spec.timeouts.request);
+  options.requests_in_flight_max = spec.limits.requests_in_flight;
+  options.pages = http_pages();
+  options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
+  options.trace_ratio = spec.observe.trace_ratio;
+  if (spec.observe.metrics_open)
+    options.open_page = "/metrics";
+  if (boot_.tls && spec.tls.clients)
+    options.streams = boot_.tls->streams_for_anybody(access_->refusal_recorder("gateway"));
+  return options;
+}
+
+void running_node::assembly::start_roles(const http_options& http) {
+  const auto& [disk, journal, state] = boot_.storage;
+  node_host_setup h;
+  h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
+  h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
+  state_ = std::make_unique<latched_store>(*state, failure_);
+  h.node.state = state_.get();
+  h.node.saved = journal.get();
+  h.node.answers = http.answers;
+  h.node.rules_changed = std::bind_front(&node_access::set_rules, access_.get());
+  h.access = access_->control();
+  h.loop = transport::loop(*system_);
+  h.alarms = transport::alarms(*system_);
+  h.links = links_;
+  h.restricted = http.restricted;
+  h.target = journal;
+  h.kept = {journal, state};
+  h.seed = disk->disk().value;
+  h.log = std::bind_front(&node_logger::write, &log_);
+  h.trace = log_.enabled(severity::trace);
+  h.fatal = std::bind_front(&failure_latch::fail, &failure_);
+  h.published = std::bind_front(&transport::published, network_.get());
+  h.withdrawn = std::bind_front(&transport::withdrawn, network_.get());
+  h.members_changed = [this](const wire::Epoch& record) { set_members(record); };
+  h.restart = [this] {
+    request_restart("restarting with the node ID that the cluster assigned to this data directory");
+  };
+  monitor_->instrument(h);
+  connect_replies(h);
+  state->when_failed(
+      [this](const failure& f) { failure_.fail("the state cannot be written: " + f.message); });
+  if (state_restore::awaited_index(*state))
+    state->when_replaced([this] { request_restart("restarting with the restored state"); });
+
+  auto replies = h.replies;
+  host_ = std::make_unique<node_host>(*system_, std::move(h));
+  data_ = std::make_unique<node_data>(node_data::parts{
+      *host_, *state, *history_, std::move(replies), access_->control(), boot_.self.id, boot_.spec.machine});
+  admin_ =
+      std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_});
+}
+
+// The gateway and `admin_` are created after the roles, but nothing arrives here before they have sent a request.
+void running_node::assembly::connect_replies(node_host_setup& host) {
+  host.replies = setup_.replies;
+  host.replies.add(http_edge,
+                   [this](std::vector<client_reply> replies) { http_->answer(std::move(replies)); });
+  host.replies.add(node_admin::edge,
+                   [this](const std::vector<client_reply>& replies) { admin_->deliver(replies); });
+  host.feeds = [this](std::vector<feed_part> parts) {
+    const auto others = std::stable_partition(parts.begin(), parts.end(),
+                                              [](const feed_part& p) { return edge_of(p.id) == http_edge; });
+    if (others != parts.end() && setup_.feeds)
+      setup_.feeds({std::make_move_iterator(others), std::make_move_iterator(parts.end())});
+    parts.erase(others, parts.end());
+    if (!parts.empty())
+      http_->feed(std::move(parts));
+  };
+}
+
+void running_node::assembly::watch_disks() {
+  const auto& storage = boot_.storage;
+  disk_watch_setup w;
+  w.directories = {storage.disk->journal_path(), storage.disk->state_path()};
+  w.reserve = boot_.spec.limits.disk_reserve;
+  w.state_bytes = [&storage] { return storage.state->disk_bytes(); };
+  w.tell = [this](disk_level level) { host_->tell_room(level); };
+  w.log = [this](severity level, const std::string& line) { log_.write(level, "disk", line); };
+  disks_ = std::make_unique<disk_watch>(std::move(w));
+}
+
+void running_node::assembly::set_members(const wire::Epoch& record) {
+  // The level can be raised past an observer or a joiner, which would then execute the log differently.
+  if (record.level() > level_newest)
+    return failure_.fail(level_unsupported(record.level(), level_newest));
+  const auto nodes = known_nodes(record, boot_.members_at_join);
+  std::map<node_id, std::string> names;
+  for (const auto& node : nodes)
+    names[node.id] = node.name;
+  monitor_->timeline().know(std::move(names));
+  network_->know(peers_among(nodes, boot_.spec, boot_.self, boot_.members_at_join));
+}
+
+void running_node::assembly::request_restart(const char* reason) {
+  restart_reason_ = reason;
+  hooks_.restart();
+}
+
+void running_node::assembly::stop() {
+  if (std::exchange(stopped_, true))
+    return;
+  // First, because clients of other nodes would also wait for a leader that is gone.
+  if (host_ && !failure_.is_set() && history_->fence().empty())
+    host_->step_aside(step_aside_within);
+  if (http_)
+    http_->stop();
+  if (network_)
+    network_->stop();
+  disks_.reset();
+  if (history_)
+    history_->detach();
+  if (host_)
+    host_->stop();
+  if (const auto failed = history_ && !failure_.is_set() ? history_->finish() : std::nullopt)
+    log_.write(severity::warning, "node", "the peers' histories cannot be saved: " + failed->message);
+}
+
+running_node::running_node(running_node_setup setup, node_hooks hooks)
+    : assembly_(std::make_unique<assembly>(std::move(setup), std::move(hooks))) {}
+
+running_node::~running_node() {
+  stop();
+}
+
+void running_node::register_messages() {
+  quorate::register_messages();
+  transport::register_messages();
+}
+
+status running_node::start() {
+  return assembly_->start();
+}
+
+void running_node::stop() {
+  assembly_->stop();
+}
+
+void running_node::announce_stop() {
+  assembly_->monitor_->set_stopping();
+}
+
+void running_node::reload_certificates() {
+  if (assembly_->certificates_)
+    assembly_->certificates_->look();
+}
+
+std::string_view running_node::restart_reason() const {
+  return assembly_->restart_reason_.load();
+}
+
+caf::actor_system& running_node::system() {
+  return *assembly_->system_;
+}
+
+caf::strong_actor_ptr running_node::client_service() const {
+  return assembly_->links_->own().find(lasting_role(role_kind::client_service));
+}
+
+data_backend& running_node::data() {
+  return *assembly_->data_;
+}
+
+admin_backend& running_node::admin() {
+  return *assembly_->admin_;
+}
+
+}  // namespace quorate

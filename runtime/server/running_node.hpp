@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A durable, networked node, independent of the process that it runs in.
+#pragma once
+
+#include "actors/state_machine.hpp"
+#include "runtime/edges/admin_backend.hpp"
+#include "runtime/edges/data_backend.hpp"
+#include "runtime/edges/reply_router.hpp"
+#include "runtime/log/node_logger.hpp"
+#include "runtime/spec/cluster_spec.hpp"
+
+#include <caf/fwd.hpp>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace quorate {
+
+struct running_node_setup {
+  cluster_spec spec;  ///< validated; the settings fixed at bootstrap override it
+  std::string node;   ///< a name in `spec`
+  std::string data_dir;
+  std::string join = {};           ///< "host:port" of a member's HTTP port; empty: do not join
+  std::string restore = {};        ///< a snapshot file to start from; empty: none
+  bool restore_if_empty = false;   ///< ignores `restore` if the directory has a cluster, instead of failing
+  bool verify_state = false;       ///< reads all files of the state first; set it after `node_hooks::damaged`
+  std::uint64_t files_max = 1024;  ///< the number of file descriptors that the node may use
+  /// The state machine named `spec.machine`. If null, the name is looked up in the registry.
+  machine_factory machine = nullptr;
+  /// Sinks for the replies to additional client edges, whose IDs are 1 to 253.
+  reply_router replies = {};
+  /// The sink for the stream parts of those edges.
+  std::function<void(std::vector<feed_part>)> feeds = {};
+};
+
+/// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or
+/// destroy it. Only `repairing` and `wait` are optional.
+struct node_hooks {
+  std::shared_ptr<node_logger> log;
+  /// The node cannot continue. Either end the process, or return and destroy the node; its state no longer changes.
+  std::function<void(const std::string& why)> fatal;
+  /// The state is damaged. Like `fatal`, but a new node with `verify_state` may be able to repair it.
+  std::function<void(const std::string& why)> damaged;
+  /// `start` has confirmed that the state is damaged, and is replacing it.
+  std::function<void()> repairing = {};
+  /// The node must be replaced by a new one on the same directory; see `running_node::restart_reason`.
+  std::function<void()> restart;
+  /// Waits between attempts to join, on the thread of `start`. Returns false to give up. If null, there is one attempt.
+  std::function<bool(duration)> wait = {};
+};
+
+/// Owns a node's storage, ports, threads and actor system. It installs no signal handler, sets up no log and never ends or
+/// replaces the process, so several can run side by side. An object runs once: `start`, then `stop`.
+class running_node {
+public:
+  running_node(running_node_setup setup, node_hooks hooks);
+  /// Stops the node, and releases its directory and ports.
+  ~running_node();
+  running_node(const running_node&) = delete;
+  running_node& operator=(const running_node&) = delete;
+
+  /// Registers the CAF types of a node's messages. Call it before the process creates any actor system.
+  static void register_messages();
+
+  /// Opens the data directory, joins or restores if requested, and starts serving. It does not wait for a quorum.
+  /// Errors: bad_config, in_use, corrupt, io_failed, and shutting_down if `node_hooks::wait` gave up.
+  [[nodiscard]] status start();
+  /// Hands leadership over, completes requests in flight and ends all roles. Does nothing the second time.
+  void stop();
+
+  // These are thread-safe once `start` has succeeded.
+
+  /// Fails the readiness check, so that load balancers move clients away before `stop`.
+  void announce_stop();
+  /// Loads certificate files that have changed.
+  void reload_certificates();
+  /// Why `node_hooks::restart` was called, as a log line; empty if it was not.
+  [[nodiscard]] std::string_view restart_reason() const;
+  [[nodiscard]] data_backend& data();
+  [[nodiscard]] admin_backend& admin();
+  /// The node's own actor system. Handles to its actors must not outlive the node.
+  [[nodiscard]] caf::actor_system& system();
+  /// The actor that serves the native client protocol.
+  [[nodiscard]] caf::strong_actor_ptr client_service() const;
+
+private:
+  class assembly;
+  std::unique_ptr<assembly> assembly_;
+};
+
+}  // namespace quorate
