@@ -2,14 +2,8 @@
 // The table of all messages, docs/messages.md: made from what roles say that they send and take, and from what they
 // are seen to do. QUORATE_WRITE_TABLE=1 writes it anew.
 #include "balancers/balancer.hpp"
-#include "protocols/mencius/acceptor.hpp"
-#include "protocols/mencius/learner.hpp"
-#include "protocols/mencius/proposer.hpp"
-#include "protocols/paxos/acceptor.hpp"
-#include "protocols/paxos/learner.hpp"
-#include "protocols/paxos/proposer.hpp"
-#include "protocols/raft/server.hpp"
 #include "protocols/registry.hpp"
+#include "protocols/role_messages.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
@@ -51,31 +45,29 @@ struct described_role {
 };
 
 template <class R>
-described_role describe(std::string protocol = {}) {
-  std::set<role_kind> serves{R::kind};
-  if constexpr (requires { R::also; })
-    serves.insert(R::also.begin(), R::also.end());
-  return {std::move(protocol), R::kind, types_of(typename R::out::sends{}), types_of(typename R::handles{}),
-          std::move(serves)};
+described_role describe() {
+  const auto lists = messages_of<R>();
+  const auto kinds = kinds_of<R>();
+  return {{}, R::kind, lists.sends, lists.handles, {kinds.begin(), kinds.end()}};
 }
 
-std::vector<described_role> all_roles() {
-  return {describe<edge>(),
-          describe<replica>(),
-          describe<reader>(),
-          describe<feed>(),
-          describe<timekeeper>(),
-          describe<balancer>(),
-          describe<sync::push_pull>(),
-          describe<founding>(),
-          describe<membership>(),
-          describe<mencius::proposer>("mencius"),
-          describe<mencius::acceptor>("mencius"),
-          describe<mencius::learner>("mencius"),
-          describe<paxos::proposer>("paxos"),
-          describe<paxos::acceptor>("paxos"),
-          describe<paxos::learner>("paxos"),
-          describe<raft::server>("raft")};
+/// The node's own roles, and those that each protocol creates.
+std::vector<described_role> all_roles(std::span<const protocol> protocols = all_protocols()) {
+  std::vector all{
+      describe<edge>(),       describe<replica>(),  describe<reader>(),          describe<feed>(),
+      describe<timekeeper>(), describe<balancer>(), describe<sync::push_pull>(), describe<founding>(),
+      describe<membership>()};
+  protocol_context context;
+  context.self = node_id{1};
+  context.members = {{node_id{1}, "n1", {}}, {node_id{2}, "n2", {}}, {node_id{3}, "n3", {}}};
+  for (const auto& p : protocols)
+    for (const auto& role : p.make_roles(context)) {
+      const auto lists = find_messages_of(*role);
+      REQUIRE_MESSAGE(lists.has_value(), p.name << " must create its roles with roles_of");
+      const auto kinds = role->kinds();
+      all.push_back({p.name, role->kind(), lists->sends, lists->handles, {kinds.begin(), kinds.end()}});
+    }
+  return all;
 }
 
 /// Ways in which a message was seen to leave: after what its role had saved, or at once.
@@ -137,14 +129,15 @@ std::string saved_before(const ways& w) {
 
 /// The rows of the table, by message. What nodes, gateways and external clients send and take has no role class; they stand
 /// as what they are.
-std::map<std::pair<std::string, std::string>, row> rows(const seen_ways& seen) {
+std::map<std::pair<std::string, std::string>, row>
+rows(const seen_ways& seen, std::span<const protocol> protocols = all_protocols()) {
   std::map<std::pair<std::string, std::string>, row> out;
-  for (const auto& role : all_roles()) {
+  for (const auto& role : all_roles(protocols)) {
     const auto name = sender_of(role.protocol, role.kind);
     const auto label = role.serves.size() > 1 ? std::string{"server"} : std::string{to_string(role.kind)};
     // The same message of two protocols is two messages.
     const auto at = [&](const message_type* type) -> row& {
-      const auto own = std::ranges::any_of(all_protocols(), [&](const protocol& p) {
+      const auto own = std::ranges::any_of(protocols, [&](const protocol& p) {
         return std::ranges::find(p.wire_messages, type) != p.wire_messages.end();
       });
       auto& r = out[{type->name, own ? role.protocol : ""}];
@@ -216,6 +209,16 @@ TEST_CASE("the table of messages covers every registered protocol") {
       const std::pair<std::string, std::string> key{type->name, p.name};
       CHECK_MESSAGE(listed.contains(key), key.second << " " << key.first);
     }
+}
+
+TEST_CASE("a new registry row gets its rows in the table of messages") {
+  auto added = *find_protocol("paxos");
+  added.name = "added";
+  const auto listed = rows({}, {&added, 1});
+  const auto& prepare = listed.at({"Prepare", "added"});
+  CHECK(joined(prepare.from) == "proposer");
+  CHECK(joined(prepare.to) == "acceptor");
+  CHECK_FALSE(listed.contains({"Prepare", "paxos"}));
 }
 
 TEST_CASE("every message that a role sends is taken by the role that it is for, and every one that is taken "
