@@ -11,6 +11,7 @@
 #include <caf/binary_serializer.hpp>
 #include <caf/byte_buffer.hpp>
 #include <caf/detail/meta_object.hpp>
+#include <caf/init_global_meta_objects.hpp>
 
 #include <doctest/doctest.h>
 
@@ -21,6 +22,26 @@
 #include <iterator>
 #include <memory>
 #include <vector>
+
+namespace added_protocol {
+
+/// A message that counts how often it is deserialized.
+struct ping {
+  static inline int loads = 0;
+  std::uint8_t value = 0;
+};
+
+template <class Inspector>
+bool inspect(Inspector& f, ping& x) {
+  ping::loads += Inspector::is_loading ? 1 : 0;
+  return f.object(x).fields(f.field("value", x.value));
+}
+
+}  // namespace added_protocol
+
+CAF_BEGIN_TYPE_ID_BLOCK(added_protocol, first_custom_type_id + 1'000)
+CAF_ADD_TYPE_ID(added_protocol, (added_protocol::ping))
+CAF_END_TYPE_ID_BLOCK(added_protocol)
 
 namespace {
 
@@ -85,6 +106,11 @@ std::string changed(std::string bytes, const std::string& other, prng& random) {
   return bytes;
 }
 
+/// An input of the target `messages`.
+std::string message_input(std::uint16_t id, const std::string& body) {
+  return std::string{static_cast<char>(id >> 8), static_cast<char>(id & 0xff)} + body;
+}
+
 TEST_CASE("every fuzz target holds for its corpus and for seeded changes of it") {
   for (const auto& target : fuzz::targets()) {
     INFO("target " << std::string{target.name});
@@ -133,6 +159,34 @@ TEST_CASE("every message that CAF could read from a connection is fuzzed") {
     for (const auto* type : protocol.wire_messages)
       CHECK(!type->name.empty());
   }
+}
+
+TEST_CASE("every message type is tried with the whole corpus") {
+  const auto& target = *fuzz::find_target("messages");
+  const auto corpus = corpus_of(target.name);
+  // Zeros are a valid encoding of most messages.
+  const std::string zeros(64, '\0');
+  prng random{42};
+  for (const auto id : fuzz::fuzzed_message_ids())
+    for (const auto& file : corpus) {
+      INFO("type ID " << id << ", tests/fuzz/corpus/messages/" << file.name);
+      const auto body = file.bytes.substr(std::min<std::size_t>(2, file.bytes.size()));
+      CHECK(run(target, message_input(id, body)) == "");
+      for (int i = 0; i < 10; ++i)
+        CHECK(run(target, message_input(id, changed(zeros, body, random))) == "");
+    }
+}
+
+TEST_CASE("the messages of a newly registered protocol are fuzzed") {
+  constexpr auto id = caf::type_id_v<added_protocol::ping>;
+  CHECK(std::ranges::count(fuzz::fuzzed_message_ids(), id) == 0);
+  auto added = all_protocols().front();
+  added.name = "added";
+  added.register_messages = [] { caf::init_global_meta_objects<caf::id_block::added_protocol>(); };
+  REQUIRE_FALSE(add_protocol(std::move(added)));
+  CHECK(std::ranges::count(fuzz::fuzzed_message_ids(), id) == 1);
+  CHECK(run(*fuzz::find_target("messages"), message_input(id, "x")) == "");
+  CHECK(added_protocol::ping::loads == 2);
 }
 
 TEST_CASE("a target that does not hold is seen") {

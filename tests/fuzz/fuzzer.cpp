@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // libFuzzer's entry: QUORATE_FUZZ_TARGET names the target.
 
-#include "protocols/registry.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <cstdint>
@@ -13,15 +12,6 @@ namespace {
 const quorate::fuzz::target* chosen = nullptr;
 
 }  // namespace
-
-// This program has no protocols; request parsers only look up their names.
-std::span<const quorate::protocol> quorate::all_protocols() {
-  return {};
-}
-
-const quorate::protocol* quorate::find_protocol(std::string_view /*name*/) {
-  return nullptr;
-}
 
 extern "C" int LLVMFuzzerInitialize(int*, char***) {
   const auto* name = std::getenv("QUORATE_FUZZ_TARGET");

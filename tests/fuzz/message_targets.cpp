@@ -1,121 +1,133 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What other nodes send.
 
-#include "balancers/shell/type_ids.hpp"
-#include "protocols/mencius/shell/type_ids.hpp"
-#include "protocols/paxos/shell/type_ids.hpp"
-#include "protocols/raft/shell/type_ids.hpp"
+#include "actors/shell/type_ids.hpp"
+#include "protocols/registry.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
+#include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/transport/frame.hpp"
-#include "runtime/transport/messages.hpp"
 #include "runtime/transport/rules.hpp"
-#include "sync/shell/type_ids.hpp"
+#include "runtime/transport/transport.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <caf/binary_deserializer.hpp>
 #include <caf/binary_serializer.hpp>
 #include <caf/byte_buffer.hpp>
-#include <caf/init_global_meta_objects.hpp>
+#include <caf/detail/meta_object.hpp>
 
 #include <google/protobuf/stubs/logging.h>
+
+#include <cstddef>
+#include <vector>
 
 namespace quorate::fuzz {
 
 namespace {
 
+/// A message of a type that is known only at run time.
+class any_message {
+public:
+  explicit any_message(const caf::detail::meta_object& type) : type_(type), storage_(type.padded_size) {
+    type_.default_construct(storage_.data());
+  }
+  any_message(const any_message&) = delete;
+  any_message& operator=(const any_message&) = delete;
+  ~any_message() { type_.destroy(storage_.data()); }
+
+  [[nodiscard]] bool load(caf::binary_deserializer& source) {
+    return type_.load_binary(source, storage_.data());
+  }
+  [[nodiscard]] bool save(caf::binary_serializer& sink) { return type_.save_binary(sink, storage_.data()); }
+
+private:
+  const caf::detail::meta_object& type_;
+  std::vector<std::byte> storage_;
+};
+
+/// A batch has no type ID, but proposals and log entries contain it.
+struct batch_message {
+  [[nodiscard]] bool load(caf::binary_deserializer& source) { return source.apply(value); }
+  [[nodiscard]] bool save(caf::binary_serializer& sink) { return sink.apply(value); }
+
+  batch value;
+};
+
 template <class Message>
 caf::byte_buffer saved(Message& message) {
   caf::byte_buffer out;
   caf::binary_serializer sink{nullptr, out};
-  expect(sink.apply(message), "what was read can be written");
+  expect(message.save(sink), "what was read can be written");
   return out;
 }
 
 /// Reads a message as CAF does, and writes and reads it again.
-template <class Message>
-void read_message(std::string_view bytes) {
-  Message message;
+template <class Message, class... Type>
+void read_message(std::string_view bytes, const Type&... type) {
+  Message message{type...};
   caf::binary_deserializer source{nullptr, bytes.data(), bytes.size()};
-  if (!source.apply(message))
+  if (!message.load(source))
     return;
   const auto first = saved(message);
-  Message again;
+  Message again{type...};
   caf::binary_deserializer second{nullptr, first};
-  expect(second.apply(again) && second.remaining() == 0, "what was written can be read");
+  expect(again.load(second) && second.remaining() == 0, "what was written can be read");
   expect(saved(again) == first, "a message keeps its form");
 }
 
 /// Protobuf writes to stderr what it does not like, as it must not in a node either.
 [[maybe_unused]] const auto quiet = google::protobuf::SetLogHandler(nullptr);
 
-struct reader {
-  caf::type_id_t id;
-  void (*read)(std::string_view);
-};
-
-template <class... Ms>
-void add_all(std::vector<reader>& all, messages<Ms...>) {
-  (all.push_back({caf::type_id_v<Ms>, &read_message<Ms>}), ...);
-}
-
-/// Every message that goes from node to node, or from a client to a node. fuzz_test finds one that is missing. The corpus
-/// names them by number: append only.
-const std::vector<reader>& readers() {
-  static const auto all = [] {
-    std::vector<reader> list;
-    add_all(list, messages<origin, submission, outcomes>{});
-    // No message of its own, but what proposals and the log are made of.
-    list.push_back({0, &read_message<batch>});
-    add_all(list, messages<wire::Hello, wire::Heartbeat, wire::Applied, wire::ReadPoint, paxos::Prepare,
-                           with_payload<paxos::Promise>, paxos::Nack, with_payload<paxos::Accept>,
-                           with_payload<paxos::Accepted>, paxos::Ask, paxos::Position, sync::wire::Pull,
-                           sync::wire::Credit, with_payload<sync::wire::Entries>,
-                           with_payload<sync::wire::SnapshotPart>, handover>{});
-    add_all(list, mencius::wire_messages{});
-    add_all(list, paxos::wire_messages{});
-    add_all(list, sync::wire_messages{});
-    add_all(list, client_wire_messages{});
-    add_all(list, peer_wire_messages{});
-    add_all(list, raft::wire_messages{});
-    return list;
-  }();
-  return all;
-}
-
-/// CAF's errors carry messages of its own types, which a program with actors registers at its start.
-void register_types_of_errors() {
-  static const auto registered = (caf::core::init_global_meta_objects(), true);
+/// Registers the same types as a node does at its start.
+void register_node_messages() {
+  static const auto registered = (register_messages(), transport::register_messages(), true);
   static_cast<void>(registered);
 }
 
 }  // namespace
 
 std::vector<std::uint16_t> fuzzed_message_ids() {
-  std::vector<std::uint16_t> ids;
-  for (const auto& one : readers())
-    ids.push_back(one.id);
+  register_node_messages();
+  register_protocol_messages();  // a protocol may have been added since
+  std::vector<std::uint16_t> ids{0};
+  const auto types = caf::detail::global_meta_objects();
+  for (std::size_t id = caf::first_custom_type_id; id < types.size(); ++id) {
+    if (types[id].type_name.empty())
+      continue;
+    // Messages that stay in the process cannot be serialized.
+    caf::byte_buffer bytes;
+    caf::binary_serializer sink{nullptr, bytes};
+    if (any_message{types[id]}.save(sink))
+      ids.push_back(static_cast<std::uint16_t>(id));
+  }
   return ids;
 }
 
 void messages_bytes(std::string_view bytes) {
-  register_types_of_errors();
-  if (bytes.empty())
+  static const auto ids = fuzzed_message_ids();
+  if (bytes.size() < 2)
     return;
-  const auto kind = static_cast<std::uint8_t>(bytes[0]);
-  const auto rest = bytes.substr(1);
+  auto id = static_cast<std::uint16_t>(static_cast<std::uint8_t>(bytes[0]) << 8 |
+                                       static_cast<std::uint8_t>(bytes[1]));
+  // Most IDs are unused. Mapping them to real messages saves the fuzzer from guessing.
+  if (id < caf::first_custom_type_id || caf::detail::global_meta_object(id) == nullptr)
+    id = ids[id % ids.size()];
+  const auto rest = bytes.substr(2);
   if (rest.size() >= frame_head_bytes)
     for (const auto place :
          {frame_place::first_of_dialler, frame_place::first_of_listener, frame_place::later}) {
       const auto head = read_frame_head(rest.substr(0, frame_head_bytes));
       expect(fault_of(head, place) || head.payload_bytes <= frame_bytes_max, "no frame is too long");
     }
-  readers()[kind % readers().size()].read(rest);
+  if (id == 0)
+    read_message<batch_message>(rest);
+  else
+    read_message<any_message>(rest, *caf::detail::global_meta_object(id));
 }
 
 /// Who sends a frame, and the frame.
 void frames_bytes(std::string_view bytes) {
-  register_types_of_errors();
+  register_node_messages();
   if (bytes.size() < 1 + frame_head_bytes)
     return;
   const auto who = static_cast<std::uint8_t>(bytes[0]);
