@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/role_host.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/member_features.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/shards/scoped_machine.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace quorate {
@@ -87,6 +89,7 @@ void group::start(node_identity& who) {
       for (const auto& [name, make] : node_.shards.machines)
         r.seat.machines.push_back(name);
     }
+    std::ranges::move(feature_entries(*machine), std::back_inserter(r.seat.protocols));
   }
   r.protocol = node_.ordering->name;
   r.options = setup_.options;
