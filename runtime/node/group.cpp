@@ -135,7 +135,7 @@ void group::start(node_identity& who) {
     if (std::ranges::none_of(everyone, [&](const member& known) { return known.id == m.id; }))
       everyone.push_back(m);
   runner_.run(std::move(log), who.of(at));
-  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users),
+  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users, setup_.shard.has_value()),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
                                                 node_.memory, users, machine),

@@ -107,7 +107,9 @@ reconfiguration_planner::decision reconfiguration_planner::plan_unsorted(const c
     take_all_but(request.node.name);
     if (const auto* observer = observer_named(record, request.node.name))
       p.dismissed = observer->id();
-    else if (member_named(record, request.node.name) == nullptr && !removed_.contains(request.node.name))
+    else if (member_named(record, request.node.name) == nullptr && !removed_.contains(request.node.name) &&
+             std::ranges::none_of(record.former(),
+                                  [&](const auto& m) { return m.name() == request.node.name; }))
       break;
     if (p.members.empty())
       return failure{errc::bad_members,
