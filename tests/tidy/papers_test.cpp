@@ -63,8 +63,8 @@ tree tree_of(const fs::path& root) {
   for (const auto& entry : fs::directory_iterator(root))
     if (entry.is_regular_file())
       read_file(root, entry.path(), out);
-  for (const auto* folder :
-       {"actors", "protocols", "balancers", "sync", "runtime", "samples", "tests", "cmake", "docs", ".ci"})
+  for (const auto* folder : {"actors", "protocols", "balancers", "sync", "runtime", "quorate", "samples",
+                             "tests", "cmake", "docs", ".ci"})
     if (fs::is_directory(root / folder))
       for (const auto& entry : fs::recursive_directory_iterator(root / folder))
         // Editors leave hidden files behind.
