@@ -16,9 +16,9 @@ using feature_set = std::map<std::string, std::uint32_t, std::less<>>;
 /// The feature level from which a cluster enables program features.
 inline constexpr std::uint32_t program_features_level = 4;
 
-/// A second base class for a `state_machine`. Each member advertises its features in the epoch record. Those that
-/// all members have are enabled in the state, permanently and at the same log position on every node. `apply`
-/// must use only enabled features, so that its result does not depend on the program.
+/// A second base class for a `state_machine`. Each member advertises its features in the epoch record. Those
+/// that all members have are enabled in the state, permanently and at the same log position on every node.
+/// `apply` must use only enabled features, so that its result does not depend on the program.
 /// Invariant: a running replica has every enabled feature. Otherwise it stops before it executes a command.
 class program_features {
 public:

@@ -2,18 +2,19 @@
 // Turns a class into a replicated actor.
 //
 //   struct counter {
-//     Total on(const Add& add, quorate::state& state) const;        // a command: ordered, durable, applied once
+//     Total on(const Add& add, quorate::state& state) const;        // a command: ordered, applied once
 //     Total on(const Get& get, const quorate::state& state) const;  // a query: linearizable, not logged
 //     static std::string key(const Add& add);                       // optional, per message type
 //     static constexpr std::uint32_t version = 1;                   // optional, see state::version
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
 //
-// Handlers run on every node and on several threads, so they are const and keep all data in `state`. A command
-// must be deterministic: no clock, randomness or I/O, and no iteration over a hash table or a Protobuf map.
+// Handlers run on every node and on several threads, so they are const and keep all data in `state`. A
+// command must be deterministic: no clock, randomness or I/O, and no iteration over a hash table or a
+// Protobuf map.
 //
-// A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB. To
-// reject a message, throw quorate::rejection{"why"}. Any std::exception undoes the handler's writes and is
+// A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB.
+// To reject a message, throw quorate::rejection{"why"}. Any std::exception undoes the handler's writes and is
 // reported to the sender; the node keeps running.
 //
 // `key` names the entity that a message concerns, as a string or an integer. It becomes the routing key
@@ -67,7 +68,8 @@ template <class Class, class Message>
 }
 
 /// Encodes a message to the actor of this name, for use with the byte API. Decode the body of a successful
-/// reply with `decode_value<response_t<Class, Message>>`; it is empty for void. Throws as `encode_value` does.
+/// reply with `decode_value<response_t<Class, Message>>`; it is empty for void. Throws as `encode_value`
+/// does.
 template <class Class, class Message>
 [[nodiscard]] actor_request encode_request(std::string_view actor, const Message& message) {
   static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");

@@ -4,10 +4,10 @@
 //   auto counts = state.map<std::string, std::int64_t>("counts");
 //   counts.put("home", counts.get_or("home", 0) + 1);
 //
-// Everything lives in the node's store, so it may exceed memory, and snapshots, catch-up and divergence checks
-// cover it. A handler sees its own writes, which take effect together when it returns and are undone if it
-// throws. A query sees one consistent snapshot. Each actor has its own names, and a map or value that was
-// never written is empty. The objects below are valid only until the handler returns.
+// Everything lives in the node's store, so it may exceed memory, and snapshots, catch-up and divergence
+// checks cover it. A handler sees its own writes, which take effect together when it returns and are undone
+// if it throws. A query sees one consistent snapshot. Each actor has its own names, and a map or value that
+// was never written is empty. The objects below are valid only until the handler returns.
 //
 // Values are the types of quorate/codec.hpp. Reading data that cannot be decoded as the requested type throws
 // std::runtime_error, which rejects the message.
@@ -35,8 +35,8 @@ struct scan_options {
   bool reverse = false;          ///< start at the highest key
 };
 
-/// Read access to an ordered map. Key is a std::string (ordered by bytes), an integer, an enum, or a std::pair
-/// or std::tuple of these (ordered by element).
+/// Read access to an ordered map. Key is a std::string (ordered by bytes), an integer, an enum, or a
+/// std::pair or std::tuple of these (ordered by element).
 template <class Key, class Value>
 class const_state_map {
 public:

@@ -6,6 +6,7 @@
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/library_output.hpp"
 #include "runtime/log/node_logger.hpp"
+#include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/file_budget.hpp"
@@ -215,6 +216,8 @@ status add(program_parts&& own) {
   for (auto& s : own.services)
     if (auto failed = add_service(std::move(s)))
       return failed;
+  if (auto failed = set_process_actors(std::move(own.actors)))
+    return failed;
   for (auto& p : own.protocols)
     if (auto failed = add_protocol(std::move(p)))
       return failed;

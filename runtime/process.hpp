@@ -8,6 +8,7 @@
 #include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/http_page.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/replicated/actor_definition.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
@@ -22,6 +23,8 @@ struct program_parts {
   std::vector<protocol> protocols = {};    ///< `register_messages` of each is called
   std::vector<balancer_policy> balancers = {};
   std::vector<http_page> pages = {};  ///< of the HTTP interface
+  /// Results of quorate::replicate. They run in clusters whose state machine is "services".
+  std::vector<replicated_actor> actors = {};
 };
 
 /// Reads the command line, runs the node until SIGTERM or SIGINT, and returns the exit code. node_runtime is this without

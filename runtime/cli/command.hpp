@@ -101,6 +101,7 @@ struct command {
 /// Each of these adds one group of subcommands, and is defined in the file of the same name without "add_".
 void add_key_commands(command& root);
 void add_log_commands(command& root);
+void add_actor_commands(command& root);
 void add_lease_commands(command& root);
 void add_cluster_commands(command& root);
 void add_doctor_command(command& root);

@@ -147,8 +147,9 @@ void add_role_commands(command& root) {
   const auto name = text_value("name", "Name of the role").required();
   const auto verbs = text_value("--verbs", "Permit these, separated by commas: read, write, observe, admin")
                          .suggest("read write observe admin");
-  const auto service = text_value("--service", "Cover only key_value, append_log or a custom service's ID")
-                           .suggest("key_value append_log");
+  const auto service =
+      text_value("--service", "Cover only key_value, append_log, actors or a custom service's ID")
+          .suggest("key_value append_log actors");
   const auto key = text_value("--key", "Cover only this key");
   const auto prefix = text_value("--prefix", "Cover only keys with this prefix");
   const auto from = text_value("--from", "Cover keys from this one (inclusive)");

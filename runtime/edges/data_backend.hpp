@@ -14,6 +14,7 @@
 namespace quorate {
 
 class access_control;
+class state_machine;
 
 /// Commands, queries and event streams. Thread-safe, and no function blocks.
 /// Replies and stream parts go to the sink that the node has for the edge ID in the request's token.
@@ -32,6 +33,8 @@ public:
   [[nodiscard]] virtual health_state health() const = 0;
   /// Whether commands and queries begin with a service ID (actors/service.hpp).
   [[nodiscard]] virtual bool has_services() const = 0;
+  /// An instance of the node's state machine, for its functions that any thread may call. May be null.
+  [[nodiscard]] virtual const state_machine* hosted_machine() const { return nullptr; }
   /// Fails if the cluster's state machine or feature level cannot serve the route with this path pattern.
   [[nodiscard]] virtual status check_route(std::string_view path) const = 0;
   /// The access control that all client ports share. Never null.

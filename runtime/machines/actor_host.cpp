@@ -44,7 +44,8 @@ machine_answer malformed_envelope() {
 }
 
 machine_answer run_handler(const message_handler& handler, const handler_call& call) {
-  // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them differently.
+  // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them
+  // differently.
   try {
     if (auto response = handler.run(call))
       return {errc::ok, std::move(*response)};

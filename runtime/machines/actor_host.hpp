@@ -14,10 +14,11 @@ namespace quorate {
 
 /// Dispatches requests by actor and message name.
 ///
-/// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR" with
-/// the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1 otherwise.
-/// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and the
-/// state, never on this program's actors.
+/// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR"
+/// with the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1
+/// otherwise.
+/// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and
+/// the state, never on this program's actors.
 class actor_host final : public state_machine, public program_features {
 public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;

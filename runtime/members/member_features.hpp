@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How members advertise their program features (actors/program_features.hpp).
 //
-// A feature travels in a member's list of protocols as "+NAME=VERSION". Every release stores and forwards that
-// list unchanged, and renews it when the member's program changes.
+// A feature travels in a member's list of protocols as "+NAME=VERSION". Every release stores and forwards
+// that list unchanged, and renews it when the member's program changes.
 #pragma once
 
 #include "actors/messages.pb.h"
@@ -17,6 +17,12 @@ namespace quorate {
 /// Whether an entry of the list is a feature and not the name of a protocol.
 [[nodiscard]] inline bool is_feature_entry(std::string_view entry) {
   return entry.starts_with('+');
+}
+
+/// The entries that name protocols.
+[[nodiscard]] inline std::vector<std::string> protocol_entries(std::vector<std::string> entries) {
+  std::erase_if(entries, is_feature_entry);
+  return entries;
 }
 
 [[nodiscard]] std::vector<std::string> feature_entries(const feature_set& features);

@@ -137,6 +137,10 @@ constexpr std::array translations{
     stored_text{errc::invalid_command, "this version does not know such a change of the cluster",
                 "this version does not support the reconfiguration request"},
     // Command execution
+    stored_text{
+        errc::invalid_command, "This cluster has no service 2.",
+        "This cluster cannot run replicated actors. They need feature level 4: upgrade all nodes, then "
+        "raise the level."},
     stored_text{errc::invalid_command, "A command or query begins with the number of its service.",
                 "A command or query must begin with a service ID."},
     stored_text{errc::idempotency_mismatch,

@@ -25,8 +25,8 @@ namespace {
 constexpr std::string_view thrown_earlier =
     "the state machine has refused it by an exception, whose text was in the first answer";
 
-/// Enables the program features that all members have. Stops a node that lacks one, which may be an observer or
-/// a member that went back to an older program.
+/// Enables the program features that all members have. Stops a node that lacks one, which may be an observer
+/// or a member that went back to an older program.
 void enable_common_features(const state_machine& machine, const wire::Epoch& record, const store_view& below,
                             store_batch& writes) {
   const auto* hooks = program_features::of(machine);
@@ -166,7 +166,8 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   if (c.kind == command_kind::open_session)
     // An edge's own has no sender: whoever sends through it is judged each time.
     return c.who.direct ? access_->refuse(c.who, {}) : std::nullopt;
-  // Members of an older release reject such a command without checking permissions, and the outcomes must agree.
+  // Members of an older release reject such a command without checking permissions, and the outcomes must
+  // agree.
   if (record_.level() < program_features_level)
     if (const auto* hooks = program_features::of(machine_); hooks != nullptr && hooks->uses_features(c))
       return access_->refuse(c.who, {});

@@ -5,6 +5,7 @@
 #include "actors/wording.hpp"
 #include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/member_features.hpp"
 
 #include <algorithm>
 
@@ -125,10 +126,10 @@ reconfiguration_planner::decision reconfiguration_planner::plan_unsorted(const c
     return p;
   case cluster_wish::kind::protocol:
     take_all_but({});
-    if (!self_.protocols.empty() &&
-        std::ranges::find(self_.protocols, request.protocol) == self_.protocols.end())
+    if (const auto known = protocol_entries(self_.protocols);
+        !known.empty() && std::ranges::find(known, request.protocol) == known.end())
       return failure{errc::unknown_protocol,
-                     "unknown protocol " + quoted(request.protocol) + "; known: " + listed(self_.protocols)};
+                     "unknown protocol " + quoted(request.protocol) + "; known: " + listed(known)};
     p.protocol = request.protocol;
     p.options = request.options;
     return p;

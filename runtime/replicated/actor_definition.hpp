@@ -56,7 +56,8 @@ struct message_handler {
       nullptr;  ///< null unless the message type is a Protobuf message
   /// Returns the encoded response, or nothing if the message is malformed. Throws what the handler throws.
   std::function<std::optional<std::string>(const handler_call&)> run = {};
-  /// Returns the key of an encoded message, or nothing if it is malformed. Unset if the class defines no key for this type.
+  /// Returns the key of an encoded message, or nothing if it is malformed. Unset if the class defines no key
+  /// for this type.
   std::function<std::optional<std::string>(std::string_view message)> key_of = {};
 };
 

@@ -14,8 +14,8 @@ namespace quorate {
 /// The service that hosts all replicated actors of a cluster.
 inline constexpr service_id actor_service = 2;
 
-/// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the key
-/// if there is one (after a 2-byte length), and the encoded message.
+/// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the
+/// key if there is one (after a 2-byte length), and the encoded message.
 struct actor_envelope {
   std::string_view actor;
   std::string_view message_name;
@@ -28,8 +28,8 @@ struct actor_envelope {
 /// The reply's code is one of these, or an error of the cluster such as no_quorum or forbidden:
 /// - ok: the body is the encoded response;
 /// - precondition_failed: the handler threw a `rejection`, and the body is its text;
-/// - invalid_command: a malformed message, a message type that is unknown or that not every member's program has
-///   yet, or another exception.
+/// - invalid_command: a malformed message, a message type that is unknown or that not every member's program
+///   has yet, or another exception.
 /// With the last two, the state is unchanged.
 struct actor_request {
   bool is_query = false;

@@ -12,8 +12,8 @@
 
 namespace quorate::detail {
 
-/// Maps encoded keys to encoded values. A row's key is the actor's name, a zero byte, the kind, the encoded name of
-/// the collection, and the encoded key.
+/// Maps encoded keys to encoded values. A row's key is the actor's name, a zero byte, the kind, the encoded
+/// name of the collection, and the encoded key.
 class collection {
 public:
   enum class kind : char { map = 'm', value = 'v' };

@@ -19,6 +19,7 @@ public:
     std::shared_ptr<access_control> access;
     node_id self;
     std::string machine;  ///< the state machine's name
+    std::shared_ptr<const state_machine> instance = {};
   };
 
   explicit node_data(parts given) : parts_(std::move(given)) {}
@@ -29,6 +30,7 @@ public:
   [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const override;
   [[nodiscard]] health_state health() const override;
   [[nodiscard]] bool has_services() const override { return parts_.machine.starts_with("services"); }
+  [[nodiscard]] const state_machine* hosted_machine() const override { return parts_.instance.get(); }
   [[nodiscard]] status check_route(std::string_view path) const override;
   [[nodiscard]] std::shared_ptr<access_control> access() const override { return parts_.access; }
 

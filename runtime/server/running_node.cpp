@@ -273,8 +273,9 @@ void running_node::assembly::start_roles(const http_options& http) {
 
   auto replies = h.replies;
   host_ = std::make_unique<node_host>(*system_, std::move(h));
-  data_ = std::make_unique<node_data>(node_data::parts{
-      *host_, *state, *history_, std::move(replies), access_->control(), boot_.self.id, boot_.spec.machine});
+  data_ = std::make_unique<node_data>(node_data::parts{*host_, *state, *history_, std::move(replies),
+                                                       access_->control(), boot_.self.id, boot_.spec.machine,
+                                                       setup_.machine()});
   admin_ =
       std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_});
 }

@@ -78,6 +78,8 @@ EXPECTED = {
     "POST /log/trim": (WRITE_ALL, None, {"before": 0}),
     "POST /command": (WRITE_SHOP, "/command?service=1", PUT_COMMAND),
     "POST /query": (READ_SHOP, "/query?service=1", PUT_COMMAND),
+    "GET /actors": (KNOWN,),
+    "POST /actors/{name}/{message}": (KNOWN, "/actors/missing/Add"),  # actors_test.py checks the grants
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
     "DELETE /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa"),

@@ -62,12 +62,12 @@ class Node:
         return (f'{{ name = "{self.name}", host = "127.0.0.1", port = {self.peer_port}, '
                 f'http = "{self.address}" }}')
 
-    def start(self, *options, build=BUILD, **environment):
+    def start(self, *options, build=BUILD, program=None, **environment):
         config = self.cluster.path / f"{self.name}.conf"
         config.write_text(self.cluster.config())
         self.process = self.cluster.spawn(
-            self.name, build / "runtime/node_runtime", f"--config-file={config}", f"--node={self.name}",
-            f"--data-dir={self.directory}", *options, **environment)
+            self.name, program or build / "runtime/node_runtime", f"--config-file={config}",
+            f"--node={self.name}", f"--data-dir={self.directory}", *options, **environment)
         return self
 
     def stop(self):

@@ -37,6 +37,11 @@ http_answer target_answer(target_fault fault) {
 constexpr std::string_view any_segment = "{name}";
 constexpr std::string_view key_path = "/kv/{name}";
 
+/// Whether a segment of a route, such as "{name}", matches any text.
+bool is_placeholder(std::string_view segment) {
+  return segment == any_segment || segment == "{message}";
+}
+
 std::vector<std::string_view> split_path(std::string_view path) {
   std::vector<std::string_view> out;
   while (path.starts_with('/')) {
@@ -147,7 +152,7 @@ bool http_routes::route::matches(std::span<const std::string> target) const {
   for (std::size_t i = 0; i < segments.size(); ++i) {
     // The key is the second segment, and absorbs the extra ones.
     const auto& text = target[i > 1 ? i + extra : i];
-    if (segments[i] == any_segment ? text.empty() && extra == 0 : segments[i] != text)
+    if (is_placeholder(segments[i]) ? text.empty() && extra == 0 : segments[i] != text)
       return false;
   }
   return true;
@@ -160,6 +165,8 @@ std::string http_routes::route::name_in(std::span<const std::string> target) con
   auto name = target[at];
   for (const auto& more : target.subspan(at + 1, target.size() - segments.size()))
     name.append("/").append(more);
+  if (at + 1 < segments.size() && is_placeholder(segments[at + 1]))
+    name.append("/").append(target[at + 1]);
   return name;
 }
 

@@ -12,8 +12,8 @@ class Message;
 
 namespace quorate {
 
-/// Returns the encoded message for JSON in Protobuf's mapping. Throws std::invalid_argument with the reason, for
-/// example an unknown field.
+/// Returns the encoded message for JSON in Protobuf's mapping. Throws std::invalid_argument with the reason,
+/// for example an unknown field.
 [[nodiscard]] std::string message_from_json(const google::protobuf::Message& prototype,
                                             std::string_view json);
 

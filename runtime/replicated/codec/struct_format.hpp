@@ -11,8 +11,8 @@
 //   field     its name and its value, each as a string; an absent field is left out
 //   variant   a field whose value starts with the index of the alternative
 //
-// CAF's binary format is not used because it identifies fields by position, has no limit on nesting, and writes
-// hash tables in an arbitrary order.
+// CAF's binary format is not used because it identifies fields by position, has no limit on nesting, and
+// writes hash tables in an arbitrary order.
 #pragma once
 
 #include <cstddef>

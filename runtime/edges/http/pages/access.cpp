@@ -8,6 +8,7 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/replicated/actor_request.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <algorithm>
@@ -105,12 +106,16 @@ std::optional<service_id> service_named(std::string_view name) {
     return append_log_service;
   if (name == "key_value")
     return key_value_service;
+  if (name == "actors")
+    return actor_service;
   service_id number = 0;
   const auto [stopped, failed] = std::from_chars(name.data(), name.data() + name.size(), number);
   return failed == std::errc{} && stopped == name.data() + name.size() ? std::optional{number} : std::nullopt;
 }
 
 std::string name_of_service(std::uint32_t id) {
+  if (id == actor_service)
+    return "actors";
   return id == append_log_service ? "append_log" : id == key_value_service ? "key_value" : std::to_string(id);
 }
 
@@ -142,7 +147,8 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
       const auto id = service_named(text);
       if (!id)
         found =
-            must_be("service", "\"append_log\", \"key_value\" or the ID of a custom service, as a string");
+            must_be("service",
+                    "\"append_log\", \"key_value\", \"actors\" or the ID of a custom service, as a string");
       // Where there is one machine alone, whatever it is called, it has the number 0.
       else
         out.set_service(several_services ? *id + 1U : 1U);

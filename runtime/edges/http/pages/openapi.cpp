@@ -24,6 +24,9 @@ constexpr sentence sentences[] = {
     {http_method::post, "/log/trim", "Delete the log entries before an index."},
     {http_method::post, "/command", "Execute the request body as a state machine command."},
     {http_method::post, "/query", "Run a read-only state machine query."},
+    {http_method::get, "/actors", "List the replicated actors and their message types."},
+    {http_method::post, "/actors/{name}/{message}",
+     "Send a command or a query to a replicated actor, as JSON."},
     {http_method::get, "/livez", "Check liveness; restart the process if this fails."},
     {http_method::get, "/readyz", "Check whether this node is ready for client requests."},
     {http_method::get, "/healthz", "Check readiness (alias of /readyz)."},
@@ -105,6 +108,8 @@ void append_operation(std::string& out, const http_page& page, http_method metho
     append_parameter(out, "name", "path");
     more = true;
   }
+  if (page.path.ends_with("{name}/{message}"))
+    append_parameter(out += ",", "message", "path");
   for (const auto& name : page.parameters) {
     out += more ? "," : "";
     append_parameter(out, name, "query");

@@ -49,6 +49,8 @@ constexpr auto table = std::to_array<http_page>({
     {{post}, "/log/trim", write, append_parameters, post_trim, trim_answer},
     {{post}, "/command", write, command_parameters, post_command, bytes_answer, nullptr, ask_again},
     {{post}, "/query", read, query_parameters, post_query, bytes_answer},
+    {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
+    {{post}, "/actors/{name}/{message}", write, txn_parameters, post_actor_message, bytes_answer},
     {{get}, "/livez", at_once, health_parameters, get_live, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/readyz", at_once, health_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
     {{get},

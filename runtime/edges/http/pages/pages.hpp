@@ -74,6 +74,9 @@ handler put_balancer;
 handler post_command;
 handler post_query;
 answerer bytes_answer;
+handler get_actors;
+/// `page_request::name` is "ACTOR/MESSAGE".
+handler post_actor_message;
 handler post_node;
 handler replace_node;
 handler delete_node;

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Replicated actors over HTTP and the CLI, under access control and through a rolling upgrade."""
+import json
+import unittest
+
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until
+
+PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
+DEPOSIT = "/actors/bank/Deposit"
+BALANCE = "/actors/bank/GetBalance"
+
+
+class CallTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(1, settings="audit { writes = true }"))
+        [cls.node] = cls.cluster.start(program=PROGRAM)
+
+    def balance(self, account):
+        return self.node.ok("POST", BALANCE, {"account": account}).json()["amount"]
+
+    def test_commands_and_queries_are_json(self):
+        response = self.node.ok("POST", "/actors/bank/bank.Deposit", {"account": "zoë", "amount": 5})
+        self.assertEqual(response.json(), {"amount": 5, "actor_version": 1})
+        self.node.ok("POST", DEPOSIT, '\ufeff{"account":"zo\\u00eb",\r\n"amount":"2"}\r\n'.encode())
+        self.assertEqual(self.balance("zoë"), 7)
+        self.assertEqual(self.balance("unknown"), 0)
+        self.assertGreaterEqual(self.node.ok("POST", "/actors/bank/Count?consistency=local").json(), 1)
+        self.node.ok("PUT", "/kv/bank", "beside the actor")
+        self.node.ok("POST", "/append_log", {"key": "bank", "value": 1})
+
+    def test_an_idempotency_key_applies_a_command_once(self):
+        key = {"Idempotency-Key": "first"}
+        for _ in range(2):
+            response = self.node.ok("POST", DEPOSIT, {"account": "once", "amount": 3}, key)
+            self.assertEqual(response.json()["amount"], 3)
+        different = self.node.request("POST", DEPOSIT, {"account": "once", "amount": 4}, key)
+        self.assertEqual(different.status, 422)
+        self.assertEqual(self.balance("once"), 3)
+
+    def test_errors_name_their_cause(self):
+        for path, body, status, error, text in [
+            (DEPOSIT, {"account": "poor", "amount": -1}, 412, "precondition_failed", "overdrawn"),
+            (DEPOSIT, {"acount": "poor"}, 400, "wrong_field", "acount"),
+            (DEPOSIT, {"amount": "many"}, 400, "wrong_field", "amount"),
+            (DEPOSIT, "[1]", 400, "wrong_field", "bank.Deposit"),
+            (DEPOSIT, '{"account":', 400, "malformed_json", "line 1"),
+            (DEPOSIT, "[" * 100_000, 400, "too_deep", "json_depth_max"),
+            (DEPOSIT, {"account": "k" * 4001}, 413, "too_large", "4000"),
+            (DEPOSIT + "?consistency=local", {}, 400, "bad_parameter", "is a command"),
+            ("/actors/bnak/Deposit", {}, 404, "not_found", "this node has: bank"),
+            ("/actors/bank/Steal", {}, 404, "not_found", "bank.Deposit"),
+            ("/actors/bank/", {}, 400, "bad_path", "missing"),
+            ("/actors/bank/string", {}, 400, "invalid_command", "only from C++"),
+            ("/command?service=2", b"\x00\x04bank\x0cbank.Deposit\xff", 400, "invalid_command", "malformed"),
+        ]:
+            with self.subTest(path=path, text=text):
+                response = self.node.request("POST", path, body)
+                self.assertEqual((response.status, response.json()["error"]), (status, error), response.body)
+                self.assertIn(text, response.json()["message"])
+        self.assertEqual(self.balance("poor"), 0)
+
+    def test_grants_name_the_actor_and_the_key(self):
+        grants = {"owner": {"verbs": ["read", "write"], "service": "actors", "key": "bank/alice"},
+                  "auditor": {"verbs": ["read"], "service": "actors", "prefix": "bank/"},
+                  "kv": {"verbs": ["read", "write"], "service": "key_value"}}
+        requests = [(DEPOSIT, {"account": "alice"}), (DEPOSIT, {"account": "bob"}),
+                    (BALANCE, {"account": "alice"}), (BALANCE, {"account": "bob"}),
+                    ("/actors/bank/Count", {})]
+        expected = {"owner": [200, 403, 200, 403, 403], "auditor": [403, 403, 200, 200, 200], "kv": [403] * 5}
+        for name, grant in grants.items():
+            self.node.ok("PUT", "/access/roles/" + name, {"grants": [grant]})
+            self.node.ok("PUT", "/access/users/" + name, {"roles": [name]})
+            token = self.node.ok("POST", "/access/tokens", {"user": name}).json()["token"]
+            headers = {"Authorization": "Bearer " + token}
+            statuses = [self.node.request("POST", *request, headers, identity=None).status
+                        for request in requests]
+            self.assertEqual(statuses, expected[name], name)
+        self.assertIn(b'"service":"actors"', self.node.ok("GET", "/access/roles").body)
+        entries = [line for line in (self.node.directory / "audit.log").read_text().splitlines()
+                   if "user/owner" in line and DEPOSIT in line]
+        self.assertTrue(any("bank/alice" in line and '"ok"' in line for line in entries), entries)
+        self.assertTrue(any("forbidden" in line for line in entries), entries)
+
+    def test_the_cli_lists_and_calls(self):
+        deposit = b'{"account":"cli","amount":2}'
+        called = self.cluster.cli("actor", "call", "bank", "Deposit", "-", stdin=deposit)
+        self.assertEqual(json.loads(called.stdout)["amount"], 2, called.stderr)
+        self.assertGreaterEqual(int(self.cluster.cli("actor", "call", "bank", "Count", "--local").stdout), 1)
+        rejected = self.cluster.cli("actor", "call", "bank", "Deposit", '{"account":"cli","amount":-3}')
+        self.assertEqual(rejected.returncode, 1)
+        self.assertIn(b"overdrawn", rejected.stderr)
+        self.assertEqual(self.cluster.cli("actor", "call", "bank", "Steal").returncode, 3)
+        listed = self.cluster.cli("actor", "list").stdout.decode().splitlines()
+        self.assertIn("bank\tbank.Deposit\tcommand\tbank.Balance\tcallable", listed)
+        self.assertIn("bank\tstd::string\tquery\tstring\tc++-only", listed)
+
+
+class UpgradeTest(unittest.TestCase):
+    def test_programs_with_different_actors_never_diverge(self):
+        def deposit(node, actor="bank"):
+            return node.request("POST", f"/actors/{actor}/Deposit?wait=true&timeout_ms=60000",
+                                {"account": "a", "amount": 1})
+
+        def is_enabled(node):
+            actors = node.ok("GET", "/actors").json()["actors"]
+            return [actor["enabled_version"] for actor in actors] == [2, 2]
+
+        with Cluster(3, protocol="paxos", tls=False) as cluster:
+            n1, n2, n3 = cluster.nodes
+            n1.start(program=PROGRAM, BANK_UPGRADED="1")
+            n2.start(program=PROGRAM, BANK_UPGRADED="1")
+            n3.start(program=PROGRAM)
+            for node in cluster.nodes:
+                node.wait_until_ready()
+            self.assertEqual(deposit(n1).json(), {"amount": 1, "actor_version": 1})
+            self.assertIn("every member's program", deposit(n1, "savings").json()["message"])
+            self.assertEqual(n1.request("POST", "/actors/bank/Wipe").status, 400)
+            self.assertEqual(deposit(n3).json()["amount"], 2)
+
+            n3.stop().start(program=PROGRAM, BANK_UPGRADED="1").wait_until_ready()
+            wait_until("the new actor", lambda: is_enabled(n3))
+            self.assertEqual(deposit(n2).json(), {"amount": 3, "actor_version": 2})
+            self.assertEqual(deposit(n3, "savings").json()["amount"], 1)
+
+            # Neither the previous release nor a program without actors may go on.
+            n3.stop()
+            for options in ({"program": PROGRAM}, {}):
+                self.assertNotEqual(n3.start(**options).process.wait(TIMEOUT_SECONDS), 0)
+            self.assertIn('version 2 of the actor "bank", which this program lacks', n3.log())
+            self.assertIn('uses the actor "bank", which this program lacks', n3.log())
+            n3.start(program=PROGRAM, BANK_UPGRADED="1").wait_until_ready()
+            self.assertEqual(n3.ok("POST", BALANCE, {"account": "a"}).json()["amount"], 3)
+            self.assertEqual(n3.ok("POST", "/actors/bank/Wipe").json(), {})
+            self.assertEqual(n1.ok("POST", "/actors/bank/Count").json(), 0)
