@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Replicated actors over HTTP and the CLI, under access control and through a rolling upgrade."""
 import json
+import subprocess
 import unittest
 
-from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
 DEPOSIT = "/actors/bank/Deposit"
@@ -96,12 +97,13 @@ class CallTest(unittest.TestCase):
         self.assertIn("bank\tstd::string\tquery\tstring\tc++-only", listed)
 
 
+def deposit(node, actor="bank"):
+    return node.request("POST", f"/actors/{actor}/Deposit?wait=true&timeout_ms=60000",
+                        {"account": "a", "amount": 1})
+
+
 class UpgradeTest(unittest.TestCase):
     def test_programs_with_different_actors_never_diverge(self):
-        def deposit(node, actor="bank"):
-            return node.request("POST", f"/actors/{actor}/Deposit?wait=true&timeout_ms=60000",
-                                {"account": "a", "amount": 1})
-
         def is_enabled(node):
             actors = node.ok("GET", "/actors").json()["actors"]
             return [actor["enabled_version"] for actor in actors] == [2, 2]
@@ -133,3 +135,30 @@ class UpgradeTest(unittest.TestCase):
             self.assertEqual(n3.ok("POST", BALANCE, {"account": "a"}).json()["amount"], 3)
             self.assertEqual(n3.ok("POST", "/actors/bank/Wipe").json(), {})
             self.assertEqual(n1.ok("POST", "/actors/bank/Count").json(), 0)
+
+    @full_run_only
+    def test_an_existing_cluster_gains_actors_and_keeps_them_through_recovery(self):
+        with Cluster(1, tls=False) as cluster:
+            [n1] = cluster.start()
+            n1.ok("PUT", "/kv/before", "kept")
+            n1.stop().start(program=PROGRAM).wait_until_ready()
+            wait_until("the first actor", lambda: deposit(n1).status == 200)
+            self.assertEqual(n1.ok("GET", "/kv/before").body, b"kept")
+            unknown = n1.request("PUT", "/cluster/protocol", {"protocol": "zab"}).json()["message"]
+            self.assertNotIn("bank", unknown)
+            self.assertEqual(cluster.cli("protocol", "raft").returncode, 0)
+
+            n2 = cluster.add_node().start(f"--join={n1.address}")
+            self.assertNotEqual(n2.process.wait(TIMEOUT_SECONDS), 0)
+            self.assertIn("which this program lacks", n2.log())
+            n2.start(f"--join={n1.address}", program=PROGRAM).wait_until_ready()
+            self.assertEqual(deposit(n2).json()["amount"], 2)
+            (cluster.path / "backup").write_bytes(n1.ok("GET", "/snapshot").body)
+
+            n2.kill()
+            n1.stop()
+            subprocess.run([PROGRAM, "--force-new-epoch", f"--data-dir={n1.directory}"], check=True,
+                           input=b"demo\n", capture_output=True)
+            self.assertEqual(deposit(n1.start(program=PROGRAM).wait_until_ready()).json()["amount"], 3)
+            n1.wipe().start("--restore=backup", program=PROGRAM).wait_until_ready()
+            self.assertEqual(deposit(n1).json()["amount"], 3)
