@@ -5,16 +5,17 @@
 #include "runtime/machines/actor_host.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
-#include "runtime/machines/services.hpp"
+#include "runtime/machines/sequenced_services.hpp"
 
 namespace quorate {
 
 namespace {
 
 /// Services of which one is an actor_host, whose program features this forwards.
-class services_with_actors final : public services, public program_features {
+class services_with_actors final : public sequenced_services, public program_features {
 public:
-  services_with_actors(list machines, const actor_host& host) : services(std::move(machines)), host_(host) {}
+  services_with_actors(list machines, const actor_host& host)
+      : sequenced_services(std::move(machines)), host_(host) {}
 
   [[nodiscard]] const actor_host& host() const { return host_; }
 
@@ -27,7 +28,8 @@ public:
     return host_.check_enabled(*view_of_service(borrowed, actor_service));
   }
   [[nodiscard]] bool uses_features(const command_view& command) const override {
-    return command.body.starts_with(static_cast<char>(actor_service));
+    return command.body.starts_with(static_cast<char>(actor_service)) ||
+           command.body.starts_with(static_cast<char>(sequence_service));
   }
 
 private:
