@@ -13,6 +13,7 @@
 #include <caf/actor_system.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdio>
 
 namespace quorate {
@@ -27,13 +28,18 @@ struct local_cluster::site : std::enable_shared_from_this<local_cluster::site> {
   std::shared_ptr<memory_store> state = std::make_shared<memory_store>();
   std::shared_ptr<quorate::links> links;
   bool cut_off = false;
-  std::size_t keep = 0;  ///< unsynced commits that the last crash leaves
+  std::atomic<bool> partitioned = false;  ///< its side of a partition
+  std::size_t keep = 0;                   ///< unsynced commits that the last crash leaves
 
   std::mutex mutex;
   std::shared_ptr<node_host> host;  ///< guarded by mutex; null where the node is down
   std::map<role_address, caf::strong_actor_ptr> roles;
   std::uint64_t tokens = 0;
   std::map<token, answer> waiting;
+
+  [[nodiscard]] bool reaches(const site& other) const {
+    return id != other.id && !cut_off && !other.cut_off && partitioned == other.partitioned;
+  }
 
   void reply(std::vector<client_reply> replies) {
     for (auto& r : replies) {
@@ -195,7 +201,7 @@ void local_cluster::start(site& s) {
   for (const auto& other : all()) {
     std::lock_guard lock{other->mutex};
     for (const auto& [address, handle] : other->roles)
-      if (other->id != s.id && !other->cut_off && !s.cut_off)
+      if (s.reaches(*other))
         s.links->know(other->id).add(
             address, options_.between ? options_.between(s.id, other->id, address, handle) : handle);
   }
@@ -210,7 +216,7 @@ void local_cluster::connect(site& from, const role_address& role, const caf::str
     from.roles[role] = handle;
   }
   for (const auto& other : all())
-    if (other->id != from.id && !other->cut_off && !from.cut_off)
+    if (from.reaches(*other))
       other->links->know(from.id).add(
           role, options_.between ? options_.between(other->id, from.id, role, handle) : handle);
 }
@@ -295,25 +301,45 @@ void local_cluster::restart(node_id node) {
   start(s);
 }
 
+void local_cluster::update_link(site& s, site& other) const {
+  if (!s.reaches(other)) {
+    other.links->know(s.id).reset();
+    s.links->know(other.id).reset();
+    return;
+  }
+  std::scoped_lock lock{s.mutex, other.mutex};
+  for (const auto& [address, handle] : s.roles)
+    other.links->know(s.id).add(address, options_.between ? options_.between(other.id, s.id, address, handle)
+                                                          : handle);
+  for (const auto& [address, handle] : other.roles)
+    s.links->know(other.id).add(address, options_.between ? options_.between(s.id, other.id, address, handle)
+                                                          : handle);
+}
+
 void local_cluster::cut_off(node_id node, bool off) {
   auto& s = at(node);
   s.cut_off = off;
-  for (const auto& other : all()) {
-    const auto id = other->id;
-    if (id == node)
-      continue;
-    if (off || other->cut_off) {
-      other->links->know(node).reset();
-      s.links->know(id).reset();
-      continue;
-    }
-    std::scoped_lock lock{s.mutex, other->mutex};
-    for (const auto& [address, handle] : s.roles)
-      other->links->know(node).add(address,
-                                   options_.between ? options_.between(id, node, address, handle) : handle);
-    for (const auto& [address, handle] : other->roles)
-      s.links->know(id).add(address, options_.between ? options_.between(node, id, address, handle) : handle);
+  for (const auto& other : all())
+    if (other->id != node)
+      update_link(s, *other);
+}
+
+void local_cluster::partition(const std::vector<node_id>& side) {
+  const auto sites = all();
+  std::vector<bool> moved;
+  moved.reserve(sites.size());
+  for (const auto& s : sites) {
+    const auto listed = std::ranges::find(side, s->id) != side.end();
+    moved.push_back(s->partitioned.exchange(listed) != listed);
   }
+  for (std::size_t a = 0; a < sites.size(); ++a)
+    for (std::size_t b = 0; b < a; ++b)
+      if (moved[a] != moved[b])
+        update_link(*sites[a], *sites[b]);
+}
+
+caf::strong_actor_ptr local_cluster::client_service_of(node_id node) const {
+  return at(node).links->own().find(lasting_role(role_kind::client_service));
 }
 
 const store& local_cluster::state(node_id node) const {

@@ -99,6 +99,11 @@ public:
 
   /// Cuts a node off, or connects it again.
   void cut_off(node_id node, bool off);
+  /// Separates these nodes from the others, replacing any earlier partition. An empty list ends it.
+  void partition(const std::vector<node_id>& side);
+
+  /// The actor that serves clients at this node, or null while the node is down.
+  [[nodiscard]] caf::strong_actor_ptr client_service_of(node_id node) const;
 
   /// Another balancing policy from now on, for what is submitted at this node. Fails while there is no
   /// cluster.
@@ -123,6 +128,7 @@ private:
   /// Gives a disk that the cluster has admitted what its node begins with. \returns its number
   [[nodiscard]] std::optional<node_id> welcome(site& newcomer, const wire::Epoch& record);
   void start(site& s);
+  void update_link(site& s, site& other) const;
   void connect(site& from, const role_address& role, const caf::strong_actor_ptr& handle);
 
   caf::actor_system& system_;
