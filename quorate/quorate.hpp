@@ -1,7 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Includes the whole public API. Link the CMake target quorate::quorate.
+// Includes the public API, except for quorate/test_cluster.hpp, and the parts of CAF that most programs need.
+// Link the CMake target quorate::quorate.
 #pragma once
 
+#include "quorate/builtin.hpp"
+#include "quorate/cluster.hpp"
+#include "quorate/cluster_access.hpp"
 #include "quorate/codec.hpp"
+#include "quorate/errors.hpp"
+#include "quorate/messages.hpp"
+#include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/state.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <caf/event_based_actor.hpp>
+#include <caf/scoped_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>

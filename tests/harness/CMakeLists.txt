@@ -2,4 +2,4 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
 # Editors leave hidden files behind.
 list(FILTER sources EXCLUDE REGEX "/\\.[^/]*$")
-quorate_library(testing SOURCES ${sources} LINK quorate::runtime)
+quorate_library(testing SOURCES ${sources} LINK quorate::quorate quorate::runtime)

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "quorate/cluster.hpp"
+
+#include "actors/limits.hpp"
+#include "actors/wording.hpp"
+#include "protocols/registry.hpp"
+#include "runtime/client/in_process_backend.hpp"
+#include "runtime/embed/local_cluster.hpp"
+#include "runtime/machines/actor_machine.hpp"
+
+#include <stdexcept>
+
+namespace quorate {
+
+namespace {
+
+void check_cluster(const cluster_options& options, const std::vector<replicated_actor>& actors) {
+  if (options.nodes < 1 || options.nodes > static_cast<int>(limits::members_max))
+    throw std::invalid_argument{"cluster_options::nodes is " + std::to_string(options.nodes) +
+                                "; it must be from 1 to " + std::to_string(limits::members_max)};
+  if (find_protocol(options.protocol) == nullptr) {
+    std::string known;
+    for (const auto& one : all_protocols())
+      known += (known.empty() ? "" : ", ") + one.name;
+    throw std::invalid_argument{"cluster_options::protocol is " + quorate::quoted(options.protocol) +
+                                "; it must be one of " + known};
+  }
+  if (const auto failed = check_actors(actors))
+    throw std::invalid_argument{failed->message};
+}
+
+}  // namespace
+
+cluster::cluster(caf::actor_system& system, const cluster_options& options,
+                 std::vector<replicated_actor> actors)
+    : cluster(local_options{}, system, options, std::move(actors)) {}
+
+cluster::cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
+                 std::vector<replicated_actor> actors)
+    : cluster_access(system), size_(options.nodes) {
+  check_cluster(options, actors);
+  auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
+  spec.protocol = options.protocol;
+  // Never 0, which would ask for a random seed.
+  const auto seed = prng{internals.seed}.next() | 1U;
+  backend_ = std::make_shared<in_process_backend>(
+      system, in_process_backend::options{.cluster = spec.name,
+                                          .nodes = spec.nodes.size(),
+                                          .limits = {.deadline = options.handles.timeout},
+                                          .seed = seed});
+  connect(backend_, options.handles, seed);
+  auto with_actors = internals;
+  with_actors.make_machine = actor_machine(std::move(actors));
+  nodes_ = std::make_unique<local_cluster>(system, spec, std::move(with_actors));
+  for (const auto node : nodes_->nodes())
+    backend_->attach(node.value - 1, nodes_->client_service_of(node));
+}
+
+cluster::~cluster() {
+  disconnect();
+}
+
+node_id cluster::id_of(int node) const {
+  if (node < 1 || node > size_)
+    throw std::out_of_range{"the cluster has no node " + std::to_string(node) + "; its nodes are 1 to " +
+                            std::to_string(size_)};
+  return node_id{static_cast<std::uint32_t>(node)};
+}
+
+void cluster::crash(int node) {
+  nodes_->crash(id_of(node));
+}
+
+void cluster::restart(int node) {
+  const auto id = id_of(node);
+  nodes_->restart(id);
+  backend_->attach(id.value - 1, nodes_->client_service_of(id));
+}
+
+void cluster::partition(const std::vector<int>& nodes) {
+  std::vector<node_id> ids;
+  ids.reserve(nodes.size());
+  for (const auto node : nodes)
+    ids.push_back(id_of(node));
+  nodes_->partition(ids);
+}
+
+void cluster::heal() {
+  nodes_->partition({});
+}
+
+}  // namespace quorate

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A whole cluster in your actor system, with its storage in memory.
+//
+//   quorate::cluster cluster{system, {.nodes = 3}, quorate::replicate<counter, Add, Get>("visits")};
+//   auto visits = cluster.actor<counter>("visits");
+//
+// The nodes run the same consensus and execution code as durable ones, without sockets, files or access control.
+// The data is lost when the object is destroyed.
+#pragma once
+
+#include "quorate/cluster_access.hpp"
+
+#include <concepts>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+class in_process_backend;
+class local_cluster;
+struct local_options;
+
+struct cluster_options {
+  int nodes = 3;                     ///< 1 to 9; they are numbered from 1
+  std::string protocol = "mencius";  ///< or "paxos" or "raft"
+  handle_options handles = {};
+};
+
+/// The functions that inject faults throw std::out_of_range for an unknown node. Call them, and the destructor,
+/// from one thread at a time and not from an actor.
+class cluster : public cluster_access {
+public:
+  /// Starts the nodes with the key-value store, the log and these actors. Requests may be sent at once. Throws
+  /// std::invalid_argument for an invalid option or actor name.
+  cluster(caf::actor_system& system, const cluster_options& options, std::vector<replicated_actor> actors);
+  template <std::derived_from<replicated_actor>... Actors>
+  explicit cluster(caf::actor_system& system, const cluster_options& options = {}, Actors... actors)
+      : cluster(system, options, std::vector<replicated_actor>{std::move(actors)...}) {}
+  ~cluster();
+
+  /// Stops a node, which loses what it has not synced. Does nothing if the node is down.
+  void crash(int node);
+  /// Starts a node from what it had synced. Does nothing if the node is up.
+  void restart(int node);
+  /// Separates these nodes from the others, replacing any earlier partition. Handles still reach all nodes.
+  void partition(const std::vector<int>& nodes);
+  /// Ends the partition.
+  void heal();
+
+protected:
+  cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
+          std::vector<replicated_actor> actors);
+
+private:
+  [[nodiscard]] node_id id_of(int node) const;
+
+  int size_;
+  std::unique_ptr<local_cluster> nodes_;
+  std::shared_ptr<in_process_backend> backend_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Declares a program's message types to CAF.
+//
+//   struct Add {
+//     std::string page;
+//     std::int64_t amount = 0;
+//     QUORATE_FIELDS(Add, page, amount)
+//   };
+//   QUORATE_MESSAGES(Add, Get, Total)
+//
+// QUORATE_FIELDS defines CAF's `inspect` for a struct. All its fields are required and stored under their names.
+//
+// Write QUORATE_MESSAGES once, at global scope, after the types and before their first use; usually in the header that defines
+// them. List requests and responses, except those that CAF knows, such as integers and std::string. A type is a
+// Protobuf message, or a default-constructible struct with CAF's `inspect`. A struct's name in the log is its
+// spelling here (see quorate/codec.hpp), so keep that stable. The order may change.
+//
+// No other setup is needed: including this header registers the types of CAF and Quorate before `main`, and the
+// macro registers yours. Independent parts of a program use QUORATE_MESSAGE_BLOCK(N, types...) with different
+// numbers from 1 to 15. A block holds 256 types.
+//
+// A program with its own CAF type ID blocks may use those instead. Quorate reserves the IDs below
+// caf::first_custom_type_id + 1000, and the 4,096 IDs from caf::first_custom_type_id + 10000.
+#pragma once
+
+#include <caf/detail/make_meta_object.hpp>
+#include <caf/type_id.hpp>
+#include <google/protobuf/message.h>
+
+#include <initializer_list>
+#include <string>
+
+#define QUORATE_FIELDS(type, ...)                                                                            \
+  template <class Inspector>                                                                                 \
+  friend bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                      \
+    return f.object(x).fields(__VA_OPT__(QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_FIELDS(__VA_ARGS__))));        \
+  }
+
+#define QUORATE_MESSAGES(...) QUORATE_MESSAGE_BLOCK(0, __VA_ARGS__)
+
+#define QUORATE_MESSAGE_BLOCK(number, ...)                                                                   \
+  using quorate_message_block_##number = ::quorate::detail::message_list<__VA_ARGS__>;                       \
+  template <>                                                                                                \
+  struct quorate::detail::message_block<number> {                                                            \
+    static_assert((number) < message_blocks_max, "quorate: message blocks are numbered from 0 to 15");       \
+    using types = ::quorate_message_block_##number;                                                          \
+  };                                                                                                         \
+  QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_TYPE_IDS(::quorate::detail::first_type_id(number), __VA_ARGS__))      \
+  [[maybe_unused]] static const bool quorate_message_block_##number##_registered =                           \
+      ::quorate::detail::register_block(number, quorate_message_block_##number{});
+
+// The rest of this file implements the macros.
+
+#define QUORATE_DETAIL_TYPE_IDS(id, type, ...)                                                               \
+  template <>                                                                                                \
+  struct caf::type_id<type> {                                                                                \
+    static constexpr caf::type_id_t value = id;                                                              \
+  };                                                                                                         \
+  template <>                                                                                                \
+  struct caf::type_name<type> {                                                                              \
+    static constexpr caf::string_view value = #type;                                                         \
+  };                                                                                                         \
+  __VA_OPT__(QUORATE_DETAIL_TYPE_IDS_AGAIN QUORATE_DETAIL_CALL((id) + 1, __VA_ARGS__))
+#define QUORATE_DETAIL_TYPE_IDS_AGAIN() QUORATE_DETAIL_TYPE_IDS
+#define QUORATE_DETAIL_FIELDS(name, ...)                                                                     \
+  f.field(#name, x.name) __VA_OPT__(, QUORATE_DETAIL_FIELDS_AGAIN QUORATE_DETAIL_CALL(__VA_ARGS__))
+#define QUORATE_DETAIL_FIELDS_AGAIN() QUORATE_DETAIL_FIELDS
+#define QUORATE_DETAIL_CALL ()
+#define QUORATE_DETAIL_RESCAN(...)                                                                           \
+  QUORATE_DETAIL_64(QUORATE_DETAIL_64(QUORATE_DETAIL_64(QUORATE_DETAIL_64(__VA_ARGS__))))
+#define QUORATE_DETAIL_64(...)                                                                               \
+  QUORATE_DETAIL_16(QUORATE_DETAIL_16(QUORATE_DETAIL_16(QUORATE_DETAIL_16(__VA_ARGS__))))
+#define QUORATE_DETAIL_16(...)                                                                               \
+  QUORATE_DETAIL_4(QUORATE_DETAIL_4(QUORATE_DETAIL_4(QUORATE_DETAIL_4(__VA_ARGS__))))
+#define QUORATE_DETAIL_4(...)                                                                                \
+  QUORATE_DETAIL_1(QUORATE_DETAIL_1(QUORATE_DETAIL_1(QUORATE_DETAIL_1(__VA_ARGS__))))
+#define QUORATE_DETAIL_1(...) __VA_ARGS__
+
+namespace quorate::detail {
+
+template <class... Messages>
+struct message_list {};
+
+template <int Number>
+struct message_block;
+
+inline constexpr int message_blocks_max = 16;
+inline constexpr int message_block_size = 256;
+
+[[nodiscard]] constexpr caf::type_id_t first_type_id(int block) {
+  return static_cast<caf::type_id_t>(caf::first_custom_type_id + 10'000 + block * message_block_size);
+}
+
+/// Registers the types of CAF and Quorate, once.
+bool register_builtin_types() noexcept;
+inline const bool builtin_types_registered = register_builtin_types();
+
+/// Ends the program with a message if the block was registered with other types.
+void register_types(int block, std::initializer_list<caf::detail::meta_object> types) noexcept;
+
+template <class... Messages>
+bool register_block(int block, message_list<Messages...>) noexcept {
+  static_assert(sizeof...(Messages) <= message_block_size, "quorate: a message block holds 256 types");
+  register_types(block, {caf::detail::make_meta_object<Messages>(caf::type_name_v<Messages>)...});
+  return true;
+}
+
+/// The deterministic wire format, or the text format.
+[[nodiscard]] std::string inspected_bytes(const google::protobuf::Message& message, bool as_text);
+
+}  // namespace quorate::detail
+
+namespace caf {
+
+/// Lets CAF carry any Protobuf message. An overload for the concrete type takes precedence.
+template <class Inspector>
+bool inspect(Inspector& f, google::protobuf::Message& message) {
+  std::string bytes;
+  if constexpr (Inspector::is_loading) {
+    return f.apply(bytes) && message.ParseFromString(bytes);
+  } else {
+    bytes = quorate::detail::inspected_bytes(message, f.has_human_readable_format());
+    return f.apply(bytes);
+  }
+}
+
+}  // namespace caf

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A test fixture: an in-memory cluster on CAF's deterministic coordinator. Link quorate::testing.
+//
+//   quorate::test_cluster cluster{{.seed = 7}, quorate::replicate<counter, Add, Get>("visits")};
+//   auto visits = cluster.actor<counter>("visits");
+//   auto reply = cluster.request(visits, Add{"home", 1});
+//   cluster.crash(1);
+//   CHECK(reply.get() == 1);
+//
+// Everything runs on the test's thread, in simulated time, and only inside `call`, `get`, `run_for` and
+// `run_until`. The seed decides the order of all messages and timers, so a failure repeats with its seed. Actors
+// that you spawn in `system()` take part; they must not be blocking or detached. It works with any test framework.
+#pragma once
+
+#include "quorate/cluster.hpp"
+
+#include <caf/event_based_actor.hpp>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+
+namespace quorate {
+
+struct test_options {
+  int nodes = 3;
+  std::string protocol = "mencius";
+  handle_options handles = {};
+  std::uint64_t seed = 1;
+};
+
+/// Faults of the messages between nodes.
+struct network_faults {
+  double loss_percent = 0;
+  double duplicate_percent = 0;
+  std::chrono::microseconds delay_max = {};  ///< delays are random, so they reorder messages
+};
+
+namespace detail {
+
+/// Owns the actor system, which must outlive the `cluster` base of test_cluster.
+class simulation_owner {
+protected:
+  struct parts;
+  explicit simulation_owner(std::uint64_t seed);
+  ~simulation_owner();
+
+  std::unique_ptr<parts> parts_;
+};
+
+}  // namespace detail
+
+/// `crash`, `restart`, `partition` and `heal` are those of `cluster`. If a node fails, for example on a broken
+/// invariant, the function that runs the cluster throws std::runtime_error.
+class test_cluster : private detail::simulation_owner, public cluster {
+public:
+  /// The future response to `request`. It must not outlive the fixture.
+  template <class Response>
+  class reply {
+  public:
+    explicit reply(test_cluster& owner) : owner_(&owner) {}
+
+    [[nodiscard]] bool ready() const { return result_->has_value(); }
+    /// Runs the cluster until the response or error arrives, and returns it.
+    caf::expected<Response> get() const {
+      static_cast<void>(owner_->run_until([this] { return ready(); }, owner_->response_time_max_));
+      return result_->value_or(caf::error{caf::sec::request_timeout});
+    }
+
+  private:
+    friend test_cluster;
+    test_cluster* owner_;
+    std::shared_ptr<std::optional<caf::expected<Response>>> result_ =
+        std::make_shared<std::optional<caf::expected<Response>>>();
+  };
+
+  /// Throws std::invalid_argument as `cluster` does.
+  test_cluster(const test_options& options, std::vector<replicated_actor> actors);
+  template <std::derived_from<replicated_actor>... Actors>
+  explicit test_cluster(const test_options& options = {}, Actors... actors)
+      : test_cluster(options, std::vector<replicated_actor>{std::move(actors)...}) {}
+
+  /// Queues a request without running the cluster. All requests of a fixture have the same sender.
+  template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
+  reply<Response> request(const Handle& handle, Message message) {
+    reply<Response> pending{*this};
+    run_as_sender(
+        [handle, message = std::move(message), result = pending.result_](caf::event_based_actor* self) {
+          self->request(handle, caf::infinite, message)
+              .then(detail::store_response<Response>(result),
+                    [result](caf::error& error) { result->emplace(std::move(error)); });
+        });
+    return pending;
+  }
+  /// Sends a request, and runs the cluster until its response or error arrives.
+  template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
+  caf::expected<Response> call(const Handle& handle, Message message) {
+    return request(handle, std::move(message)).get();
+  }
+
+  /// Runs the cluster for this much simulated time.
+  void run_for(std::chrono::nanoseconds time);
+  /// Runs the cluster until `done` returns true. Returns false if `time_max` passes first.
+  [[nodiscard]] bool run_until(const std::function<bool()>& done,
+                               std::chrono::nanoseconds time_max = std::chrono::seconds{30});
+
+  /// Applies these faults from now on; `{}` ends them.
+  void set_network_faults(const network_faults& faults);
+
+private:
+  void run_as_sender(std::function<void(caf::event_based_actor*)> task);
+
+  std::chrono::nanoseconds response_time_max_;
+};
+
+}  // namespace quorate

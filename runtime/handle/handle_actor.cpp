@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/handle/handle_actor.hpp"
+
+#include "actors/limits.hpp"
+#include "runtime/handle/actor_inbox.hpp"
+#include "runtime/handle/request_pipeline.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/event_based_actor.hpp>
+#include <caf/response_promise.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+class handle_actor : public caf::event_based_actor {
+public:
+  handle_actor(caf::actor_config& config, handle_setup setup)
+      : caf::event_based_actor(config), setup_(std::move(setup)), pipeline_(setup_.seed) {}
+
+  [[nodiscard]] const char* name() const override { return "quorate.handle"; }
+  [[nodiscard]] std::set<std::string> message_types() const override { return setup_.signatures; }
+
+  caf::behavior make_behavior() override {
+    set_default_handler([this](caf::scheduled_actor*, caf::message& request) { return accept(request); });
+    return {[this](caf::tick_atom) { flush(); }};
+  }
+
+  void on_exit() override { open_.clear(); }
+
+private:
+  struct open_request {
+    caf::response_promise promise;
+    caf::message request;
+    const handle_operation* operation = nullptr;
+    std::size_t bytes = 0;
+  };
+  struct arrival {
+    request_pipeline::ticket id;
+    backend::response response;
+  };
+
+  [[nodiscard]] time_point current_time() {
+    return std::chrono::duration_cast<time_point>(clock().now().time_since_epoch());
+  }
+
+  [[nodiscard]] caf::error overloaded() const {
+    return setup_.make_error({errc::overloaded, "the handle has reached its limit of " +
+                                                    std::to_string(setup_.requests_max) +
+                                                    " open requests or " + std::to_string(setup_.bytes_max) +
+                                                    " bytes; wait for responses, or raise handle_options"});
+  }
+
+  caf::skippable_result accept(const caf::message& request) {
+    const auto operation =
+        std::ranges::find(setup_.operations, request.size() == 1 ? request.type_at(0) : caf::invalid_type_id,
+                          &handle_operation::type);
+    if (operation == setup_.operations.end())
+      return caf::make_error(caf::sec::unexpected_message);
+    const auto count = open_.size() - free_.size();
+    if (count >= setup_.requests_max)
+      return overloaded();
+    actor_request encoded;
+    try {
+      encoded = operation->encode(request);
+    } catch (const std::exception& e) {
+      return setup_.make_error({errc::invalid_command, e.what()});
+    }
+    const auto bytes = encoded.key.size() + encoded.body.size();
+    if (bytes > limits::command_bytes_max)
+      return setup_.make_error({errc::too_large, "the message has " + std::to_string(bytes) +
+                                                     " bytes; the limit is " +
+                                                     std::to_string(limits::command_bytes_max)});
+    if (count > 0 && open_bytes_ + bytes > setup_.bytes_max)
+      return overloaded();
+
+    const auto sender = current_sender() ? current_sender()->id() : 0;
+    if (free_.empty()) {
+      free_.push_back(token{open_.size()});
+      open_.emplace_back();
+    }
+    const auto slot = free_.back();
+    free_.pop_back();
+    open_[slot.value] = {make_response_promise(), request, &*operation, bytes};
+    open_bytes_ += bytes;
+    // Requests that are already in the mailbox join the same flush, and so the same batch.
+    if (!std::exchange(flush_scheduled_, true)) {
+      deadline_ = current_time() + setup_.timeout;
+      send(this, caf::tick_atom_v);
+    }
+    pipeline_.add(sender,
+                  {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body), deadline_});
+    return caf::delegated<caf::message>{};
+  }
+
+  void flush() {
+    flush_scheduled_ = false;
+    const auto at = current_time();
+    for (auto& [ticket, response] : arrivals_.take())
+      pipeline_.on_response(ticket, std::move(response), at);
+    auto todo = pipeline_.take(at);
+    transmit(todo.transmissions);
+    for (const auto& result : todo.results)
+      respond(result);
+  }
+
+  void transmit(std::vector<request_pipeline::transmission>& transmissions) {
+    if (transmissions.empty())
+      return;
+    std::vector<backend::request> requests;
+    requests.reserve(transmissions.size());
+    for (auto& one : transmissions)
+      requests.push_back(
+          {one.is_query, std::move(one.routing_key), std::move(one.body),
+           [this, self = caf::actor{this}, ticket = one.id](const backend::response& response) {
+             arrivals_.push(self, {ticket, response});
+           }});
+    setup_.connection->submit(std::move(requests));
+  }
+
+  void respond(const request_pipeline::result& result) {
+    auto done = std::exchange(open_[result.id.value], {});
+    free_.push_back(result.id);
+    open_bytes_ -= done.bytes;
+    const auto body = result.response.body.view();
+    auto decoded =
+        result.response.code == errc::ok
+            ? done.operation->decode({done.request, done.promise, body, system(), setup_.connection})
+            : message_or_failure{failure{result.response.code, std::string{body}}};
+    if (const auto* failed = std::get_if<failure>(&decoded))
+      done.promise.deliver(setup_.make_error(*failed));
+    else
+      done.promise.deliver(std::get<caf::message>(std::move(decoded)));
+  }
+
+  const handle_setup setup_;
+  request_pipeline pipeline_;
+  actor_inbox<arrival> arrivals_;
+  std::vector<open_request> open_;  ///< indexed by token
+  std::vector<token> free_;
+  std::size_t open_bytes_ = 0;
+  bool flush_scheduled_ = false;
+  time_point deadline_{};  ///< of the requests since the last flush
+};
+
+}  // namespace
+
+failure unreadable_result() {
+  return {errc::unknown_outcome,
+          "the request was executed, but its response cannot be decoded; check that the "
+          "client and the nodes use compatible message types"};
+}
+
+caf::actor spawn_handle(caf::actor_system& system, handle_setup setup) {
+  return system.spawn<handle_actor>(std::move(setup));
+}
+
+}  // namespace quorate

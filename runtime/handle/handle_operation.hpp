@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a handle converts one message type to bytes and back.
+#pragma once
+
+#include "actors/errors.hpp"
+#include "runtime/replicated/actor_request.hpp"
+
+#include <caf/fwd.hpp>
+#include <caf/message.hpp>
+
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <variant>
+
+namespace quorate {
+
+class backend;
+
+/// A request that the cluster has executed.
+struct completed_request {
+  const caf::message& request;
+  const caf::response_promise& promise;
+  std::string_view result;
+  caf::actor_system& system;
+  const std::shared_ptr<backend>& connection;
+};
+
+using message_or_failure = std::variant<caf::message, failure>;
+
+struct handle_operation {
+  caf::type_id_t type = 0;  ///< of the request's only element
+  /// A std::exception rejects the request.
+  std::function<actor_request(const caf::message&)> encode;
+  message_or_failure (*decode)(const completed_request&) = nullptr;
+};
+
+/// The failure for a result that cannot be decoded.
+[[nodiscard]] failure unreadable_result();
+
+}  // namespace quorate
