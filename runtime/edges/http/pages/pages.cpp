@@ -181,6 +181,8 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/leases/{name}", read, lease_parameters, get_leases, one_lease_answer},
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
+    {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
+    {{post}, "/actors/{name}/{message}", write, txn_parameters, post_actor_message, bytes_answer},
     {{get},
      "/access",
      read,
