@@ -32,8 +32,6 @@ enum class request_kind : std::uint8_t {
   read_local,  ///< a query on whatever this node has applied
 };
 
-struct cluster_wish;
-
 /// Which part of a keyspace a request is for.
 struct shard_selector {
   enum class scope : std::uint8_t {
@@ -44,6 +42,7 @@ struct shard_selector {
   std::string keyspace = {};  ///< empty: group 0
   scope part = scope::key;
   std::uint32_t shard = 0;
+  std::string machine = {};  ///< that the body was encoded for; empty: any
 };
 
 /// What one client asks of the cluster.
@@ -60,8 +59,8 @@ struct client_request {
   /// its answer.
   std::uint64_t line = 0;
   bool about_users = false;  ///< not for the state machine: `body` is an access::Change or an access::Query
-  /// An operator's wish, which goes to the replica instead of a command to the edge (runtime/messages/local_messages.hpp).
-  std::shared_ptr<const cluster_wish> change = {};
+  /// Only for HTTP handlers written for version 0.1.0, which request a reconfiguration through it. The gateway takes it out.
+  std::shared_ptr<const void> change = {};
   bool frees_space = false;  ///< of a write: see state_machine::frees_space
   shard_selector shards = {};
   /// Not for the state machine: a write's `body` is a shards::Command, and a read returns the version of the shard map.

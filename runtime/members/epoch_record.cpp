@@ -207,8 +207,11 @@ change_result change_shard(const wire::Epoch& now, const wire::Change& change, l
     return refused(errc::epoch_changed, "plan " + std::to_string(change.plan()) +
                                             " is not newer than the shard's plan " +
                                             std::to_string(now.plan()));
+  // The plan also describes the members that stay: their protocols and program features may have changed.
+  next.clear_members();
   for (const auto& node : change.nodes())
-    *next.add_observers()->mutable_node() = node;
+    *(find_member(now, node.id()) != nullptr ? next.add_members() : next.add_observers()->mutable_node()) =
+        node;
   auto result = reconfigure(next, change, at);
   if (result.record) {
     result.record->clear_observers();

@@ -171,8 +171,7 @@ std::optional<outcome> replica::refuse(const command& c) const {
   const auto counts =
       c.kind == command_kind::machine || c.kind == command_kind::access || c.kind == command_kind::shard_map;
   // What became of somebody else's command is not for everybody who can count.
-  if (counts && (shard_ || executor_.access()->judged()) &&
-      executor_.open_sessions().is_others(c.id.session, c.who))
+  if (counts && executor_.checks_owners() && executor_.open_sessions().is_others(c.id.session, c.who))
     return outcome{c.id, errc::session_expired, {}};
   if (const auto* done = counts ? executor_.open_sessions().find(c.id) : nullptr)
     return done->again(c.id);
@@ -342,8 +341,6 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   if (const auto all = executor_.thrown(); std::bit_width(all) > std::bit_width(thrown))
     o.note(severity::warning, "the state machine threw an exception for " + std::to_string(all) +
                                   " commands" + why_thrown(results));
-  ++batches_executed_;
-  commands_executed_ += results.size();
   log_.append({epoch, at, value.body.size()});
   flushes_.wrote(value.body.size());
   log_server_.applied(index, {epoch, at, value});
@@ -373,7 +370,7 @@ void replica::answer(waiters::answers results, out& o) {
 void replica::answer_from_sessions(out& o) {
   const auto& sessions = executor_.open_sessions();
   answer(waiting_.take_known([&](const command& c) -> std::optional<outcome> {
-    const auto others = (shard_ || executor_.access()->judged()) && sessions.is_others(c.id.session, c.who);
+    const auto others = executor_.checks_owners() && sessions.is_others(c.id.session, c.who);
     if (const auto* done = others ? nullptr : sessions.find(c.id))
       return done->again(c.id);
     if (!others && sessions.is_open(c.id))
@@ -633,8 +630,6 @@ void replica::publish_stats(out& o) {
   figures.waiting = waiting_.size();
   figures.sessions = executor_.open_sessions().size();
   figures.thrown = executor_.thrown();
-  figures.batches = batches_executed_;
-  figures.commands = commands_executed_;
   figures.divergences = divergence_.differing().size();
   figures.quarantine = quarantine_.reason();
   figures.not_served_by = peers_.quarantined();

@@ -280,8 +280,6 @@ private:
   epoch_roster roster_;
   shared_rules told_rules_;
   change_desk desk_;
-  std::uint64_t batches_executed_ = 0;  ///< since the start
-  std::uint64_t commands_executed_ = 0;
   cluster_changed announced_;
   std::optional<shard_duties> shard_;
   std::uint64_t shard_changes_ = 0;  ///< proposed since the start
