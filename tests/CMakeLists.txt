@@ -35,7 +35,7 @@ function(quorate_test folder)
       endif()
     endforeach()
   endif()
-  if(folder MATCHES "^(simulation|protocols|sync|balancers)$")
+  if(folder MATCHES "^(simulation|shards|protocols|sync|balancers)$")
     # These only compute. They run one at a time, on the processor time that the suites with real timeouts leave over.
     add_test(NAME ${folder}_test COMMAND nice -n 19 "$<TARGET_FILE:${folder}_test>")
     set_tests_properties(${folder}_test PROPERTIES RESOURCE_LOCK processors)
@@ -45,11 +45,12 @@ function(quorate_test folder)
   endif()
 endfunction()
 
-foreach(folder IN ITEMS actors protocols balancers sync runtime simulation process)
+foreach(folder IN ITEMS actors protocols balancers sync runtime simulation shards process)
   quorate_test(${folder} quorate::testing quorate::runtime)
 endforeach()
 # The linker prefers a test's copy of a template to the library's, which would slow the simulator.
 target_compile_options(simulation_test PRIVATE $<$<CONFIG:Release>:-O1>)
+target_compile_options(shards_test PRIVATE $<$<CONFIG:Release>:-O1>)
 # Reads source text only, so that it still builds when nothing else does.
 quorate_test(tidy)
 add_test(NAME tidy_format COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy/format.sh")

@@ -7,10 +7,14 @@
 #include "runtime/edges/edge.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
+#include "runtime/placement/planner.hpp"
+#include "runtime/placement/reconciler.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/timekeeper.hpp"
+#include "runtime/routing/router.hpp"
+#include "runtime/routing/shard_service.hpp"
 #include "sync/push_pull.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
 #include "tests/harness/sim/simulator.hpp"
@@ -34,6 +38,7 @@ namespace message_table_test {
 namespace {
 
 constexpr std::uint64_t seeds = 60;
+constexpr std::uint64_t seeds_with_keyspaces = 4;  ///< in addition
 
 /// What a role class says of itself.
 struct described_role {
@@ -42,13 +47,17 @@ struct described_role {
   std::span<const message_type* const> sends;
   std::span<const message_type* const> takes;
   std::set<role_kind> serves;  ///< `kind`, and the kinds in the class's `also`
+  std::set<role_kind> stands_in_for = {};
 };
 
 template <class R>
 described_role describe() {
   const auto lists = messages_of<R>();
   const auto kinds = kinds_of<R>();
-  return {{}, R::kind, lists.sends, lists.handles, {kinds.begin(), kinds.end()}};
+  described_role role{{}, R::kind, lists.sends, lists.handles, {kinds.begin(), kinds.end()}};
+  if constexpr (requires { R::stands_in_for; })
+    role.stands_in_for.insert(R::stands_in_for.begin(), R::stands_in_for.end());
+  return role;
 }
 
 /// The node's own roles, and those that each protocol creates.
@@ -56,7 +65,8 @@ std::vector<described_role> all_roles(std::span<const protocol> protocols = all_
   std::vector all{
       describe<edge>(),       describe<replica>(),  describe<reader>(),          describe<feed>(),
       describe<timekeeper>(), describe<balancer>(), describe<sync::push_pull>(), describe<founding>(),
-      describe<membership>()};
+      describe<membership>(), describe<router>(),   describe<shard_service>(),   describe<planner>(),
+      describe<reconciler>()};
   protocol_context context;
   context.self = node_id{1};
   context.members = {{node_id{1}, "n1", {}}, {node_id{2}, "n2", {}}, {node_id{3}, "n3", {}}};
@@ -88,7 +98,7 @@ bool of_protocol(role_kind kind) {
 seen_ways watch() {
   seen_ways seen;
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds + seeds_with_keyspaces; ++seed) {
       options how;
       how.mutants.replace_role = [&](std::unique_ptr<any_role> role, const role_identity& who) {
         const auto from = sender_of(of_protocol(who.at.role) ? p.name : "", who.at.role);
@@ -102,7 +112,10 @@ seen_ways watch() {
                                     },
                                     nullptr})};
       };
-      CHECK(run(scenario::from_seed(seed, 3, p.name), p, how).ok);
+      auto plan = scenario::from_seed(seed, 3, p.name);
+      if (seed > seeds)
+        draw_shard_changes(plan);
+      CHECK(run(plan, p, how).ok);
     }
   return seen;
 }
@@ -153,7 +166,8 @@ rows(const seen_ways& seen, std::span<const protocol> protocols = all_protocols(
       }
     }
     for (const auto* type : role.takes)
-      static_cast<void>(at(type));
+      if (auto& r = at(type); role.stands_in_for.contains(type->to))
+        r.to.insert(label);
   }
   return out;
 }
@@ -164,11 +178,12 @@ std::string table() {
          "Every message that a [role](architecture.md#roles-and-effects) sends or handles.\n"
          "`tests/simulation/message_table_test.cpp` generates this page from the roles' `out` and\n"
          "`handles` lists and from "
-      << seeds
+      << seeds + seeds_with_keyspaces
       << " simulated runs of each protocol. Do not edit it;\n"
          "[regenerate it](testing.md#generated-pages).\n\n"
          "- **From**: `–` is the node itself, a client edge or the embedding program.\n"
          "  `server` is Raft's single role, which acts as proposer, acceptor and learner.\n"
+         "- **To**: `shard_service` takes what a shard's roles send to the edge or the gateway.\n"
          "- **Waits for disk**: whether the message is held until the sender's earlier saves are durable.\n"
          "  \"mostly\" means that it leaves at once in cases where it reveals only durable state.\n"
          "  An empty cell means that no role sent the message in these runs.\n\n"
@@ -230,16 +245,17 @@ TEST_CASE("every message that a role sends is taken by the role that it is for, 
   for (const auto& role : all_roles()) {
     sent.insert(role.sends.begin(), role.sends.end());
     for (const auto* type : role.takes) {
-      CHECK_MESSAGE(role.serves.contains(type->to), type->name);
+      CHECK_MESSAGE((role.serves.contains(type->to) || role.stands_in_for.contains(type->to)), type->name);
       taken.insert(type);
     }
   }
   for (const auto* type : sent)
     CHECK_MESSAGE((taken.contains(type) || no_class.contains(type->to)), type->name);
-  const std::set<std::string> from_outside{"change_requests",   "client_requests", "client_submission",
-                                           "client_withdrawal", "feed_subscribe",  "feed_credit",
-                                           "node_stops",        "disk_room",       "policy_change",
-                                           "own_figures",       "traced_batches"};
+  const std::set<std::string> from_outside{
+      "change_requests", "client_requests",   "client_submission",  "client_withdrawal", "feed_subscribe",
+      "feed_credit",     "node_stops",        "disk_room",          "policy_change",     "own_figures",
+      "traced_batches",  "keyspace_requests", "keyspace_subscribe", "keyspace_credit",   "keyspace_admin",
+      "external_calls",  "external_gone",     "routes_request",     "shard_erased"};
   for (const auto* type : taken)
     CHECK_MESSAGE((sent.contains(type) || from_outside.contains(type->name)), type->name);
 }

@@ -21,6 +21,10 @@ public:
   }
 
   void durable(node_id node, log_index index) override { durable_[node] = index; }
+  void erased(node_id node, disk_id) override {
+    durable_.erase(node);
+    reached_.erase(node);
+  }
   // From its disk.
   void started(const role_start& p) override {
     if (p.role == role_kind::learner && p.epoch == ordered_.epoch())

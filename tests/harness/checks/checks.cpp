@@ -17,6 +17,7 @@ public:
 
   // Not when the replica starts: it has applied its saved log again by then.
   void crashed(node_id node) override { last_.erase(node); }
+  void erased(node_id node, disk_id) override { last_.erase(node); }
 
   void stored(const role_start& p, log_index index, std::optional<std::uint64_t> sum) override {
     const auto last = last_.find(p.node);
@@ -117,6 +118,29 @@ std::unique_ptr<check> wiped_check(verdict& result) {
 }
 std::unique_ptr<check> note_check(verdict& result) {
   return std::make_unique<notes>(result);
+}
+
+void add_group_checks(watchers& to, verdict& result, const checked_group& group,
+                      const std::set<std::string, std::less<>>& without) {
+  auto book = std::make_unique<ledger>(result);
+  const auto& ordered = *book;
+  to.add(std::move(book));
+  const auto add = [&](std::unique_ptr<check> one) {
+    if (!without.contains(one->name()))
+      to.add(std::move(one));
+  };
+  add(delivery_check(result, ordered));
+  add(execution_check(result, ordered, group.sessions, group.users));
+  add(state_check(result));
+  add(restart_check(result));
+  add(refusal_check(result));
+  add(barrier_check(result, ordered));
+  add(forget_check(result, ordered, group.members));
+  add(proposal_check(result, ordered));
+  add(origin_check(result));
+  add(wiped_check(result));
+  add(note_check(result));
+  add(epoch_check(result));
 }
 
 }  // namespace quorate::testing

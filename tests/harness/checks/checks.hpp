@@ -5,6 +5,8 @@
 #include "runtime/replica/sessions.hpp"
 #include "tests/harness/core/ledger.hpp"
 
+#include <set>
+
 namespace quorate::testing {
 
 /// Agreement, validity, integrity: learners deliver the same batches at the same cursors in the same order,
@@ -53,7 +55,20 @@ namespace quorate::testing {
 /// A protocol's check that sees the first epoch, and others of its kind for the later ones.
 [[nodiscard]] std::unique_ptr<check> check_by_epoch(verdict& result, std::unique_ptr<check> first);
 
+/// The checks of each epoch's protocol, for a shard that begins with `first`.
+[[nodiscard]] std::unique_ptr<check> protocol_checks_by_epoch(verdict& result, const wire::Epoch& first);
+
 /// No role notes an error.
 [[nodiscard]] std::unique_ptr<check> note_check(verdict& result);
+
+/// What the checks must know about a group.
+struct checked_group {
+  std::size_t members = 0;  ///< of the first epoch
+  session_limits sessions;
+  bool users = false;
+};
+/// Adds a ledger and the checks above that do not depend on the protocol, except those named in `without`.
+void add_group_checks(watchers& to, verdict& result, const checked_group& group,
+                      const std::set<std::string, std::less<>>& without);
 
 }  // namespace quorate::testing

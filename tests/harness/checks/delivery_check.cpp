@@ -58,6 +58,11 @@ public:
   }
 
   void taken(const role_start& by, node_id from, const box& message) override {
+    // A router sends a command again if the response is late, and each copy may be ordered.
+    if (const auto* given = by.group == group_id{0} ? nullptr : message.get<submission>())
+      for (const auto& c : given->commands)
+        if (!submitted_.insert(c.id).second)
+          copied_.insert(c.id);
     if (by.epoch < ordered_.epoch())
       return;
     if (by.role == role_kind::learner) {
@@ -160,6 +165,7 @@ private:
   std::map<node_id, log_index> stands_;  ///< of replicas
   std::map<node_id, std::set<command_id>> open_;  ///< asked of proposers, and not delivered there
   std::set<command_id> copied_;                   ///< were handed to another node, which may propose them too
+  std::set<command_id> submitted_;                ///< to any replica of a shard
   std::set<command_id> doubtful_;                 ///< were open when a fast-forward passed them
 };
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "actors/members.hpp"
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/local_messages.hpp"
@@ -22,6 +23,10 @@ public:
   by_epoch(verdict& result, std::unique_ptr<check> first)
       : check(result), result_(result), name_(first->name()) {
     all_[epoch_id{0}].push_back(std::move(first));
+  }
+  /// For a shard.
+  by_epoch(verdict& result, const wire::Epoch& first) : check(result), result_(result), name_(shard_name) {
+    begin(first);
   }
   [[nodiscard]] std::string_view name() const override { return name_; }
 
@@ -60,11 +65,18 @@ public:
   void ended(const run_outcome& outcome) override { tell_all(&check::ended, outcome); }
 
 private:
+  static constexpr std::string_view shard_name = "protocols";
+
   void begin(const wire::Epoch& record) {
     const epoch_id number{record.number()};
     if (all_.contains(number))
       return;
     auto& list = all_[number];
+    if (name_ == shard_name) {
+      for (const auto& make : checks_of_members(record.protocol(), ids_of(members_of(record))))
+        list.push_back(make(result_));
+      return;
+    }
     // Mencius' check counts lanes by the numbers of the first members.
     std::uint32_t expected = 0;
     for (const auto& m : record.members())
@@ -101,7 +113,14 @@ public:
   using check::check;
   [[nodiscard]] std::string_view name() const override { return "epochs"; }
 
-  void durable(node_id node, log_index index) override { durable_[node] = index; }
+  void durable(node_id node, log_index index) override {
+    durable_[node] = index;
+    furthest_[node] = std::max(furthest_[node], index);
+  }
+  void erased(node_id node, disk_id) override {
+    durable_.erase(node);
+    told_.erase(node);
+  }
 
   void taken(const role_start& by, node_id, const box& message) override {
     if (by.role != role_kind::replica)
@@ -194,6 +213,11 @@ private:
     }
   }
 
+  /// A shard's former member may have erased its replica since.
+  log_index passed_by(node_id node, const role_start& in) {
+    return in.group == group_id{0} ? durable_[node] : furthest_[node];
+  }
+
   /// That an epoch is retired proves that a majority of the next one has all before that.
   void judge_retired(const role_start& from, std::uint64_t below) {
     const auto next = records_.find(below);
@@ -206,7 +230,7 @@ private:
            ", and has not all of them itself");
     std::size_t passed = 0;
     for (const auto& m : next->second.members())
-      passed += durable_[node_id{m.id()}].value >= next->second.start() ? 1 : 0;
+      passed += passed_by(node_id{m.id()}, from).value >= next->second.start() ? 1 : 0;
     if (!majority{static_cast<std::size_t>(next->second.members_size())}.reached(passed))
       fail(text(from) + " retires the epochs below " + std::to_string(below) + ", and only " +
            std::to_string(passed) + " members of that one have all before it");
@@ -218,6 +242,7 @@ private:
       made_for_;  ///< epochs for which somebody has ordered a change of members or protocol
   std::map<std::uint32_t, std::uint64_t> disks_;
   std::map<node_id, log_index> durable_;
+  std::map<node_id, log_index> furthest_;  ///< that was ever durable
   std::map<node_id, log_index>
       told_;  ///< what the nodes have said of it; that this is true is another check's business
 };
@@ -226,6 +251,10 @@ private:
 
 std::unique_ptr<check> check_by_epoch(verdict& result, std::unique_ptr<check> first) {
   return std::make_unique<by_epoch>(result, std::move(first));
+}
+
+std::unique_ptr<check> protocol_checks_by_epoch(verdict& result, const wire::Epoch& first) {
+  return std::make_unique<by_epoch>(result, first);
 }
 
 std::unique_ptr<check> epoch_check(verdict& result) {

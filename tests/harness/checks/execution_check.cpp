@@ -23,12 +23,17 @@ public:
 
   struct step {
     const ledger::line* what;
-    bool by_machine = true;  ///< else it changes users
+    bool by_machine = true;  ///< else it changes users or the shard map
   };
   [[nodiscard]] std::vector<step> execute(std::uint64_t index, const ledger::entry& e) {
     std::vector<step> out;
     for (std::size_t i = 0; i < e.commands.size(); ++i) {
       const auto& c = e.commands[i].what;
+      if (wire::Change change;
+          c.kind == command_kind::change_cluster && change.ParseFromString(std::string{c.body}))
+        ended_ = ended_ || change.kind() == wire::Change::END;
+      if (ended_)
+        continue;
       if (c.kind == command_kind::open_session) {
         open_[session_id{(from_ + index + 1) * limits::batch_commands_max + i}].used = index;
         close_one_too_many();
@@ -51,6 +56,8 @@ public:
         continue;
       if (c.kind == command_kind::access) {
         access_.change(c, index * limits::batch_commands_max + i + 1);
+        out.push_back({&e.commands[i], false});
+      } else if (c.kind == command_kind::shard_map) {
         out.push_back({&e.commands[i], false});
       } else if (access_.may_write(c.who)) {
         out.push_back({&e.commands[i]});
@@ -80,6 +87,7 @@ private:
   access_model access_;
   std::map<session_id, session> open_;
   std::uint64_t from_ = 0;
+  bool ended_ = false;  ///< the group is a shard that has ordered its end mark
 };
 
 class executions : public check {

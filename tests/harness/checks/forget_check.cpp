@@ -15,6 +15,7 @@ public:
   [[nodiscard]] std::string_view name() const override { return "forget"; }
 
   void durable(node_id node, log_index index) override { durable_[node] = index; }
+  void erased(node_id node, disk_id) override { durable_.erase(node); }
 
   void taken(const role_start& from, node_id, const box& message) override {
     const auto* m = message.get<forget>();

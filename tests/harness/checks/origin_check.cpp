@@ -14,7 +14,7 @@ public:
   [[nodiscard]] std::string_view name() const override { return "origin"; }
 
   void started(const role_start& p) override {
-    if (p.role != role_kind::founding)
+    if (p.role != (p.group == group_id{0} ? role_kind::founding : role_kind::replica))
       return;
     // A start hears everybody anew.
     heard_.erase(

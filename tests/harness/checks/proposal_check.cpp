@@ -21,6 +21,10 @@ public:
       open_.erase(p.node);
   }
   void wiped(node_id node, disk_id) override { open_.erase(node); }
+  void erased(node_id node, disk_id) override {
+    open_.erase(node);
+    epochs_.erase(node);
+  }
 
   void taken(const role_start& by, node_id, const box& message) override {
     const auto* m = message.get<propose>();

@@ -29,6 +29,8 @@ public:
     phase_.erase(fresh);
   }
 
+  void erased(node_id, disk_id disk) override { durable_.erase(disk); }
+
   void sent(const role_start& from, const std::vector<node_id>&, const box& message) override {
     if (const auto* applied = message.get<wire::Applied>()) {
       auto& told = durable_[from.disk];

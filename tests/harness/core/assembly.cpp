@@ -15,12 +15,22 @@ public:
     // Everything else that comes here is for a status page.
     if (const auto* found = message.get<founded>())
       node_.on(*found);
-    else if (const auto* began = message.get<epoch_began>())
-      node_.on(*began);
+    else if (const auto* start = message.get<start_shard>())
+      node_.on(*start);
+    else if (const auto* erase = message.get<erase_shard>())
+      node_.on(*erase);
+    else
+      on_shard(group_id{0}, message);
+  }
+  void on_shard(group_id from, const box& message) override {
+    if (const auto* began = message.get<epoch_began>())
+      node_.on(from, *began);
     else if (const auto* changed = message.get<record_changed>())
-      node_.on(*changed);
+      node_.on(from, *changed);
     else if (const auto* retired = message.get<epochs_retired>())
-      node_.on(*retired);
+      node_.on(from, *retired);
+    else if (const auto* sleeps = message.get<shard_sleeps>())
+      node_.on(from, *sleeps);
   }
 
 private:

@@ -13,6 +13,8 @@ public:
   virtual void start() = 0;
   /// A message for role_kind::node.
   virtual void on(node_id from, const box& message) = 0;
+  /// The same from a role of a shard. An assembly that wraps a whole node must forward it to run keyspaces.
+  virtual void on_shard(group_id /*from*/, const box& /*message*/) {}
 };
 
 using assembler = std::function<std::unique_ptr<assembly>(const node_setup&, role_runner&)>;

@@ -28,10 +28,12 @@ struct role_start {
   boot_id boot;
   role_kind role = role_kind::node;
   epoch_id epoch = {};  ///< of one that lives in an epoch
+  group_id group = {};
 };
 
 [[nodiscard]] inline std::string text(const role_start& p) {
-  return quorate::text(p.node) + "." + std::to_string(p.boot.value) + " " + std::string{to_string(p.role)};
+  return quorate::text(p.node) + "." + std::to_string(p.boot.value) + " " + std::string{to_string(p.role)} +
+         (p.group == group_id{0} ? "" : " g" + std::to_string(p.group.value));
 }
 
 /// The first failure of a run, and how many searches for an order of its history had no verdict.
@@ -71,7 +73,7 @@ struct run_outcome {
   std::vector<node_outcome> nodes;
 };
 
-/// Watches a run; each hook is called right after what it names has happened.
+/// Watches one group of a run; each hook is called right after what it names has happened.
 class check {
 public:
   explicit check(verdict& result) : result_(result) {}
@@ -88,6 +90,8 @@ public:
   virtual void crashed(node_id) {}
   /// The node has lost its disk and will start with this one.
   virtual void wiped(node_id, disk_id /*fresh*/) {}
+  /// The node has ended its replica of this shard and erases it. It may get a new, empty one later, even in the same boot.
+  virtual void erased(node_id, disk_id) {}
   /// The message left the role, after everything that it had to wait for.
   virtual void sent(const role_start& /*from*/, const std::vector<node_id>& /*to*/, const box&) {}
   /// A role is about to handle the message.

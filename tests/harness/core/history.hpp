@@ -31,6 +31,9 @@ struct operation {
   std::optional<time_point> returned;  ///< nothing where no answer came
   errc code = errc::unknown_outcome;
   std::string result;  ///< the machine's answer where code is ok
+  shard_selector shards = {};
+  principal who = {};
+  std::optional<std::uint32_t> routed_to = std::nullopt;  ///< the shard that the response names
 
   [[nodiscard]] quorate::testing::fate fate() const {
     switch (code) {
@@ -54,18 +57,24 @@ public:
   /// Returns the operation's number.
   std::uint64_t invoke(node_id at, request_kind kind, std::string key, std::string argument, time_point now) {
     operation op;
-    op.number = list_.size();
     op.at = at;
     op.kind = kind;
     op.key = std::move(key);
     op.argument = std::move(argument);
     op.invoked = now;
+    return add(std::move(op));
+  }
+  /// Appends an operation under the next number, which is returned.
+  std::uint64_t add(operation op) {
+    op.number = list_.size();
     list_.push_back(std::move(op));
     return list_.back().number;
   }
 
-  const operation& answer(std::uint64_t number, errc code, std::string result, time_point now) {
+  const operation& answer(std::uint64_t number, errc code, std::string result, time_point now,
+                          std::optional<std::uint32_t> routed_to = std::nullopt) {
     auto& op = list_.at(number);
+    op.routed_to = routed_to;
     op.returned = now;
     op.code = code;
     op.result = std::move(result);

@@ -2,6 +2,7 @@
 #include "tests/harness/core/ledger.hpp"
 #include "protocols/messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include "tests/harness/core/transcript.hpp"
 
@@ -40,7 +41,10 @@ void ledger::sent(const role_start& from, const std::vector<node_id>&, const box
   const log_index index{list_.size()};
   if (const auto commands = decode_commands(e.value.body.view()))
     for (const auto& c : *commands) {
-      e.commands.push_back({digest_of(c.body), c});
+      // Clients and machines know a shard's command without its scope.
+      const auto scoped =
+          from.group != group_id{0} && c.kind == command_kind::machine ? split_scope(c.body) : std::nullopt;
+      e.commands.push_back({digest_of(scoped ? scoped->body : c.body), c});
       if (c.kind == command_kind::machine)
         places_.emplace(e.commands.back().sum, index);
     }

@@ -52,6 +52,14 @@ constexpr fault_shape shapes[] = {
     {fault_kind::replace_node, "replace_node", 0, 0, 0},
     {fault_kind::set_protocol, "set_protocol", 0, 0, 0},
     {fault_kind::force_epoch, "force_epoch", 0, 0, 0},
+    // See draw_shard_changes.
+    {fault_kind::join, "join", 0, 0, 0},
+    {fault_kind::kill, "kill", 0, 0, 0},
+    {fault_kind::remove_node, "remove_node", 0, 0, 0},
+    {fault_kind::set_replicas, "set_replicas", 0, 0, 0},
+    {fault_kind::set_shard_protocol, "set_shard_protocol", 0, 0, 0},
+    {fault_kind::drop_keyspace, "drop_keyspace", 0, 0, 0},
+    {fault_kind::upgrade, "upgrade", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {
@@ -337,6 +345,8 @@ std::string text(const fault& f) {
          "us";
   if (f.amount > 0)
     out += " amount " + std::to_string(f.amount);
+  if (!f.keyspace.empty())
+    out += " in " + f.keyspace;
   return out;
 }
 
@@ -358,6 +368,10 @@ std::string text(const scenario& s) {
          std::to_string(s.clients.burst) + ", window " + std::to_string(s.clients.window) + ", timeout " +
          std::to_string(s.clients.timeout_min.count() / 1'000'000) + ".." +
          std::to_string(s.clients.timeout_max.count() / 1'000'000) + "ms\n";
+  for (const auto& k : s.keyspaces)
+    out += "keyspace " + k.name + ": " + std::to_string(k.shards) + " shards of " + k.machine + ", " +
+           std::to_string(k.replicas) + " replicas on " + std::to_string(s.members + s.observers) +
+           " nodes " + k.protocol + "\n";
   for (const auto& [name, value] : s.options)
     out += name + " = " + value + "\n";
   for (const auto& [name, value] : s.memory.list())

@@ -4,9 +4,11 @@
 
 #include "actors/role_limits.hpp"
 #include "runtime/edges/edge_limits.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/replica_log.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/spec/cluster_spec.hpp"
 #include "tests/harness/core/network_model.hpp"
 
 #include <map>
@@ -39,6 +41,14 @@ enum class fault_kind : std::uint8_t {
   set_protocol,  ///< an operator wants another protocol: the one of number `amount`, in the registry's order
   stop,          ///< the node is told to stop, and does `amount` milliseconds later
   force_epoch,   ///< all disks but one are lost, and an operator has the cluster go on with that one
+  // For runs with keyspaces:
+  join,          ///< the node starts now instead of at the beginning
+  kill,          ///< the node crashes and never returns; ignored if a group might be left without a majority
+  remove_node,   ///< an operator drains the node, removes it and shuts it down
+  set_replicas,  ///< an operator gives `keyspace` `amount` replicas
+  set_shard_protocol,  ///< the same with the protocol of number `amount`
+  drop_keyspace,       ///< an operator drops `keyspace`, and creates it again after `lasts` unless that is 0
+  upgrade,  ///< the nodes restart with the current program, `lasts` apart, and an operator raises the feature level
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);
@@ -50,6 +60,7 @@ struct fault {
   fault_kind kind = fault_kind::crash;
   std::vector<node_id> nodes;
   std::uint64_t amount = 0;
+  std::string keyspace = {};
 };
 
 [[nodiscard]] std::string text(const fault& f);
@@ -66,6 +77,22 @@ struct client_plan {
   double reads = 20;        ///< percent
   double local_reads = 10;  ///< percent
   std::uint64_t value_bytes_max = 64;
+};
+
+/// The settings of a run with keyspaces. The first four are those of `shard_settings`.
+struct shard_plan {
+  duration sleep_after = std::chrono::seconds(2);
+  duration rules_valid_for = std::chrono::seconds(10);
+  duration give_up_after = std::chrono::seconds(30);
+  std::uint64_t move_bytes = std::uint64_t{64} << 20;
+  std::uint64_t zones = 0;    ///< the nodes are spread over this many; 0: each node is its own zone
+  std::uint64_t routers = 0;  ///< this many of the last nodes hold no shards
+  double group_0_calls = 10;  ///< percent of the clients' calls
+  /// Percent of a replica's creations and erasures after which its node crashes within milliseconds.
+  double crashes_in_moves = 0;
+  duration map_delay_max{};  ///< a tenth of group 0's changes reach a node's reconciler up to this much later
+  duration idle_for =
+      std::chrono::milliseconds(300);  ///< at the end, all shards must be silent for this long
 };
 
 /// Everything that one simulated run depends on, beside the code. Nothing in it is random any more except
@@ -98,6 +125,10 @@ struct scenario {
   role_limits memory;                          ///< of the roles, where they are not to have their own
   std::map<std::string, std::string> options;  ///< of the protocol
   std::vector<fault> faults;                   ///< in the order of their times
+  /// Created as a spec's are, with at most as many replicas as nodes. Each runs the workload's machine or a built-in one.
+  std::vector<keyspace_spec> keyspaces;
+  shard_plan shards;
+  std::uint64_t level = level_newest;  ///< the newest feature level of the nodes' program, until an `upgrade`
 
   /// The number of members that a seed stands for where nobody fixes it: 1 to 7, and 3 most often.
   [[nodiscard]] static std::size_t members_of(std::uint64_t seed);
@@ -128,6 +159,10 @@ void fit_parts(scenario& s);
 
 /// Adds an operator who changes members and protocol while all else goes on, and spare nodes for it.
 void draw_changes(scenario& s, std::size_t protocols);
+
+/// Adds non-voting nodes that join and leave, and an operator who changes and drops keyspaces. The existing faults are spread
+/// over all nodes. If `s` has no keyspaces, it gets one or two of the built-in machines.
+void draw_shard_changes(scenario& s);
 
 /// Several lines.
 [[nodiscard]] std::string text(const scenario& s);

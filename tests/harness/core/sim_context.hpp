@@ -15,6 +15,8 @@
 
 namespace quorate::testing {
 
+class shard_checks;
+
 /// Planted bugs, which the checks must catch: each one is a way in which a node could break its promises.
 struct mutations {
   bool acknowledge_early = false;      ///< the journal says "durable" before it is
@@ -69,6 +71,7 @@ struct sim_context {
   std::set<std::string, std::less<>> without;  ///< checks that are switched off
   std::uint64_t verify_every = 1;  ///< steps of a role between two looks at its own invariants; 0: none
   std::map<std::string, std::uint64_t> rare{};  ///< how often the roles of all nodes took each rare path
+  shard_checks* shards = nullptr;               ///< null without keyspaces; `checks` are those of group 0
 };
 
 }  // namespace quorate::testing

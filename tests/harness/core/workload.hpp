@@ -13,6 +13,8 @@ struct client_call {
   request_kind kind = request_kind::write;
   std::string key;
   std::string body;
+  /// Set by the simulator. In a keyspace, a call goes to the shard of `key`; a read without a key goes to whole shards.
+  shard_selector shards = {};
 };
 
 /// The use of one state machine.
@@ -36,14 +38,18 @@ public:
   }
   /// What it was answered with ok: "moved".
   [[nodiscard]] virtual std::string answer_words(const operation& op) const { return shortened(op.result); }
-  /// Judges the answers.
+  /// Judges the answers. With keyspaces it is called for each shard, and that check sees only the shard's operations.
   [[nodiscard]] virtual std::unique_ptr<check> make_check(verdict& result) = 0;
+  /// Whether `check::ended` relies on a final `read_all`. If so, it is not called for the shards of a dropped keyspace.
+  [[nodiscard]] virtual bool needs_final_read() const { return true; }
 };
 
 /// Appends to the built-in `append_log`.
 [[nodiscard]] std::unique_ptr<workload> append_workload();
 /// Puts, erases and compares in the built-in `key_value`.
 [[nodiscard]] std::unique_ptr<workload> key_value_workload();
+/// Puts, gets, scans and TTLs on enough keys for several shards of `key_value`.
+[[nodiscard]] std::unique_ptr<workload> sharded_key_value_workload();
 /// The use of the built-in state machine of this name. \pre there is one
 [[nodiscard]] inline std::unique_ptr<workload> workload_of(std::string_view machine) {
   return machine == "key_value" ? key_value_workload() : append_workload();

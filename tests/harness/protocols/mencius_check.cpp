@@ -8,7 +8,7 @@ namespace {
 /// Keeps the record, and tells the parts of everything.
 class mencius_check : public check {
 public:
-  mencius_check(verdict& result, std::size_t members) : check(result), record_(members) {
+  mencius_check(verdict& result, mencius_record record) : check(result), record_(std::move(record)) {
     add_mencius_value_parts(parts_, result, record_);
     add_mencius_service_parts(parts_, result, record_);
     add_mencius_ballot_parts(parts_, result, record_);
@@ -45,7 +45,15 @@ private:
 }  // namespace
 
 std::vector<check_factory> mencius_checks(std::size_t members) {
-  return {[members](verdict& result) { return std::make_unique<mencius_check>(result, members); }};
+  return {[members](verdict& result) {
+    return std::make_unique<mencius_check>(result, mencius_record{members});
+  }};
+}
+
+std::vector<check_factory> mencius_checks_of_members(const std::vector<node_id>& members) {
+  return {[members](verdict& result) {
+    return std::make_unique<mencius_check>(result, mencius_record{members});
+  }};
 }
 
 std::map<std::string, std::string> draw_mencius_options(prng& random) {

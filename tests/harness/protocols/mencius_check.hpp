@@ -26,6 +26,7 @@ namespace quorate::testing {
 /// What members may still need, what is executed twice, disks and epochs that are none of ours, and commands
 /// that are never answered are seen by the checks that every run has.
 [[nodiscard]] std::vector<check_factory> mencius_checks(std::size_t members);
+[[nodiscard]] std::vector<check_factory> mencius_checks_of_members(const std::vector<node_id>& members);
 
 [[nodiscard]] std::map<std::string, std::string> draw_mencius_options(prng& random);
 void draw_mencius_limits(role_limits& out, prng& random);

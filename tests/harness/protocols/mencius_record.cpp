@@ -25,8 +25,10 @@ std::size_t count(std::uint64_t voters) {
 
 }  // namespace
 
-mencius_record::mencius_record(std::size_t members)
-    : lanes_(first_nodes(members)), quorum_(members), by_lane_(members) {}
+mencius_record::mencius_record(std::size_t members) : mencius_record(first_nodes(members)) {}
+
+mencius_record::mencius_record(const std::vector<node_id>& members)
+    : lanes_(members), quorum_(members.size()), by_lane_(members.size()) {}
 
 bool mencius_record::founder(const role_start& p) const {
   const auto known = founders_.find(p.node);

@@ -56,6 +56,7 @@ struct mencius_span {
 class mencius_record {
 public:
   explicit mencius_record(std::size_t members);
+  explicit mencius_record(const std::vector<node_id>& members);
 
   /// \post `contradiction` says what is wrong with it, where it goes against what was chosen before
   void add(const role_start& from, const box& message);

@@ -38,6 +38,11 @@ std::vector<check_factory> checks_of(std::string_view protocol, std::size_t memb
   return row == nullptr ? std::vector<check_factory>{} : row->checks(members);
 }
 
+std::vector<check_factory> checks_of_members(std::string_view protocol, const std::vector<node_id>& members) {
+  // The other protocols' checks depend only on the number of members.
+  return protocol == "mencius" ? mencius_checks_of_members(members) : checks_of(protocol, members.size());
+}
+
 std::vector<command_id> commands_handed_on(const box& message) {
   for (const auto& row : rows)
     if (row.handed_on != nullptr)

@@ -15,5 +15,8 @@ namespace quorate::testing {
 
 /// The checks of a protocol's own roles, by its name; none for those that have none.
 [[nodiscard]] std::vector<check_factory> checks_of(std::string_view protocol, std::size_t members);
+/// The same for members whose IDs are not 1, 2, …. \pre the IDs are at most 64
+[[nodiscard]] std::vector<check_factory> checks_of_members(std::string_view protocol,
+                                                           const std::vector<node_id>& members);
 
 }  // namespace quorate::testing

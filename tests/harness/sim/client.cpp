@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/sim/client.hpp"
 
+#include "runtime/shards/keyspace_messages.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
+#include "tests/harness/sim/keyspace_load.hpp"
+
 #include <algorithm>
 
 namespace quorate::testing {
@@ -32,7 +36,9 @@ client_call client::draw_call(std::uint64_t number) {
   const auto& plan = around_.plan.clients;
   const auto local = prng_.chance(plan.local_reads);
   const auto read = local || prng_.chance(plan.reads);
-  auto call = read ? work_.read(prng_) : work_.write(prng_, number, plan.value_bytes_max);
+  auto call = load_ != nullptr ? load_->draw(read, prng_, number, plan.value_bytes_max)
+              : read           ? work_.read(prng_)
+                               : work_.write(prng_, number, plan.value_bytes_max);
   if (local)
     call.kind = request_kind::read_local;
   return call;
@@ -58,22 +64,42 @@ void client::turn() {
 
 bool client::ask(std::vector<client_call> calls, duration timeout, bool as_admin) {
   client_requests message;
+  keyspace_requests routed;
+  std::vector<principal> senders;
   auto number = operations_.list().size();
   for (const auto& call : calls) {
     const auto waits = waits_without_majority(number);
     ++number;
-    message.list.push_back({token{number}, call.kind, call.key, payload{call.body}, timeout, waits});
+    client_request request{token{number}, call.kind, call.key, payload{call.body}, timeout, waits};
     if (const auto users = around_.plan.users; users > 0)
-      message.list.back().who = recognize_(as_admin ? "admin" : "u" + std::to_string(number % users));
+      request.who = recognize_(as_admin ? "admin" : "u" + std::to_string(number % users));
+    request.shards = call.shards;
+    senders.push_back(request.who);
+    (call.shards.keyspace.empty() ? message.list : routed.list).push_back(std::move(request));
   }
-  if (!ask_(box::of(std::move(message))))
+  // A node with a router has an edge too, so either both messages are taken or none.
+  const auto any_routed = !routed.list.empty();
+  if (any_routed && !ask_(box::of(std::move(routed))))
     return false;
+  if ((!any_routed || !message.list.empty()) && !ask_(box::of(std::move(message))))
+    return false;
+  auto sender = senders.begin();
   for (auto& call : calls) {
-    number =
-        operations_.invoke(at_, call.kind, std::move(call.key), std::move(call.body), around_.events.now());
+    operation op;
+    op.at = at_;
+    op.kind = call.kind;
+    op.key = std::move(call.key);
+    op.argument = std::move(call.body);
+    op.invoked = around_.events.now();
+    op.shards = std::move(call.shards);
+    op.who = std::move(*sender++);
+    number = operations_.add(std::move(op));
     ++around_.count.operations;
     open_.insert(number);
-    around_.checks.tell(&check::invoked, operations_[number]);
+    if (around_.shards != nullptr)
+      around_.shards->invoked(operations_[number]);
+    else
+      around_.checks.tell(&check::invoked, operations_[number]);
     around_.events.after(timeout + patience,
                          [this, number, still = stood_still_()] { give_up(number, still, duration{0}); });
   }
@@ -83,14 +109,26 @@ bool client::ask(std::vector<client_call> calls, duration timeout, bool as_admin
 void client::flood(std::uint64_t count) {
   const auto& plan = around_.plan.clients;
   std::vector<client_call> calls;
-  while (calls.size() < count)
-    calls.push_back(work_.write(prng_, operations_.list().size() + calls.size(), plan.flood_bytes));
+  for (auto number = operations_.list().size(); calls.size() < count; ++number)
+    calls.push_back(load_ != nullptr ? load_->draw(false, prng_, number, plan.flood_bytes)
+                                     : work_.write(prng_, number, plan.flood_bytes));
   ask(std::move(calls), up_to(prng_, plan.timeout_min, plan.timeout_max));
 }
 
 bool client::probe(duration timeout, bool read_all) {
+  return probe(read_all ? work_.read_all() : work_.write(prng_, operations_.list().size(), 16), timeout);
+}
+
+void client::tell_returned(const operation& op) {
+  if (around_.shards != nullptr)
+    around_.shards->returned(op);
+  else
+    around_.checks.tell(&check::returned, op);
+}
+
+bool client::probe(client_call call, duration timeout) {
   const auto number = operations_.list().size();
-  if (!ask({read_all ? work_.read_all() : work_.write(prng_, number, 16)}, timeout, true))
+  if (!ask({std::move(call)}, timeout, true))
     return false;
   last_probe_ = number;
   return true;
@@ -109,7 +147,7 @@ void client::give_up(std::uint64_t number, duration frozen_at_ask, duration wait
   if (!around_.without.contains("deadline"))
     around_.result.fail("deadline", quorate::text(at_) + " has not answered operation " +
                                         std::to_string(number) + ", and its deadline is long over");
-  around_.checks.tell(&check::returned, operations_[number]);
+  tell_returned(operations_[number]);
 }
 
 void client::disconnected() {
@@ -117,7 +155,7 @@ void client::disconnected() {
   open_.clear();
   for (const auto number : open) {
     given_up_.insert(number);
-    around_.checks.tell(&check::returned, operations_[number]);
+    tell_returned(operations_[number]);
   }
 }
 
@@ -132,12 +170,12 @@ void client::on(const client_replies& message) {
     }
     if (reply.code == errc::ok)
       ++around_.count.acknowledged;
-    const auto& op =
-        operations_.answer(number, reply.code, std::string{reply.body.view()}, around_.events.now());
+    const auto& op = operations_.answer(number, reply.code, std::string{reply.body.view()},
+                                        around_.events.now(), reply.shard);
     if (around_.log.tracing())
       around_.log.line(around_.events.now(), "client " + quorate::text(at_),
                        "operation " + std::to_string(number) + " " + std::string{to_string(reply.code)});
-    around_.checks.tell(&check::returned, op);
+    tell_returned(op);
   }
 }
 

@@ -63,10 +63,11 @@ constexpr duration watchdog = std::chrono::milliseconds(300);
 
 }  // namespace
 
-cluster::cluster(sim_context& around, const protocol& ordering, const options& how, workload& work)
+cluster::cluster(sim_context& around, const protocol& ordering, const options& how, workload& work,
+                 keyspace_load* load)
     : around_(around), network_(around.plan.members + around.plan.spares + around.plan.observers,
                                 around.plan.network, around.plan.seed * 3 + 1),
-      prng_(around.plan.seed * 3 + 2) {
+      prng_(around.plan.seed * 3 + 2), load_(load) {
   node_setup setup;
   setup.cluster = "simulated";
   for (std::uint32_t i = 1; i <= around.plan.members; ++i)
@@ -81,6 +82,7 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
   setup.sessions.window += around.mutants.session_window_longer;
   setup.memory = around.plan.memory;
   setup.users = around.plan.users > 0;
+  setup.level = static_cast<std::uint32_t>(around.plan.level);
   setup.catching_up = sync::find_strategy(around.plan.sync);
   ENSURE(setup.catching_up, "there is no sync strategy \"" + around.plan.sync + "\"");
   if (around.plan.sync == "pull")
@@ -106,10 +108,12 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
     // Where the cluster changes its nodes also say where they are, and what they can do.
     if (place.value > around.plan.members + around.plan.spares)
       setup.purpose = observer_purpose::permanent;
-    if (around.plan.spares + around.plan.observers > 0) {
+    if (around.plan.spares + around.plan.observers > 0 || load != nullptr) {
       setup.http = m.name + ":80";
       setup.protocols = names_of(all_protocols());
     }
+    if (load != nullptr)
+      set_up_shards(setup, place, how);
     setup.account = std::make_shared<simulated_account>(
         place, [this](node_id number) { return place_of(number); }, network_, around.events);
     setup.make_machine = [this, make = work.make_machine(), &around, may_throw = how.machine_may_throw,
@@ -128,7 +132,11 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
       target->be_spare();
     clients_.push_back(std::make_unique<client>(
         place, around, operations_, work,
-        [target](const box& message) { return target->from_client(message); },
+        [target](const box& message) {
+          // Clients wait until a node has caught up with the first keyspace.
+          return (message.to() != role_kind::router || target->knows_keyspaces()) &&
+                 target->from_client(message);
+        },
         [target] { return target->stood_still(); }, prng_.next(),
         [this, place](const std::string& user) { return recognize(place, user); }));
   }
@@ -175,6 +183,8 @@ void cluster::begin() {
         [this](node_id place, const box& message) { return node_of(place).from_client(message); }, i));
     subscribers_.back()->begin();
   }
+  if (load_ != nullptr)
+    begin_shards();
   for (auto& n : nodes_)
     around_.events.after(std::chrono::microseconds(prng_.below(100'000)), [this, node = n.get()] {
       if (node->can_start())
@@ -236,6 +246,8 @@ void cluster::may_change(const wire::Change& change) {
 }
 
 bool cluster::serves(std::size_t i) const {
+  if (nodes_[i]->switched_off())
+    return false;
   if (newest_.members_size() == 0)
     return !nodes_[i]->wiped();
   const auto* seat = find_disk(newest_, nodes_[i]->disk().id());
@@ -261,14 +273,19 @@ void cluster::ask_for_change(const fault& f) {
     what.what = cluster_wish::kind::protocol;
     what.protocol = all_protocols()[f.amount % all_protocols().size()].name;
   }
+  ask_any(request);
+}
+
+bool cluster::ask_any(const change_request& request) {
   // Whoever is there; most often somebody who can do something about it.
   const auto first = prng_.below(nodes_.size());
   for (const auto members_only : {true, false})
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto at = (first + i) % nodes_.size();
       if ((!members_only || serves(at)) && nodes_[at]->ask(request))
-        return;
+        return true;
     }
+  return false;
 }
 
 /// All disks but one are lost at once, and an operator has the cluster go on with that one. It has everything that anybody has ever
@@ -414,6 +431,8 @@ void cluster::strike(const fault& f) {
     return;
   if (around_.log.tracing())
     around_.log.line(around_.events.now(), "fault", text(f));
+  if (load_ != nullptr && strike_shards(f))
+    return;
   if (f.kind == fault_kind::split) {
     isolate(f.nodes, true, true, f.lasts);
     return;
@@ -444,7 +463,8 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
     }
     break;
   case fault_kind::wipe:
-    if (may_wipe(n)) {
+    if (may_wipe(n) && (load_ == nullptr || shards_may_lose(place))) {
+      node_lost_ = true;
       n.wipe();
       restart_after(n, f.lasts);
     }
@@ -519,6 +539,13 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::replace_node:
   case fault_kind::set_protocol:
   case fault_kind::force_epoch:
+  case fault_kind::join:
+  case fault_kind::kill:
+  case fault_kind::remove_node:
+  case fault_kind::set_replicas:
+  case fault_kind::set_shard_protocol:
+  case fault_kind::drop_keyspace:
+  case fault_kind::upgrade:
     break;  // of links or of the cluster, not of nodes
   }
 }
@@ -529,15 +556,18 @@ void cluster::heal() {
   network_.heal();
   for (auto& c : clients_)
     c->stop();
+  for (const auto place : std::exchange(late_, {}))
+    node_of(place).switch_on();
   for (auto& n : nodes_) {
     n->recover();
-    if (!n->alive())
+    if (n->can_start())
       n->start();
   }
 }
 
 void cluster::transmit(const origin& from, node_id to, const role_address& role, const box& message) {
   ++around_.count.sent;
+  shard_messages_ += from.group == group_id{0} ? 0 : 1;
   const auto bytes = message.wire_size();
   around_.count.bytes += bytes;
   const auto sender = place_of(from.node);
@@ -565,11 +595,14 @@ void cluster::to_client(node_id at, const box& message) {
   if (const auto* replies = message.get<client_replies>()) {
     client_replies own;
     for (const auto& r : replies->list)
-      if (r.id.value >> 40 == 0)
+      if (r.id.value >> 40 == 0) {
         own.list.push_back(r);
-      else
+      } else {
         around_.log.line(around_.events.now(), "operator",
                          std::string{to_string(r.code)} + " " + std::string{r.body.view().substr(0, 60)});
+        if (operator_)
+          operator_->on(r);
+      }
     clients_[place_of(at)->value - 1]->on(own);
   } else if (const auto* parts = message.get<feed_parts>())
     for (const auto& s : subscribers_)

@@ -3,6 +3,8 @@
 #pragma once
 
 #include "tests/harness/sim/client.hpp"
+#include "tests/harness/sim/keyspace_load.hpp"
+#include "tests/harness/sim/keyspace_operator.hpp"
 #include "tests/harness/sim/sim_node.hpp"
 #include "tests/harness/sim/simulator.hpp"
 #include "tests/harness/sim/subscriber.hpp"
@@ -12,7 +14,9 @@ namespace quorate::testing {
 /// Nodes, network and clients of one run, and the faults that hit them.
 class cluster : public sim_cluster {
 public:
-  cluster(sim_context& around, const protocol& ordering, const options& how, workload& work);
+  /// `load` is set if the scenario has keyspaces.
+  cluster(sim_context& around, const protocol& ordering, const options& how, workload& work,
+          keyspace_load* load = nullptr);
 
   /// Starts all nodes and clients, and lets the scenario's faults happen.
   void begin();
@@ -32,12 +36,18 @@ public:
   /// ": the machine's key … is …", where two members that stand at the same index have different states.
   [[nodiscard]] std::string difference() const;
   [[nodiscard]] run_outcome outcome() const;
+  [[nodiscard]] const std::vector<std::unique_ptr<subscriber>>& subscribers() const { return subscribers_; }
+  /// See keyspace_operator::unfinished.
+  [[nodiscard]] std::string unfinished_task() const { return operator_ ? operator_->unfinished() : ""; }
+  /// How many messages the shards' roles have sent to other nodes.
+  [[nodiscard]] std::uint64_t shard_messages() const { return shard_messages_; }
 
   void transmit(const origin& from, node_id to, const role_address& role, const box& message) override;
   void to_client(node_id at, const box& message) override;
   void stopped(node_id node) override;
   void learn(const wire::Epoch& record) override;
   void may_change(const wire::Change& change) override;
+  void replicas_change(node_id node) override;
 
 private:
   /// By its place in the scenario, which stays the same whatever number it has in the cluster.
@@ -57,6 +67,19 @@ private:
   void restart_after(sim_node& n, duration wait);
   void during(duration lasts, std::function<void()> end);
   [[nodiscard]] bool may_wipe(const sim_node& n) const;
+  /// Sends the request to a member if possible. Returns false if no node listens.
+  bool ask_any(const change_request& request);
+
+  // In cluster_shards.cpp:
+  void set_up_shards(node_setup& setup, node_id place, const options& how);
+  void begin_shards();
+  /// Returns false for the kinds of fault that are not about keyspaces.
+  bool strike_shards(const fault& f);
+  /// Whether all shards keep a majority if this node is lost, whatever the operator is going to do.
+  [[nodiscard]] bool shards_may_lose(node_id place) const;
+  void join(node_id place);
+  void shut_down(node_id place);
+  bool ask_planner(keyspace_admin request);
 
   sim_context& around_;
   network_model network_;
@@ -72,6 +95,11 @@ private:
   std::vector<wire::Epoch> possible_;        ///< epochs that changes on their way may begin; members only
   std::uint64_t wishes_ = 0;
   std::map<node_id, shared_rules> rules_;  ///< by place, as its replica has last told them
+  keyspace_load* load_;
+  std::optional<keyspace_operator> operator_;
+  std::set<node_id> late_;  ///< places that have not joined yet
+  bool node_lost_ = false;
+  std::uint64_t shard_messages_ = 0;
 };
 
 }  // namespace quorate::testing

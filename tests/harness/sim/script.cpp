@@ -21,6 +21,8 @@ template <class Scenario, class Visitor>
 void for_each_field(Scenario& s, Visitor visit) {
   visit("members", s.members);
   visit("spares", s.spares);
+  visit("observers", s.observers);
+  visit("level", s.level);
   visit("seed", s.seed);
   visit("machine", s.machine);
   visit("balancer", s.balancer);
@@ -57,6 +59,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("timings.hello-every", s.timings.hello_every);
   visit("timings.heartbeat-every", s.timings.heartbeat_every);
   visit("timings.suspect-after", s.timings.suspect_after);
+  visit("timings.replace-after", s.timings.replace_after);
   visit("timings.applied-every", s.timings.applied_every);
   visit("timings.flush-every", s.timings.flush_every);
   visit("timings.barrier-again", s.timings.barrier_again);
@@ -67,6 +70,16 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("edge.bytes-max", s.edge.bytes_max);
   visit("sessions.window", s.sessions.window);
   visit("sessions.open-max", s.sessions.open_max);
+  visit("shards.sleep-after", s.shards.sleep_after);
+  visit("shards.rules-valid-for", s.shards.rules_valid_for);
+  visit("shards.give-up-after", s.shards.give_up_after);
+  visit("shards.move-bytes", s.shards.move_bytes);
+  visit("shards.zones", s.shards.zones);
+  visit("shards.routers", s.shards.routers);
+  visit("shards.group-0-calls", s.shards.group_0_calls);
+  visit("shards.crashes-in-moves", s.shards.crashes_in_moves);
+  visit("shards.map-delay-max", s.shards.map_delay_max);
+  visit("shards.idle-for", s.shards.idle_for);
 }
 
 // --- words: one way to write a value, and the same way to read it --------------------------------
@@ -144,6 +157,8 @@ std::string line_of(const fault& f) {
       "fault " + std::string{to_string(f.kind)} + " " + nodes + " at " + word(f.at) + " for " + word(f.lasts);
   if (f.amount > 0)
     line += " amount " + word(f.amount);
+  if (!f.keyspace.empty())
+    line += " in " + f.keyspace;
   return line + "\n";
 }
 
@@ -183,10 +198,11 @@ public:
                                 : mistake{"a script begins with \"" + std::string{first_line} + "\""};
     }
     const auto key = words.next();
-    auto wrong = key == "fault"    ? fault_line(words)
-                 : key == "option" ? option(words)
-                 : key == "limit"  ? limit(words)
-                                   : field(key, words);
+    auto wrong = key == "fault"      ? fault_line(words)
+                 : key == "option"   ? option(words)
+                 : key == "limit"    ? limit(words)
+                 : key == "keyspace" ? keyspace(words)
+                                     : field(key, words);
     if (!wrong && !words.at_end())
       wrong = "there is more than belongs to \"" + std::string{key} + "\": " + std::string{words.next()};
     return wrong;
@@ -202,14 +218,15 @@ public:
     if (!find_balancer(result.plan.balancer))
       return "there is no balancer \"" + result.plan.balancer + "\"";
     auto& plan = result.plan;
-    if (plan.members < 1 || plan.members > members_max || plan.spares > members_max)
+    if (plan.members < 1 || plan.members > members_max || plan.spares > members_max ||
+        plan.observers > members_max)
       return "members are 1 to " + std::to_string(members_max);
     if (plan.sync_min > plan.sync_max || plan.network.delay_min > plan.network.delay_max ||
         plan.clients.timeout_min > plan.clients.timeout_max)
       return "a minimum is above its maximum";
     for (const auto& f : plan.faults)
       for (const auto n : f.nodes)
-        if (n.value < 1 || n.value > plan.members + plan.spares)
+        if (n.value < 1 || n.value > plan.members + plan.spares + plan.observers)
           return "a fault names " + quorate::text(n) + ", and there are " + std::to_string(plan.members) +
                  " members";
     return std::nullopt;
@@ -257,6 +274,18 @@ private:
     return std::nullopt;
   }
 
+  mistake keyspace(line_reader& words) {
+    keyspace_spec k;
+    k.name = words.next();
+    const auto counts = number_of(words.next(), k.shards) && number_of(words.next(), k.replicas);
+    k.machine = words.next();
+    k.protocol = words.next();
+    if (!counts || k.shards == 0 || k.replicas == 0 || k.machine.empty())
+      return "a keyspace has a name, numbers of shards and replicas, a machine, and optionally a protocol";
+    result.plan.keyspaces.push_back(std::move(k));
+    return std::nullopt;
+  }
+
   mistake fault_line(line_reader& words) {
     fault f;
     const auto kind = words.next();
@@ -270,8 +299,14 @@ private:
       return "a fault needs \"at\" and a time (ms, us, ns)";
     if (words.next() != "for" || !read(words.next(), f.lasts))
       return "a fault needs \"for\" and a time (ms, us, ns)";
-    if (!words.at_end() && (words.next() != "amount" || !read(words.next(), f.amount)))
-      return "after the times of a fault there is only \"amount\" and a number";
+    while (!words.at_end()) {
+      const auto key = words.next();
+      const auto value = words.next();
+      if (key == "in" && !value.empty())
+        f.keyspace = value;
+      else if (key != "amount" || !read(value, f.amount))
+        return "after the times of a fault there is only \"amount\" and a number, and \"in\" and a keyspace";
+    }
     result.plan.faults.push_back(std::move(f));
     return std::nullopt;
   }
@@ -310,6 +345,9 @@ std::string to_text(const script& s) {
     out += "option " + name + " " + value + "\n";
   for (const auto& [name, value] : s.plan.memory.list())
     out += "limit " + name + " " + word(value) + "\n";
+  for (const auto& k : s.plan.keyspaces)
+    out += "keyspace " + k.name + " " + std::to_string(k.shards) + " " + std::to_string(k.replicas) + " " +
+           k.machine + (k.protocol.empty() ? "" : " " + k.protocol) + "\n";
   for (const auto& f : s.plan.faults)
     out += line_of(f);
   return out;

@@ -116,7 +116,7 @@ private:
     while (result_.smallest.members > 1 && changed([](scenario& s) {
              --s.members;
              for (auto& f : s.faults)
-               std::erase_if(f.nodes, [&](node_id n) { return n.value > s.members; });
+               std::erase_if(f.nodes, [&](node_id n) { return n.value > s.members + s.observers; });
              std::erase_if(s.faults, [](const fault& f) { return f.nodes.empty(); });
            }))
       better = true;

@@ -118,9 +118,14 @@ void sim_disk::crash(prng& random, std::optional<std::uint64_t> survives) {
   // What a crash has left on the disk is there for good.
   written_ = durable_ = durable_ + keep;
   // A flush that had begun may have got through.
-  if (state_.flush_wanted() && random.chance(30))
-    state_.flush();
-  state_.crash();
+  const auto lose_writes = [&](watched_store& one) {
+    if (one.flush_wanted() && random.chance(30))
+      one.flush();
+    one.crash();
+  };
+  lose_writes(state_);
+  for (auto& [group, one] : shards_)
+    lose_writes(one);
 }
 
 }  // namespace quorate::testing

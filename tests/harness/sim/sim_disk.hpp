@@ -6,6 +6,8 @@
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
 
+#include <map>
+
 namespace quorate::testing {
 
 /// A state in memory that tells of every change.
@@ -31,7 +33,7 @@ private:
   std::uint64_t sum_ = 0;  ///< of the digests of all pairs: their order does not matter
 };
 
-/// A disk: its identity, the count of starts, journal and state.
+/// A disk: its identity, the count of starts, the journal, group 0's state and a store for each shard replica.
 /// Durability: what `begin_sync` returned is durable once `end_sync` has been called with it. A crash keeps a
 /// random prefix of what was written after that.
 class sim_disk {
@@ -46,6 +48,8 @@ public:
   [[nodiscard]] memory_journal& journal() { return journal_; }
   [[nodiscard]] watched_store& state() { return state_; }
   [[nodiscard]] const watched_store& state() const { return state_; }
+  [[nodiscard]] std::map<group_id, watched_store>& shards() { return shards_; }
+  [[nodiscard]] const std::map<group_id, watched_store>& shards() const { return shards_; }
 
   /// Returns the number of this write, 1, 2, …; nothing where the disk failed.
   [[nodiscard]] std::optional<std::uint64_t> write(std::vector<journal_op> ops);
@@ -62,6 +66,7 @@ private:
   boot_id boot_;
   memory_journal journal_;
   watched_store state_;
+  std::map<group_id, watched_store> shards_;
   std::uint64_t written_ = 0;
   std::uint64_t durable_ = 0;
 };

@@ -7,6 +7,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
 #include "runtime/replica/forced_start.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 #include <utility>
 
@@ -74,6 +75,7 @@ void sim_node::start() {
   setup_.disk = disk_->id();
   setup_.state = &disk_->state();
   setup_.saved = &disk_->journal();
+  setup_.shard_host = around_.shards != nullptr && setup_.level >= shards_level ? this : nullptr;
   settle_number();
   // A clock's origin means nothing; nothing may be concluded from it after a restart.
   clock_offset_ = std::chrono::seconds(prng_.below(1000));
@@ -83,20 +85,7 @@ void sim_node::start() {
     const std::string next(1, static_cast<char>(static_cast<std::uint8_t>(*around_.mutants.forgetful) + 1));
     static_cast<void>(disk_->write({{role, next, std::nullopt, true}}));
   }
-  stands_ = disk_->state().index();
-  disk_->state().watch([this](log_index index, std::optional<std::uint64_t> changes, std::uint64_t state) {
-    const role_start where{id(), disk_->id(), setup_.boot, role_kind::replica};
-    if (std::exchange(stands_, index) == index && changes) {
-      around_.checks.tell(&check::forced, where, index, state);
-      return;
-    }
-    ++(changes ? around_.count.applied : around_.count.snapshots);
-    around_.checks.tell(&check::stored, where, index, changes);
-    around_.checks.tell(&check::stands, where, index, state);
-    furthest_ = std::max(furthest_, index);
-    if (!changes)
-      tell_durable();
-  });
+  watch_store(group_id{0}, disk_->state());
   around_.log.line(around_.events.now(), quorate::text(id()),
                    "starts, boot " + std::to_string(setup_.boot.value));
   assembly_ = make_(setup_, *this);
@@ -186,13 +175,22 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   mailbox_last_.clear();
   unsynced_.clear();
   syncing_ = false;
-  flushing_ = false;
   disk_broken_ = false;
   disk_->crash(prng_, survives);
-  stands_ = disk_->state().index();
   tell_durable();
+  for (auto& [group, hosted] : groups_)
+    hosted = {.state = hosted.state, .durable = hosted.durable, .stands = hosted.state->index()};
+  if (!std::exchange(erasing_, {}).empty())
+    ++around_.rare["shards: a crash interrupts an erasure"];
   around_.checks.tell(&check::crashed, id());
+  if (around_.shards != nullptr)
+    around_.shards->tell_shards(&check::crashed, id());
   cluster_.stopped(id());
+}
+
+void sim_node::switch_off() {
+  crash();
+  switched_off_ = true;
 }
 
 void sim_node::wipe() {
@@ -200,10 +198,12 @@ void sim_node::wipe() {
   disk_ = around_.mutants.wiped_votes ? std::make_unique<sim_disk>(disk_->id(), disk_->boot())
                                       : std::make_unique<sim_disk>(random_disk(prng_));
   wiped_ = true;
-  logged_.clear();
-  durable_ = log_index{0};
+  groups_.clear();
+  knows_keyspaces_ = false;
   around_.log.line(around_.events.now(), quorate::text(id()), "has lost its disk");
   around_.checks.tell(&check::wiped, id(), disk_->id());
+  if (around_.shards != nullptr)
+    around_.shards->tell_shards(&check::wiped, id(), disk_->id());
 }
 
 wire::Epoch sim_node::force(std::uint64_t lineage) {
@@ -234,10 +234,10 @@ wire::Epoch sim_node::force(std::uint64_t lineage) {
   return next;
 }
 
-std::optional<epoch_id> sim_node::oldest_epoch() const {
+std::optional<epoch_id> sim_node::oldest_epoch(group_id group) const {
   std::optional<epoch_id> out;
   for (const auto& [at, role] : roles_)
-    if (lives_in_epoch(at.role))
+    if (lives_in_epoch(at.role) && at.group == group)
       out = std::min(out.value_or(at.epoch), at.epoch);
   return out;
 }
@@ -318,7 +318,7 @@ void sim_node::run(std::unique_ptr<any_role> role, const role_identity& identity
   for (const auto kind : kinds) {
     auto where = slot->where();
     where.role = kind;
-    around_.checks.tell(&check::started, where);
+    tell(address.group, &check::started, where);
   }
   trace(*slot, std::string{step_text::started});
   slot->start();
@@ -364,7 +364,9 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
   if (to.role == role_kind::node) {
     // As the node's actor does it: the replica judges whether the sender counts, and answers it.
     if (const auto* given = message.get<handover>())
-      deliver(from, {to.group, to.epoch, role_kind::replica}, box::of(submission{given->commands}));
+      deliver(from, lasting_role(role_kind::replica, from.group), box::of(submission{given->commands}));
+    else if (from.group != group_id{0})
+      assembly_->on_shard(from.group, message);
     else
       assembly_->on(from.node, message);
     return;
@@ -384,35 +386,43 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
       ++around_.count.refused;
       return;
     }
-    around_.checks.tell(&check::heard, role->where(), from);
+    tell(to.group, &check::heard, role->where(), from);
   }
   if (tracing())
     trace(*role, step_text::took(from.node, message.text()));
   // As the kind of role that the message is for, where it serves several.
   auto where = role->where();
   where.role = to.role;
-  around_.checks.tell(&check::taken, where, from.node, message);
+  // The roles of the process have group 0, but what they exchange with a shard belongs to that shard's checks.
+  tell(std::max(to.group, from.group), &check::taken, where, from.node, message);
   role->take(from, message);
-  mind_flush();
+  mind_flush(to.group);
+}
+
+void sim_node::follow_group_0(const box& sent) {
+  if (const auto* figures = sent.get<replica_stats>(); figures != nullptr && figures->epoch)
+    cluster_.learn(*figures->epoch);
+  if (const auto* asked = sent.get<propose>())
+    for (const auto& c : asked->commands)
+      if (wire::Change change;
+          c.kind == command_kind::change_cluster && change.ParseFromString(std::string{c.body.view()}))
+        cluster_.may_change(change);
+  if (const auto* told = sent.get<quorate::quarantined>()) {
+    quarantined_ = !told->why.empty();
+    quarantines_ += quarantined_ ? 1 : 0;
+  }
+  if (const auto* changed = sent.get<cluster_changed>())
+    knows_keyspaces_ = knows_keyspaces_ || changed->map->version() > 0;
 }
 
 void sim_node::send(sim_role& by, send_effect&& effect) {
   if (dying_)
     return;
   const auto& identity = by.identity();
-  if (const auto* figures = effect.message.get<replica_stats>(); figures != nullptr && figures->epoch)
-    cluster_.learn(*figures->epoch);
-  if (const auto* asked = effect.message.get<propose>())
-    for (const auto& c : asked->commands)
-      if (wire::Change change;
-          c.kind == command_kind::change_cluster && change.ParseFromString(std::string{c.body.view()}))
-        cluster_.may_change(change);
-  if (const auto* told = effect.message.get<quorate::quarantined>()) {
-    quarantined_ = !told->why.empty();
-    quarantines_ += quarantined_ ? 1 : 0;
-  }
-  around_.checks.tell(&check::sent, by.where(), effect.to, effect.message);
+  if (identity.at.group == group_id{0})
+    follow_group_0(effect.message);
   const auto to = address_of(effect.message.to(), identity.at, effect.at);
+  tell(std::max(identity.at.group, to.group), &check::sent, by.where(), effect.to, effect.message);
   for (const auto n : effect.to) {
     if (n != id()) {
       cluster_.transmit(identity.self, n, to, effect.message);
@@ -423,6 +433,8 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
       // What one actor sends another one arrives in order.
       auto& last = mailbox_last_[{to, identity.at.role}];
       last = std::max(last, around_.events.now() + (outside ? short_while(1, 20) : local_wait()));
+      if (effect.message.get<cluster_changed>() != nullptr)
+        last = std::max(last, around_.events.now() + map_delay());
       if (outside) {
         later(last - around_.events.now(),
               [this, message = effect.message] { cluster_.to_client(id(), message); });
@@ -437,23 +449,35 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
 void sim_node::set_timer(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) {
   const auto& space = by.identity().at;
   const auto wait = duration{static_cast<std::int64_t>(static_cast<double>(after.count()) / clock_rate_)};
-  later(wait, [this, address = space, serial = by.serial(), tag, generation] {
-    if (auto* role = find(address, serial); role != nullptr && !dying_) {
-      role->fire(tag, generation);
-      mind_flush();
-    }
-  });
+  const auto* group = sleeps_with(space);
+  const auto due = group == nullptr ? time_point{} : group->timer_clock.now(around_.events.now()) + wait;
+  later(wait, [this, set = timer{space, by.serial(), tag, generation, due}] { fire(set); });
+}
+
+void sim_node::fire(const timer& due) {
+  auto* role = find(due.role, due.serial);
+  if (role == nullptr || dying_)
+    return;
+  if (auto* group = sleeps_with(due.role)) {
+    const auto at = group->timer_clock.due_at(due.due);
+    if (!at)
+      return group->parked.push_back(due);
+    if (*at > around_.events.now())
+      return later(*at - around_.events.now(), [this, due] { fire(due); });
+  }
+  role->fire(due.tag, due.generation);
+  mind_flush(due.role.group);
 }
 
 void sim_node::note(sim_role& by, note_effect&& effect) {
   if (effect.text.starts_with(rare_mark))
     ++around_.rare[effect.text.substr(rare_mark.size())];
-  around_.checks.tell(&check::noted, by.where(), effect.level, effect.text);
+  tell(by.where().group, &check::noted, by.where(), effect.level, effect.text);
 }
 
 void sim_node::mark(sim_role& by, const mark_effect& effect) {
-  around_.checks.tell(&check::marked, by.where(), effect.id, effect.at,
-                      effect.when == time_point{} ? clock() : effect.when);
+  tell(by.where().group, &check::marked, by.where(), effect.id, effect.at,
+       effect.when == time_point{} ? clock() : effect.when);
 }
 
 void sim_node::trace(sim_role& by, const std::string& what) {

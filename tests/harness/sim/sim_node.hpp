@@ -2,6 +2,8 @@
 // A simulated node: its disk, its roles, and everything that can happen to it.
 #pragma once
 
+#include "actors/group_clock.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
 #include "tests/harness/core/assembly.hpp"
 #include "tests/harness/core/sim_context.hpp"
 #include "tests/harness/sim/sim_disk.hpp"
@@ -22,11 +24,13 @@ public:
   virtual void learn(const wire::Epoch&) {}
   /// A replica has proposed this; it may be ordered from now on.
   virtual void may_change(const wire::Change&) {}
+  /// The node has created a shard replica, or begins to erase one.
+  virtual void replicas_change(node_id) {}
 };
 
 /// A node that crashes, restarts, freezes and loses its disk.
 /// Invariant: nothing of an earlier start happens after a crash, except what the disk has kept.
-class sim_node : public role_runner, public role_home {
+class sim_node : public role_runner, public shard_runner, public role_home {
 public:
   sim_node(node_setup setup, assembler make, sim_context& around, sim_cluster& cluster, std::uint64_t seed);
 
@@ -43,8 +47,11 @@ public:
   [[nodiscard]] bool was_founded() const { return was_founded_; }
   /// The highest index that any of its replicas has come to, on whichever disk.
   [[nodiscard]] log_index furthest() const { return furthest_; }
-  /// Of the epochs that have roles here the first one.
-  [[nodiscard]] std::optional<epoch_id> oldest_epoch() const;
+  /// Of the group's epochs that have roles here the first one.
+  [[nodiscard]] std::optional<epoch_id> oldest_epoch(group_id group = {}) const;
+  /// Whether it has ever executed a change of the shard map.
+  [[nodiscard]] bool knows_keyspaces() const { return knows_keyspaces_; }
+  [[nodiscard]] bool asleep(group_id group) const;
   [[nodiscard]] std::uint64_t life() const { return life_; }
   [[nodiscard]] const sim_disk& disk() const { return *disk_; }
 
@@ -70,7 +77,13 @@ public:
   void run_low();
   void have_room();
   /// It could not even save that it starts.
-  [[nodiscard]] bool can_start() const { return !alive_ && disk_full_ == 0; }
+  [[nodiscard]] bool can_start() const { return !alive_ && disk_full_ == 0 && !switched_off_; }
+  /// Crashes, and cannot start until `switch_on`.
+  void switch_off();
+  void switch_on() { switched_off_ = false; }
+  [[nodiscard]] bool switched_off() const { return switched_off_; }
+  /// From its next start on it runs the current program.
+  void upgrade() { setup_.level = level_newest; }
   void jump_clock(duration ahead) { clock_offset_ += ahead; }
   /// No fault of its own any more; it may still be down.
   void recover();
@@ -84,6 +97,9 @@ public:
   void adopt(const role_identity& identity) override;
   void retire(group_id group, epoch_id below) override;
   void restart() override;
+  [[nodiscard]] store& open_store(group_id group) override;
+  void erase_group(group_id group, bool set_aside) override;
+  void set_asleep(group_id group, bool asleep) override;
   /// An operator's wish. \returns false where there is no replica
   bool ask(const change_request& request);
   /// Tells its replica that its process is about to end.
@@ -99,7 +115,37 @@ private:
     role_address role;
     std::uint64_t serial;
     std::uint64_t ticket;
+    std::function<void()> then = {};  ///< if set, it is the runner that waits, not a role
   };
+  struct timer {
+    role_address role;
+    std::uint64_t serial = 0;
+    timer_tag tag;
+    std::uint64_t generation = 0;
+    time_point due{};  ///< on `hosted_group::timer_clock`
+  };
+  /// What the node keeps for group 0 and for each shard replica.
+  struct hosted_group {
+    watched_store* state = nullptr;
+    /// The number of a write that is to bring the log on the disk up to an index.
+    std::deque<std::pair<std::uint64_t, log_index>> logged = {};
+    log_index durable = {};                ///< what was last told of it
+    std::optional<log_index> stands = {};  ///< its state, at the last write
+    bool flushing = false;
+    std::vector<journal_op> lazy = {};  ///< of its replica, not yet handed to the journal
+    group_clock clock = {};             ///< based on the node's clock
+    group_clock timer_clock = {};  ///< based on simulated time, since timers ignore jumps of the node's clock
+    std::vector<timer> parked = {};  ///< that came due during sleep
+  };
+
+  /// Calls a hook of the checks of one group.
+  template <class... Ps, class... As>
+  void tell(group_id group, void (check::*hook)(Ps...), const As&... arguments) {
+    if (around_.shards != nullptr)
+      around_.shards->tell(group, hook, arguments...);
+    else
+      around_.checks.tell(hook, arguments...);
+  }
 
   void write(sim_role& by, std::vector<journal_op> ops, bool sync, std::uint64_t ticket) override;
   void send(sim_role& by, send_effect&& effect) override;
@@ -114,22 +160,36 @@ private:
   [[nodiscard]] std::uint64_t all_writes() const override { return disk_->written(); }
   void broken(std::string_view check, const std::string& why) override;
   [[nodiscard]] time_point clock() const override;
+  [[nodiscard]] time_point begin_step(const role_address& role) override;
 
   /// Runs `what` after some time, unless the node has crashed by then; not while it is frozen.
   void later(duration wait, std::function<void()> what);
   void deliver(const origin& from, const role_address& to, const box& message);
   /// The number of the write; nothing where the disk fails.
   [[nodiscard]] std::optional<std::uint64_t> try_to_write(std::vector<journal_op> ops);
+  /// The same, and the node dies if it fails.
+  [[nodiscard]] std::optional<std::uint64_t> write_or_die(std::vector<journal_op> ops);
+  void await_sync(waiting w);
+  void hold_lazy(group_id group, std::vector<journal_op> ops);
+  void write_lazy(group_id group);
   void start_sync();
   void acknowledge(const waiting& w);
-  void mind_flush();
-  void mind_log(const std::vector<journal_op>& ops);
+  void watch_store(group_id group, watched_store& state);
+  void mind_flush(group_id group);
+  void mind_log(group_id group, const std::vector<journal_op>& ops);
   void tell_durable();
+  void follow_group_0(const box& sent);
+  void fire(const timer& due);
+  /// The group whose sleep stops this role's time; null if the role never sleeps.
+  [[nodiscard]] hosted_group* sleeps_with(const role_address& role);
+  void erase_rows_and_store(group_id group);
   void tell_room();
   [[nodiscard]] sim_role* find(const role_address& role);
   [[nodiscard]] sim_role* find(const role_address& role, std::uint64_t serial);
   /// How long a message to a role of this node waits.
   [[nodiscard]] duration local_wait();
+  /// See shard_plan::map_delay_max.
+  [[nodiscard]] duration map_delay();
   [[nodiscard]] duration short_while(std::uint64_t min_us, std::uint64_t max_us);
 
   node_setup setup_;
@@ -146,13 +206,13 @@ private:
   std::map<std::pair<role_address, role_kind>, time_point> mailbox_last_;  ///< keeps each local pair in order
   std::vector<std::function<void()>> frozen_events_;
   std::vector<waiting> unsynced_;
-  /// The number of a write that is to bring the log on the disk up to an index.
-  std::deque<std::pair<std::uint64_t, log_index>> logged_;
-  log_index durable_;  ///< what was last told of it
+  std::map<group_id, hosted_group> groups_;
+  std::set<group_id> erasing_;
+  std::set<group_id> erased_;  ///< at any time
   log_index furthest_;
-  std::optional<log_index> stands_;  ///< its state, at the last write
   bool syncing_ = false;
-  bool flushing_ = false;
+  bool switched_off_ = false;
+  bool knows_keyspaces_ = false;
   bool alive_ = false;
   bool wiped_ = false;
   bool was_founded_ = false;

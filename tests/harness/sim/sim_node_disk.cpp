@@ -5,40 +5,69 @@
 #include "actors/bytes.hpp"
 #include "runtime/replica/log_rows.hpp"
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
 namespace quorate::testing {
 
-void sim_node::mind_flush() {
-  if (!disk_->state().flush_wanted() || flushing_)
+void sim_node::watch_store(group_id group, watched_store& state) {
+  auto& hosted = groups_[group];
+  hosted.state = &state;
+  hosted.stands = state.index();
+  state.watch([this, group](log_index index, std::optional<std::uint64_t> changes, std::uint64_t sum) {
+    auto& own = groups_.at(group);
+    const role_start where{id(), disk_->id(), setup_.boot, role_kind::replica, {}, group};
+    if (std::exchange(own.stands, index) == index && changes) {
+      tell(group, &check::forced, where, index, sum);
+      return;
+    }
+    ++(changes ? around_.count.applied : around_.count.snapshots);
+    tell(group, &check::stored, where, index, changes);
+    tell(group, &check::stands, where, index, sum);
+    if (around_.shards != nullptr)
+      around_.shards->advanced(group, index, *own.state);
+    if (group == group_id{0})
+      furthest_ = std::max(furthest_, index);
+    if (!changes)
+      tell_durable();
+  });
+}
+
+void sim_node::mind_flush(group_id group) {
+  auto& hosted = groups_.at(group);
+  if (!hosted.state->flush_wanted() || std::exchange(hosted.flushing, true))
     return;
-  flushing_ = true;
-  later(short_while(100, 50'000), [this] {
-    flushing_ = false;
-    disk_->state().flush();
+  later(short_while(100, 50'000), [this, group] {
+    const auto found = groups_.find(group);
+    if (found == groups_.end() || !std::exchange(found->second.flushing, false))
+      return;  // it was erased meanwhile
+    found->second.state->flush();
     tell_durable();
   });
 }
 
-void sim_node::mind_log(const std::vector<journal_op>& ops) {
+void sim_node::mind_log(group_id group, const std::vector<journal_op>& ops) {
   for (const auto& op : ops) {
     const auto key = std::string_view{op.key}.substr(key_prefix_bytes);
     if (!op.erase && key.starts_with(log_rows::prefix)) {
       byte_reader in{key.substr(log_rows::prefix.size())};
-      logged_.emplace_back(disk_->written() + 1, log_index{in.big<std::uint64_t>()}.next());
+      groups_.at(group).logged.emplace_back(disk_->written() + 1, log_index{in.big<std::uint64_t>()}.next());
     }
   }
 }
 
 void sim_node::tell_durable() {
-  auto reached = disk_->state().flushed().value_or(log_index{0});
-  for (; !logged_.empty() && logged_.front().first <= disk_->durable(); logged_.pop_front())
-    reached = std::max(reached, logged_.front().second);
-  // After a crash the numbers of what did not survive are given to other writes.
-  if (!alive_)
-    logged_.clear();
-  if (reached <= durable_)
-    return;
-  durable_ = reached;
-  around_.checks.tell(&check::durable, id(), durable_);
+  for (auto& [group, hosted] : groups_) {
+    auto& logged = hosted.logged;
+    auto reached = hosted.state->flushed().value_or(log_index{0});
+    for (; !logged.empty() && logged.front().first <= disk_->durable(); logged.pop_front())
+      reached = std::max(reached, logged.front().second);
+    if (reached <= hosted.durable)
+      continue;
+    hosted.durable = reached;
+    tell(group, &check::durable, id(), reached);
+  }
 }
 
 std::optional<std::uint64_t> sim_node::try_to_write(std::vector<journal_op> ops) {
@@ -55,12 +84,7 @@ std::optional<std::uint64_t> sim_node::try_to_write(std::vector<journal_op> ops)
   return last;
 }
 
-void sim_node::write(sim_role& by, std::vector<journal_op> ops, bool sync, std::uint64_t ticket) {
-  if (dying_)
-    return;
-  ++around_.count.writes;
-  if (by.identity().at.role == role_kind::replica)
-    mind_log(ops);
+std::optional<std::uint64_t> sim_node::write_or_die(std::vector<journal_op> ops) {
   const auto number = try_to_write(std::move(ops));
   if (!number) {
     // It must never answer from what it could not save.
@@ -70,16 +94,49 @@ void sim_node::write(sim_role& by, std::vector<journal_op> ops, bool sync, std::
       if (life == life_)
         crash();
     });
-    return;
   }
-  if (!sync)
+  return number;
+}
+
+void sim_node::write(sim_role& by, std::vector<journal_op> ops, bool sync, std::uint64_t ticket) {
+  if (dying_)
     return;
+  ++around_.count.writes;
   const auto& space = by.identity().at;
-  const waiting w{*number, space, by.serial(), ticket};
+  if (space.role == role_kind::replica) {
+    if (around_.shards != nullptr && !sync)
+      return hold_lazy(space.group, std::move(ops));
+    const auto held = std::exchange(groups_.at(space.group).lazy, {});
+    ops.insert(ops.begin(), held.begin(), held.end());
+    mind_log(space.group, ops);
+  }
+  if (const auto number = write_or_die(std::move(ops)); number && sync)
+    await_sync({*number, space, by.serial(), ticket});
+}
+
+/// As in a process, another role's sync does not make a replica's lazy saves durable. So a crash can take group 0 back to
+/// before a map on which the reconciler has acted.
+void sim_node::hold_lazy(group_id group, std::vector<journal_op> ops) {
+  auto& held = groups_.at(group).lazy;
+  if (held.empty())
+    later(short_while(1'000, 20'000), [this, group] { write_lazy(group); });
+  std::ranges::move(ops, std::back_inserter(held));
+}
+
+void sim_node::write_lazy(group_id group) {
+  const auto hosted = groups_.find(group);
+  if (dying_ || hosted == groups_.end() || hosted->second.lazy.empty())
+    return;
+  auto ops = std::exchange(hosted->second.lazy, {});
+  mind_log(group, ops);
+  static_cast<void>(write_or_die(std::move(ops)));
+}
+
+void sim_node::await_sync(waiting w) {
   if (around_.mutants.acknowledge_early)
     later(duration{0}, [this, w] { acknowledge(w); });
   else
-    unsynced_.push_back(w);
+    unsynced_.push_back(std::move(w));
   if (!syncing_)
     start_sync();
 }
@@ -108,12 +165,16 @@ void sim_node::start_sync() {
 }
 
 void sim_node::acknowledge(const waiting& w) {
-  if (auto* role = find(w.role, w.serial))
+  if (w.then)
+    w.then();
+  else if (auto* role = find(w.role, w.serial))
     role->durable(w.ticket);
 }
 
 void sim_node::read(sim_role& by, read_effect&& effect) {
   const auto space = by.identity().at;
+  if (space.role == role_kind::replica)
+    write_lazy(space.group);
   later(short_while(10, 1000), [this, space, serial = by.serial(), effect = std::move(effect)] {
     if (find(space, serial) == nullptr || dying_)
       return;

@@ -8,14 +8,15 @@ namespace quorate::testing {
 
 sim_role::sim_role(std::unique_ptr<any_role> role, const role_identity& identity, boot_id boot,
                    std::uint64_t serial, role_home& home, prng& random)
-    : role_(std::move(role)), identity_(identity), where_{identity.self.node, identity.self.disk, boot,
-                                                          identity.at.role, identity.at.epoch},
+    : role_(std::move(role)),
+      identity_(identity), where_{identity.self.node, identity.self.disk, boot,
+                                  identity.at.role,   identity.at.epoch,  identity.at.group},
       serial_(serial), home_(home), gate_(identity.at), filter_(identity.self, identity.members) {
   role_->out().set_prng(random);
 }
 
 void sim_role::before() {
-  role_->out().set_now(home_.clock());
+  role_->out().set_now(home_.begin_step(identity_.at));
 }
 
 void sim_role::after() {

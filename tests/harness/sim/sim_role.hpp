@@ -32,6 +32,8 @@ public:
   [[nodiscard]] virtual std::uint64_t all_writes() const = 0;
   virtual void broken(std::string_view check, const std::string& why) = 0;
   [[nodiscard]] virtual time_point clock() const = 0;
+  /// Called before each step of a role. Returns the time that the role sees.
+  [[nodiscard]] virtual time_point begin_step(const role_address&) { return clock(); }
 };
 
 /// A role, its gate and its timers. Knows, apart from the gate, which sends must wait for which writes: what

@@ -4,6 +4,7 @@
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/sim/cluster.hpp"
+#include "tests/harness/sim/shard_convergence.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -22,27 +23,22 @@ public:
                                                                    s,      how_.mutants, events_,
                                                                    log_,   result_,      checks_,
                                                                    count_, how_.without, how_.verify_every} {
-    if (how.draw != nullptr)
-      checks_.add(recorder(result_, events_, *work_, *how.draw));
-    auto book = std::make_unique<ledger>(result_);
-    const auto& ordered = *book;
-    checks_.add(std::move(book));
-    add([&](verdict& v) { return delivery_check(v, ordered); });
-    add([&](verdict& v) { return execution_check(v, ordered, s.sessions, s.users > 0); });
-    add(state_check);
-    add(restart_check);
-    add(refusal_check);
-    add([&](verdict& v) { return barrier_check(v, ordered); });
-    add([&](verdict& v) { return forget_check(v, ordered, s.members); });
-    add([&](verdict& v) { return proposal_check(v, ordered); });
-    add(origin_check);
-    add(wiped_check);
-    add(note_check);
-    add(epoch_check);
+    auto drawing = how.draw == nullptr ? nullptr : recorder(result_, events_, *work_, *how.draw);
+    if (!s.keyspaces.empty()) {
+      load_.emplace(s, *work_, how.work);
+      around_.shards = &shards_.emplace(
+          around_, [this](std::string_view keyspace) -> workload& { return load_->of(keyspace); },
+          drawing.get());
+    }
+    if (drawing)
+      checks_.add(std::move(drawing));
+    add_group_checks(checks_, result_, {s.members, s.sessions, s.users > 0}, how.without);
     for (const auto& make : how.checks)
       add([&](verdict& v) { return check_by_epoch(v, make(v)); });
     add([this](verdict& v) { return work_->make_check(v); });
-    cluster_ = std::make_unique<cluster>(around_, ordering, how_, *work_);
+    cluster_ = std::make_unique<cluster>(around_, ordering, how_, *work_, load_ ? &*load_ : nullptr);
+    if (load_)
+      convergence_.emplace(around_, *cluster_, *load_, [this](duration span) { run_for(span); });
   }
 
   report go() {
@@ -69,6 +65,8 @@ public:
     r.count = count_;
     r.rare = around_.rare;
     r.operations = cluster_->operations();
+    if (shards_)
+      r.map = shards_->map();
     if (!r.ok)
       log_.line(events_.now(), "FAILED", r.failure);
     return r;
@@ -91,6 +89,13 @@ private:
     }
   }
 
+  void run_for(duration span) {
+    const auto until = events_.now() + span;
+    // Time moves only with events.
+    events_.at(until, [] {});
+    run_until(until + duration{1}, [] { return false; });
+  }
+
   void play() {
     const auto& plan = around_.plan;
     cluster_->begin();
@@ -99,6 +104,8 @@ private:
       return;
     cluster_->heal();
     run_until(plan.faults_for + plan.settle, [] { return false; });
+    if (convergence_)
+      convergence_->await_placement();
     // Whatever is asked now must be answered, everywhere.
     probe(false);
     const auto converged_by = events_.now() + plan.converge_within;
@@ -106,12 +113,20 @@ private:
     if (!result_.failed() && !cluster_->members_equal())
       result_.fail("termination", "the replicas have not become equal: " + indices());
     probe(true);
+    if (convergence_ && !result_.failed())
+      convergence_->probe();
+    if (convergence_ && !result_.failed())
+      convergence_->await_sleep();
     // Somebody may have ordered a command meanwhile that nobody waits for any more.
     run_until(events_.now() + plan.converge_within,
               [this] { return cluster_->members_equal() && cluster_->unsettled().empty(); });
     if (const auto left = cluster_->unsettled(); !result_.failed() && !left.empty())
       result_.fail("termination", left);
-    if (!result_.failed())
+    if (result_.failed())
+      return;
+    if (shards_)
+      shards_->ended(cluster_->outcome(), [this](group_id group) { return convergence_->replicas(group); });
+    else
       checks_.tell(&check::ended, cluster_->outcome());
   }
 
@@ -204,7 +219,10 @@ private:
   counters count_;
   std::unique_ptr<workload> work_;
   sim_context around_;
+  std::optional<keyspace_load> load_;
+  std::optional<shard_checks> shards_;
   std::unique_ptr<cluster> cluster_;
+  std::optional<shard_convergence> convergence_;
 };
 
 }  // namespace

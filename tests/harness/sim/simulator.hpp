@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocols/contract.hpp"
+#include "runtime/shards/shard_map.hpp"
 #include "tests/harness/core/assembly.hpp"
 #include "tests/harness/core/scenario.hpp"
 #include "tests/harness/core/sim_context.hpp"
@@ -17,7 +18,7 @@ struct options {
   std::FILE* trace = nullptr;                  ///< where every step is written
   diagram* draw = nullptr;                     ///< records what a picture needs
   std::set<std::string, std::less<>> without;  ///< checks that are switched off, by name
-  std::vector<check_factory> checks;           ///< beside those that every run has
+  std::vector<check_factory> checks;           ///< of group 0, beside those that every run has
   mutations mutants;
   std::function<std::unique_ptr<workload>()> work;  ///< empty: by the scenario's machine
   /// What the machine throws is an answer, as `state_machine` says. False: it fails the run ("the machine threw: …").
@@ -40,6 +41,7 @@ struct report {
   counters count;
   std::map<std::string, std::uint64_t> rare;  ///< how often each rare path was taken
   history operations;
+  shared_map map;  ///< the newest shard map; null without keyspaces
 };
 
 /// Runs `s` to its end or to the first failure. The same scenario, protocol and options give the same report.

@@ -4,6 +4,8 @@
 #include "actors/hash.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/limits.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
 
 namespace quorate::testing {
 
@@ -15,7 +17,14 @@ constexpr std::size_t credits = 500;  // bytes: it often has to wait for more
 
 subscriber::subscriber(sim_context& around, std::size_t places, way to, std::uint64_t number)
     : around_(around), places_(places), to_(std::move(to)), prng_(around.plan.seed * 5 + number),
-      subscriptions_(number << 20) {}
+      machine_(around.plan.machine), subscriptions_(number << 20) {}
+
+void subscriber::follow(const keyspace_spec& keyspace, std::uint32_t shard,
+                        std::function<principal(node_id place)> admin) {
+  machine_ = keyspace.machine;
+  shard_ = {keyspace.name, shard_selector::scope::shard, shard};
+  admin_ = std::move(admin);
+}
 
 void subscriber::begin() {
   turn();
@@ -23,25 +32,52 @@ void subscriber::begin() {
 
 void subscriber::turn() {
   around_.events.after(std::chrono::milliseconds(prng_.between(20, 200)), [this] { turn(); });
-  if (id_ == token{}) {
-    at_ = node_id{static_cast<std::uint32_t>(prng_.between(1, places_))};
-    // It may have lost the answers to the last entries that it was sent.
-    next_ -= std::min(next_ - lowest_, prng_.chance(20) ? prng_.below(3) : 0);
-    id_ = token{(std::uint64_t{1} << 41) | ++subscriptions_};
-    first_ = true;
-    taken_ = 0;
-    if (around_.plan.machine == "key_value") {
-      // The first revision is the empty store.
-      next_ = std::max<std::uint64_t>(next_, 2);
-      place_ = kvs::place{next_, 0};
-    }
-    if (!to_(at_, box::of(feed_subscribe{id_, next_, credits})))
-      id_ = {};
-  } else if (prng_.chance(3)) {
-    to_(at_, box::of(feed_credit{std::exchange(id_, {}), 0, true}));
-  } else if (taken_ > 0) {
-    to_(at_, box::of(feed_credit{id_, std::exchange(taken_, 0), false}));
+  if (id_ == token{})
+    subscribe();
+  else if (prng_.chance(3) && !keeps_stream_)
+    send(feed_credit{std::exchange(id_, {}), 0, true});
+  else if (taken_ > 0)
+    send(feed_credit{id_, std::exchange(taken_, 0), false});
+}
+
+void subscriber::subscribe() {
+  if (!shard_.keyspace.empty() && !shard_is_live())
+    return;
+  at_ = node_id{static_cast<std::uint32_t>(prng_.between(1, places_))};
+  // It may have lost the answers to the last entries that it was sent.
+  next_ -= std::min(next_ - lowest_, prng_.chance(20) ? prng_.below(3) : 0);
+  id_ = token{(std::uint64_t{1} << 41) | ++subscriptions_};
+  first_ = true;
+  answered_ = false;
+  taken_ = 0;
+  if (machine_ == "key_value") {
+    // The first revision is the empty store.
+    next_ = std::max<std::uint64_t>(next_, 2);
+    place_ = kvs::place{next_, 0};
   }
+  feed_subscribe request{id_, next_, credits};
+  if (!shard_.keyspace.empty()) {
+    request.shards = shard_;
+    request.who = admin_(at_);
+    request.needs = {{access_verb::read}};
+  }
+  if (!to_(at_, shard_.keyspace.empty() ? box::of(std::move(request))
+                                        : box::of(keyspace_subscribe{std::move(request)})))
+    id_ = {};
+}
+
+void subscriber::send(feed_credit credit) {
+  to_(at_, shard_.keyspace.empty() ? box::of(feed_credit{credit}) : box::of(keyspace_credit{credit}));
+}
+
+bool subscriber::shard_is_live() {
+  const auto* keyspace = around_.shards->map()->find(shard_.keyspace);
+  if (keyspace == nullptr || keyspace->settings.dropping())
+    return false;
+  const group_id now{keyspace->shards.at(shard_.shard)->group()};
+  if (group_ == group_id{0})
+    group_ = now;
+  return group_ == now;
 }
 
 void subscriber::disconnected(node_id place) {
@@ -56,11 +92,16 @@ void subscriber::on(node_id place, const feed_parts& message) {
 }
 
 void subscriber::take(const feed_part& part) {
+  // A subscription that waited during a drop may be served by a new keyspace of that name.
+  if (!std::exchange(answered_, true) && !shard_.keyspace.empty() && !shard_is_live())
+    return send(feed_credit{std::exchange(id_, {}), 0, true});
   if (part.code != errc::ok)
     id_ = {};
+  if (part.code != errc::ok && !shard_.keyspace.empty())
+    ++around_.rare["shards: a stream ends with an error"];
   for (const auto& row : part.rows) {
     taken_ += row.bytes.size() + 16;
-    const auto wrong = around_.plan.machine == "key_value" ? take_changes(row) : take_entries(row);
+    const auto wrong = machine_ == "key_value" ? take_changes(row) : take_entries(row);
     if (!wrong.empty()) {
       if (!around_.without.contains("feed"))
         around_.result.fail("feed", "a subscriber at " + quorate::text(at_) + " " + wrong);
@@ -68,7 +109,11 @@ void subscriber::take(const feed_part& part) {
     }
     if (part.code == errc::ok && id_ == token{})
       return;  // it begins anew
-    around_.checks.tell(&check::followed, row);
+    position_ = std::max(position_.value_or(0), row.position());
+    if (around_.shards != nullptr)
+      around_.shards->tell(group_, &check::followed, row);
+    else
+      around_.checks.tell(&check::followed, row);
   }
   while (seen_.size() > 1'000)
     seen_.erase(seen_.begin());

@@ -20,13 +20,27 @@ public:
   /// `number`: no other one of this cluster has it.
   subscriber(sim_context& around, std::size_t places, way to, std::uint64_t number);
 
+  /// Follows one shard of a keyspace instead of group 0, until that keyspace is dropped. `admin` returns the
+  /// administrator as the node at a place knows it.
+  void follow(const keyspace_spec& keyspace, std::uint32_t shard,
+              std::function<principal(node_id place)> admin);
   void begin();
+  /// It no longer ends its stream by itself.
+  void keep_stream() { keeps_stream_ = true; }
+  /// The group that it has followed; 0 for group 0, and before its first subscription.
+  [[nodiscard]] group_id group() const { return group_; }
+  /// The highest position of a row that it was sent.
+  [[nodiscard]] std::optional<std::uint64_t> position() const { return position_; }
   void on(node_id place, const feed_parts& message);
   /// The node at this place has stopped.
   void disconnected(node_id place);
 
 private:
   void turn();
+  void subscribe();
+  void send(feed_credit credit);
+  /// Whether its shard exists, and is the group that it has followed so far.
+  [[nodiscard]] bool shard_is_live();
   void take(const feed_part& part);
   /// \returns what is wrong with a row
   std::string take_entries(const feed_row& row);
@@ -37,6 +51,13 @@ private:
   std::size_t places_;
   way to_;
   prng prng_;
+  std::string machine_;
+  shard_selector shard_;
+  std::function<principal(node_id)> admin_;
+  group_id group_;
+  bool keeps_stream_ = false;
+  bool answered_ = false;  ///< this subscription has had a part
+  std::optional<std::uint64_t> position_;
   node_id at_{1};
   token id_;  ///< of its subscription; none: it has none
   std::uint64_t subscriptions_ = 0;

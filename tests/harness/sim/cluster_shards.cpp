@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The setup and the faults of a simulated cluster with keyspaces.
+#include "tests/harness/core/watched_machine.hpp"
+#include "tests/harness/sim/cluster.hpp"
+
+#include <algorithm>
+
+namespace quorate::testing {
+
+void cluster::set_up_shards(node_setup& setup, node_id place, const options& how) {
+  const auto& plan = around_.plan;
+  shard_settings shards;
+  shards.sleep_after = plan.shards.sleep_after;
+  shards.rules_valid_for = plan.shards.rules_valid_for;
+  shards.give_up_after = plan.shards.give_up_after;
+  shards.move_bytes = plan.shards.move_bytes;
+  if (plan.shards.zones > 0)
+    shards.zone = "z" + std::to_string(place.value % plan.shards.zones);
+  shards.holds_shards = place.value + plan.shards.routers <= plan.members + plan.spares + plan.observers;
+  for (const auto& keyspace : plan.keyspaces) {
+    shards.keyspaces.push_back(requested_keyspace(keyspace, plan));
+    shards.machines[keyspace.machine] = [this, make = load_->of(keyspace.name).make_machine(), place,
+                                         may_throw =
+                                             how.machine_may_throw]() -> std::unique_ptr<state_machine> {
+      const auto id = node_of(place).id();
+      auto machine = make();
+      if (around_.mutants.replace_machine)
+        machine = around_.mutants.replace_machine(std::move(machine), id);
+      return std::make_unique<watched_machine>(std::move(machine), id, around_.shards->of_machines(),
+                                               around_.result, may_throw);
+    };
+  }
+  setup.shards = std::move(shards);
+}
+
+void cluster::begin_shards() {
+  const auto& plan = around_.plan;
+  operator_.emplace(around_, keyspace_operator::connections{
+                                 [this](keyspace_admin request) { return ask_planner(std::move(request)); },
+                                 [this](const change_request& request) { return ask_any(request); },
+                                 [this](node_id place) { shut_down(place); }});
+  for (auto& one : clients_)
+    one->use(*load_);
+  for (auto& one : subscribers_) {
+    const auto& keyspace = plan.keyspaces[prng_.below(plan.keyspaces.size())];
+    // Subscribers can read only the built-in machines' rows.
+    if (keyspace.machine == "key_value" || keyspace.machine == "append_log")
+      one->follow(keyspace, static_cast<std::uint32_t>(prng_.below(keyspace.shards)),
+                  [this](node_id place) { return recognize(place, "admin"); });
+  }
+  for (const auto& f : plan.faults)
+    for (const auto place : f.nodes)
+      if (f.kind == fault_kind::join && late_.insert(place).second)
+        node_of(place).switch_off();
+}
+
+bool cluster::ask_planner(keyspace_admin request) {
+  const node_id place{static_cast<std::uint32_t>(prng_.between(1, nodes_.size()))};
+  if (around_.plan.users > 0)
+    request.who = recognize(place, "admin");
+  return node_of(place).knows_keyspaces() && node_of(place).from_client(box::of(std::move(request)));
+}
+
+void cluster::join(node_id place) {
+  if (late_.erase(place) == 0)
+    return;
+  auto& n = node_of(place);
+  n.switch_on();
+  if (n.can_start())
+    n.start();
+}
+
+void cluster::shut_down(node_id place) {
+  auto& n = node_of(place);
+  late_.erase(place);
+  n.switch_off();
+  // For the checks it is as if its disk were gone: nothing that it had begun will be finished.
+  around_.checks.tell(&check::wiped, n.id(), disk_id{});
+  around_.shards->tell_shards(&check::wiped, n.id(), disk_id{});
+}
+
+bool cluster::shards_may_lose(node_id place) const {
+  constexpr std::uint64_t replicas_min = 3;
+  const auto& plan = around_.plan;
+  const auto too_few = [&](const keyspace_spec& k) {
+    return requested_keyspace(k, plan).replicas() < replicas_min;
+  };
+  const auto weakens = [&](const fault& f) {
+    return (f.kind == fault_kind::set_replicas && f.amount < replicas_min) ||
+           (f.kind == fault_kind::remove_node && f.nodes.front() != place);
+  };
+  return !node_lost_ && around_.shards->all_created() && std::ranges::none_of(plan.keyspaces, too_few) &&
+         std::ranges::none_of(plan.faults, weakens);
+}
+
+bool cluster::strike_shards(const fault& f) {
+  const auto place = f.nodes.front();
+  switch (f.kind) {
+  case fault_kind::join:
+    std::ranges::for_each(f.nodes, [this](node_id one) { join(one); });
+    return true;
+  case fault_kind::kill:
+    if (may_wipe(node_of(place)) && shards_may_lose(place)) {
+      node_lost_ = true;
+      ++around_.rare["shards: a node is killed"];
+      shut_down(place);
+    }
+    return true;
+  case fault_kind::upgrade: {
+    duration wait{};
+    for (const auto one : f.nodes) {
+      around_.events.after(wait, [this, &n = node_of(one), down = f.lasts / 4] {
+        n.upgrade();
+        n.crash();
+        restart_after(n, down);
+      });
+      wait += f.lasts;
+    }
+    around_.events.after(wait, [this, &f] { operator_->begin(f); });
+    return true;
+  }
+  case fault_kind::remove_node:
+  case fault_kind::set_replicas:
+  case fault_kind::set_shard_protocol:
+  case fault_kind::drop_keyspace:
+    operator_->begin(f);
+    return true;
+  default:
+    return false;
+  }
+}
+
+void cluster::replicas_change(node_id node) {
+  if (healed_ || !prng_.chance(around_.plan.shards.crashes_in_moves))
+    return;
+  auto& n = node_of(*place_of(node));
+  around_.events.after(std::chrono::microseconds(prng_.below(prng_.chance(50) ? 3'000 : 30'000)), [this, &n] {
+    if (healed_ || !n.alive())
+      return;
+    n.crash();
+    restart_after(n, std::chrono::milliseconds(prng_.between(1, 300)));
+  });
+}
+
+}  // namespace quorate::testing

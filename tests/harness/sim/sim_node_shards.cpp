@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a simulated node runs, suspends and erases its shard replicas.
+#include "tests/harness/sim/sim_node.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate::testing {
+
+store& sim_node::open_store(group_id group) {
+  if (erasing_.contains(group))
+    broken("placement",
+           quorate::text(id()) + " starts g" + std::to_string(group.value) + " while it erases it");
+  const auto [opened, is_new] = disk_->shards().try_emplace(group);
+  watch_store(group, opened->second);
+  // The replica applies its saved log before its first step.
+  around_.shards->enter(group);
+  if (is_new) {
+    around_.log.line(around_.events.now(), quorate::text(id()), "creates g" + std::to_string(group.value));
+    if (erased_.contains(group))
+      ++around_.rare["shards: a replica returns to a node"];
+    cluster_.replicas_change(id());
+  }
+  return opened->second;
+}
+
+// A simulated node cannot restore a keyspace, so nothing is ever set aside.
+void sim_node::erase_group(group_id group, bool /*set_aside*/) {
+  around_.log.line(around_.events.now(), quorate::text(id()), "erases g" + std::to_string(group.value));
+  around_.shards->erases(id(), group);
+  erasing_.insert(group);
+  if (groups_.contains(group))
+    cluster_.replicas_change(id());
+  // In a process the roles end asynchronously, and may handle more messages first.
+  later(short_while(1, 2'000), [this, group] {
+    std::erase_if(roles_, [&](const auto& one) { return one.first.group == group; });
+    std::erase_if(also_at_, [&](const auto& one) { return one.first.group == group; });
+    groups_.erase(group);
+    erased_.insert(group);
+    tell(group, &check::erased, id(), disk_->id());
+    erase_rows_and_store(group);
+  });
+}
+
+void sim_node::erase_rows_and_store(group_id group) {
+  const auto written = dying_ ? std::nullopt : write_or_die(erasure_of_group(group));
+  if (!written)
+    return;
+  const auto report = [this, group] {
+    erasing_.erase(group);
+    ++around_.rare["shards: a replica is erased"];
+    const auto to = lasting_role(role_kind::reconciler);
+    if (auto* role = find(to))
+      deliver(role->identity().self, to, box::of(shard_erased{group}));
+  };
+  const auto erase_store = [this, group, report] {
+    disk_->shards().erase(group);
+    later(local_wait(), report);
+  };
+  await_sync({*written, {}, 0, 0, [this, erase_store] { later(short_while(100, 20'000), erase_store); }});
+}
+
+void sim_node::set_asleep(group_id group, bool asleep) {
+  auto& hosted = groups_.at(group);
+  if (hosted.clock.asleep() == asleep)
+    return;
+  if (tracing())
+    around_.log.line(around_.events.now(), quorate::text(id()),
+                     "g" + std::to_string(group.value) + (asleep ? " sleeps" : " wakes"));
+  if (!asleep)
+    ++around_.rare["shards: a replica wakes"];
+  hosted.clock.set_asleep(asleep, clock());
+  hosted.timer_clock.set_asleep(asleep, around_.events.now());
+  for (const auto& due : std::exchange(hosted.parked, {}))
+    later(duration{0}, [this, due] { fire(due); });
+}
+
+duration sim_node::map_delay() {
+  const auto left = around_.plan.faults_for - around_.events.now();
+  const auto most = std::min(around_.plan.shards.map_delay_max, left);
+  if (most <= duration{0} || !knows_keyspaces_ || !prng_.chance(10))
+    return {};
+  return duration{prng_.below(static_cast<std::uint64_t>(most.count()))};
+}
+
+bool sim_node::asleep(group_id group) const {
+  const auto found = groups_.find(group);
+  return found != groups_.end() && found->second.clock.asleep();
+}
+
+sim_node::hosted_group* sim_node::sleeps_with(const role_address& role) {
+  return role.group == group_id{0} || role.role == role_kind::feed ? nullptr : &groups_.at(role.group);
+}
+
+time_point sim_node::begin_step(const role_address& role) {
+  if (around_.shards != nullptr)
+    around_.shards->enter(role.group);
+  const auto* group = sleeps_with(role);
+  return group == nullptr ? clock() : group->clock.now(clock());
+}
+
+}  // namespace quorate::testing

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Every planted sharding bug is caught by the check that is meant for it.
+#include "protocols/registry.hpp"
+#include "tests/harness/sim/explore.hpp"
+#include "tests/harness/sim/shrink.hpp"
+#include "tests/known_seeds.hpp"
+#include "tests/shards/shard_mutants.hpp"
+#include "tests/tier.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstdio>
+#include <set>
+
+namespace quorate::testing::shard_mutants_test {
+
+namespace {
+
+/// Successive seeds take turns with the protocols.
+report run_seed(const shard_mutant& m, std::uint64_t seed, bool planted) {
+  options how;
+  how.trace = run_options_of_environment().steps ? stdout : nullptr;
+  if (planted) {
+    how.verify_every = 0;  // the check must see it, not the role's own invariants
+    m.plant(how);
+  }
+  return run(m.shape(seed), all_protocols()[seed % all_protocols().size()], how);
+}
+
+}  // namespace
+
+TEST_CASE("every sharding mutant is caught") {
+  const auto wanted = run_options_of_environment();
+  if (wanted.one_run())
+    return;
+  for (const auto& m : shard_mutants()) {
+    const std::string name{m.name};
+    SUBCASE(name.c_str()) {
+      const auto caught =
+          any_seed("shards: " + name, wanted.counted ? wanted.seeds : 300, [&](std::uint64_t seed) {
+            const auto result = run_seed(m, seed, true);
+            if (!result.ok)
+              std::printf("%-48s %4llu  %.150s\n", name.c_str(), static_cast<unsigned long long>(seed),
+                          result.failure.c_str());
+            return check_of(result.failure) == m.expected;
+          });
+      CHECK_MESSAGE(caught, "not caught by the check " << std::string{m.expected});
+      // The failure must come from the mutant.
+      if (const auto seed = known_seed("shards: " + name); caught && seed) {
+        const auto sound = run_seed(m, *seed, false);
+        CHECK_MESSAGE(sound.ok, sound.failure);
+      }
+    }
+  }
+}
+
+TEST_CASE("the mutants' scenarios pass without a mutant") {
+  const auto wanted = run_options_of_environment();
+  if (wanted.one_run() || !full_run())
+    return;
+  std::set<scenario (*)(std::uint64_t)> shapes;
+  for (const auto& m : shard_mutants()) {
+    if (!shapes.insert(m.shape).second)
+      continue;
+    exploration what;
+    what.first = wanted.first;
+    what.seeds = (wanted.seeds + 19) / 20;
+    what.stop_at_failure = !wanted.all;
+    const auto found =
+        explore(what, [&](std::uint64_t seed, std::size_t) { return run_seed(m, seed, false); });
+    for (const auto& f : found.failures)
+      FAIL_CHECK("the scenario of \"" << std::string{m.name} << "\", seed " << f.seed << ": " << f.failure);
+  }
+}
+
+}  // namespace quorate::testing::shard_mutants_test
