@@ -25,6 +25,8 @@ constexpr std::string_view word_of(command_kind kind) {
     return "node's ";
   case command_kind::access:
     return "users ";
+  case command_kind::shard_map:
+    return "map ";
   }
   return "unknown ";
 }

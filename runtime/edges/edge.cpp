@@ -60,8 +60,22 @@ errc edge::in_vain() const {
 
 void edge::flush(client_replies& replies, node_id self, out& o) {
   // send_now, as everywhere here: an edge saves nothing.
+  router_replies for_router;
+  planner_replies for_planner;
+  std::erase_if(replies.list, [&](const client_reply& one) {
+    const auto to = edge_of(one.id);
+    if (to == router_edge)
+      for_router.list.push_back(one);
+    else if (to == planner_edge)
+      for_planner.list.push_back(one);
+    return to == router_edge || to == planner_edge;
+  });
   if (!replies.list.empty())
     o.send_now(self, std::exchange(replies, {}));
+  if (!for_router.list.empty())
+    o.send_now(self, std::move(for_router));
+  if (!for_planner.list.empty())
+    o.send_now(self, std::move(for_planner));
 }
 
 std::pair<errc, payload> edge::judge(const client_request& r) {
@@ -114,12 +128,14 @@ void edge::on(node_id, const client_requests& msg, out& o) {
       w.what.body = r.body;
       w.what.idempotency = r.idempotency;
       w.what.who = r.who;
-      w.what.kind = r.about_users ? command_kind::access : command_kind::machine;
+      w.what.kind = r.about_keyspaces ? command_kind::shard_map
+                    : r.about_users   ? command_kind::access
+                                      : command_kind::machine;
       w.line = r.line;
       writes_.queue(std::move(w));
     } else {
-      reads.list.push_back(
-          reads_.add(r.id, {token{}, r.kind == request_kind::read, r.body, deadline, r.who, r.about_users}));
+      reads.list.push_back(reads_.add(r.id, {token{}, r.kind == request_kind::read, r.body, deadline, r.who,
+                                             r.about_users, r.about_keyspaces}));
     }
   }
   submit(o);

@@ -14,6 +14,7 @@
 #include "runtime/messages/command_classifier.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
 
 #include <map>
 #include <optional>
@@ -29,7 +30,8 @@ namespace quorate {
 /// Source: docs/architecture.md; docs/balancing.md.
 class edge {
 public:
-  using out = outbox<submission, withdraw, queries, drop_queries, client_replies, route, feedback>;
+  using out = outbox<submission, withdraw, queries, drop_queries, client_replies, router_replies,
+                     planner_replies, route, feedback>;
   using handles = messages<client_requests, ready, outcomes, withdrawn, query_results, routed, route_mode,
                            route_again, nodes_lost, admission, quarantined, not_a_member>;
   static constexpr role_kind kind = role_kind::edge;

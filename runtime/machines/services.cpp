@@ -151,6 +151,12 @@ std::vector<event_rows> services::events() const {
   return out;
 }
 
+void services::run_in_shard(std::uint32_t shards) {
+  for (const auto& [id, machine] : machines_)
+    if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
+      aware->run_in_shard(shards);
+}
+
 void services::go_on_from_earlier(machine_state& state) const {
   for (const auto& [id, machine] : machines_) {
     service_state part{id, state};

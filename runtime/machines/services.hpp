@@ -5,6 +5,7 @@
 #include "actors/machine_extensions.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/service.hpp"
+#include "actors/shard_aware.hpp"
 #include "actors/state_machine.hpp"
 
 #include <map>
@@ -16,7 +17,7 @@ namespace quorate {
 /// is for, see to_service. They share the log, its sessions and its snapshots, and nothing else: the rows of each are behind its
 /// number. The commands of a batch come to each in their order; what different services do in one batch is seen by none of them.
 /// A number that is not there is answered invalid_command.
-class services : public state_machine, public partial_access, public machine_extensions {
+class services : public state_machine, public partial_access, public machine_extensions, public shard_aware {
 public:
   using list = std::map<service_id, std::unique_ptr<state_machine>>;
 
@@ -42,6 +43,7 @@ public:
                            const store_view& state) const override;
   [[nodiscard]] event_redactor redactor_of(service_id service) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+  void run_in_shard(std::uint32_t shards) override;
 
   /// These three take only services that `events` or `clocks` have named.
   [[nodiscard]] std::optional<event_window> retained_events(service_id service,

@@ -11,6 +11,8 @@
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/store_keys.hpp"
+#include "runtime/shards/map_commands.hpp"
+#include "runtime/shards/map_keys.hpp"
 
 #include <algorithm>
 #include <array>
@@ -24,6 +26,12 @@ namespace {
 /// What a repeated command hears, of which the first answer was lost.
 constexpr std::string_view thrown_earlier =
     "the state machine has refused it by an exception, whose text was in the first answer";
+
+static_assert(store_keys::shard_map == map_keys::all && store_keys::epoch == map_keys::epoch);
+
+outcome keyspace_dropped(const command_id& id) {
+  return {id, errc::no_such_keyspace, payload{"the keyspace has been dropped; the command was not executed"}};
+}
 
 /// Enables the program features that all members have. Stops a node that lacks one, which may be an observer
 /// or a member that went back to an older program.
@@ -84,6 +92,10 @@ status executor::load() {
   if (auto* failed = std::get_if<failure>(&rules))
     return std::move(*failed);
   access_ = std::make_shared<access_rules>(std::get<access_rules>(std::move(rules)));
+  auto map = shard_map::load(store_);
+  if (auto* failed = std::get_if<failure>(&map))
+    return std::move(*failed);
+  shards_ = std::make_shared<const shard_map>(std::get<shard_map>(std::move(map)));
   if (auto failed = once_.load(store_))
     return failed;
   return sessions_.load(store_);
@@ -101,18 +113,38 @@ status executor::force(const wire::Epoch& record) {
   else
     machine_.go_on_from_earlier(state);
   state.keep(writes, store_keys::machine);
+  lose_all_shards(*shards_, record, writes);
   if (auto failed = store_.write(writes, point_.next))
     return failed;
   return load();
 }
 
-outcome executor::change_cluster(const command_view& c, log_index index, store_batch& writes) {
+std::optional<std::string> executor::refuse_admin(const command_view& c) const {
   // What nodes propose by themselves has nobody behind it, and clients cannot send such commands.
-  if (const std::array needs{access_need{access_verb::admin}}; c.who.name.starts_with(user_prefix))
-    if (auto why = access_->refuse(c.who, needs))
-      return {c.id, errc::forbidden, payload{std::move(*why)}};
+  const std::array needs{access_need{access_verb::admin}};
+  return c.who.name.starts_with(user_prefix) ? access_->refuse(c.who, needs) : std::nullopt;
+}
+
+outcome executor::change_map(const command_view& c, log_index index, store_batch& writes) {
+  if (record_.level() < shards_level)
+    return {c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
+  if (auto why = refuse_admin(c))
+    return {c.id, errc::forbidden, payload{std::move(*why)}};
+  auto result = execute_map_command(*shards_, c.body, record_, index, writes);
+  if (result.map)
+    shards_ = std::move(result.map);
+  return {c.id, result.code, payload{std::move(result.body)}};
+}
+
+outcome executor::change_cluster(const command_view& c, log_index index, store_batch& writes) {
+  if (auto why = refuse_admin(c))
+    return {c.id, errc::forbidden, payload{std::move(*why)}};
   auto result = execute_change(record_, c.body, index);
   if (result.record) {
+    if (auto wrong = check_holders_stay(*shards_, record_, *result.record))
+      return {c.id, wrong->code, payload{std::move(wrong->message)}};
+    if (auto map = forget_departed_nodes(*shards_, *result.record, index, writes))
+      shards_ = std::move(map);
     record_ = std::move(*result.record);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
@@ -209,6 +241,10 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     auto is_admin = false;
     results[i].id = c.id;
     if (c.kind == command_kind::open_session) {
+      if (record_.ended()) {
+        results[i] = keyspace_dropped(c.id);
+        continue;
+      }
       if (auto why = refuse(c)) {
         results[i].code = errc::forbidden;
         results[i].body = payload{std::move(*why)};
@@ -224,17 +260,30 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
       continue;
     }
     if (c.kind == command_kind::node) {
+      if (record_.ended()) {
+        results[i] = keyspace_dropped(c.id);
+        continue;
+      }
       fresh.push_back(c);
       places.push_back(i);
       continue;
     }
+    if (is_shard_ && c.kind != command_kind::machine) {
+      results[i] = {c.id, errc::invalid_command, payload{"a shard has no users and no shard map"}};
+      continue;
+    }
     // Not even the session's window moves for somebody else.
-    if (access_->judged() && sessions_.is_others(c.id.session, c.who)) {
+    if (checks_owners() && sessions_.is_others(c.id.session, c.who)) {
       results[i].code = errc::session_expired;
       continue;
     }
     switch (sessions_.check(c, index)) {
     case sessions::verdict::execute:
+      if (c.kind == command_kind::shard_map) {
+        results[i] = change_map(c, index, writes);
+        remember(results[i]);
+        break;
+      }
       if (c.kind == command_kind::access) {
         const auto once = strict() && !c.idempotency.empty();
         if (once && keys.contains(c.idempotency)) {
@@ -264,6 +313,11 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
           break;
         }
       }
+      if (record_.ended()) {
+        results[i] = keyspace_dropped(c.id);
+        remember(results[i]);
+        break;
+      }
       if (access_->judged() && !is_admin && strict())
         if (auto why = access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far))) {
           results[i].code = errc::forbidden;
@@ -275,7 +329,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
         keys.insert(c.idempotency);
       fresh.push_back(c);
       fresh.back().who.is_admin = is_admin;
-      if (!access_->judged())
+      if (!checks_owners())
         fresh.back().who = {};
       places.push_back(i);
       break;

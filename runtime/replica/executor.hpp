@@ -9,6 +9,7 @@
 #include "runtime/replica/idempotency.hpp"
 #include "runtime/replica/recent_rows.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 #include <memory>
 
@@ -26,7 +27,8 @@ struct applied_point {
 [[nodiscard]] std::optional<applied_point> decode_applied_point(std::string_view bytes);
 
 /// A state machine with its sessions on a store.
-/// Invariants: machine, sessions, users, epoch record and applied point change in one atomic write per batch, so the store stands
+/// Invariants: machine, sessions, users, shard map, epoch record and applied point change in one atomic write
+/// per batch, so the store stands
 /// at a batch boundary after any crash. Where users are judged, the machine never sees a command whose sender may not have it
 /// executed at its very place in the log, whatever was true where it came in.
 class executor {
@@ -36,6 +38,10 @@ public:
            wire::Epoch founding = {}, recent_rows recent = recent_rows{})
       : machine_(machine), store_(state), recent_(std::move(recent)), sessions_(clients),
         record_(std::move(founding)), access_(std::make_shared<access_rules>(record_.users())) {}
+
+  /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
+  /// machine and checks the owners of sessions all the same. \pre nothing has been loaded or applied
+  void run_as_shard() { is_shard_ = true; }
 
   /// Reads where the store stands; also after a snapshot has replaced it.
   [[nodiscard]] status load();
@@ -56,11 +62,18 @@ public:
   [[nodiscard]] const sessions& open_sessions() const { return sessions_; }
   /// Who may do what. Another object with every change.
   [[nodiscard]] shared_rules access() const { return access_; }
+  /// Never null. Another object after every change, and after `load` and `force`.
+  [[nodiscard]] shared_map shards() const { return shards_; }
+  /// Whether a session is only for the principal that opened it.
+  [[nodiscard]] bool checks_owners() const { return is_shard_ || access_->judged(); }
   /// Commands since the start at which the machine threw; see `state_machine`.
   [[nodiscard]] std::uint64_t thrown() const { return thrown_; }
 
 private:
   [[nodiscard]] outcome change_cluster(const command_view& c, log_index index, store_batch& writes);
+  [[nodiscard]] outcome change_map(const command_view& c, log_index index, store_batch& writes);
+  /// Why the sender may not change the members or the shard map.
+  [[nodiscard]] std::optional<std::string> refuse_admin(const command_view& c) const;
   [[nodiscard]] outcome change_access(const command_view& c, log_index index, std::size_t position,
                                       store_batch& writes);
   /// The same, but a repeat under an idempotency key gets the first result.
@@ -77,6 +90,8 @@ private:
   wire::Epoch record_;
   std::uint64_t record_version_ = 0;
   std::shared_ptr<const access_rules> access_;
+  shared_map shards_ = std::make_shared<const shard_map>();
+  bool is_shard_ = false;
   applied_point point_;
   std::uint64_t thrown_ = 0;
 };

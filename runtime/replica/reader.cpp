@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/reader.hpp"
 
+#include "actors/bytes.hpp"
 #include "actors/cached_view.hpp"
 #include "actors/limits.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 namespace quorate {
 
@@ -13,6 +15,23 @@ const payload no_memory{
     "the node has reached answer_bytes_max: too many read responses are waiting to be sent"};
 const payload too_late{"the read's deadline has passed"};
 const payload unreadable{"the users in this node's store cannot be read"};
+const payload read_after_drop{"the keyspace has been dropped"};
+
+bool has_end_mark(const store_view& state) {
+  wire::Epoch record;
+  return record.ParseFromString(state.get(store_keys::epoch).value_or("")) && record.ended();
+}
+
+/// The versions of the shard map and of the access rules, 8 bytes each, little-endian. They need no
+/// permission.
+query_result versions_in(const store_view& state, const access_rules& rules, token id) {
+  const auto version = shard_map::version_in(state);
+  if (!version)
+    return {id, errc::corrupt, payload{"the shard map in this node's store cannot be read"}};
+  std::string body;
+  put_little(body, *version, rules.version());
+  return {id, errc::ok, payload{std::move(body)}};
+}
 
 }  // namespace
 
@@ -24,11 +43,14 @@ void reader::on(node_id from, const read_job& msg, out& o) {
   const machine_view rows{msg.view};
   const cached_view view{rows, &cache_};
   const auto rules = rules_.of(*msg.view);
+  const auto ended = is_shard_ && has_end_mark(*msg.view);
   query_results results;
   for (const auto& q : msg.list) {
     // The edge has answered it, or is about to.
     if (q.deadline <= o.now())
       results.list.push_back({q.id, errc::no_quorum, too_late});
+    else if (ended)
+      results.list.push_back({q.id, errc::no_such_keyspace, read_after_drop});
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
     else
@@ -39,6 +61,8 @@ void reader::on(node_id from, const read_job& msg, out& o) {
 
 query_result reader::answer(const query& q, const store_view& view, const access_rules& rules,
                             const store_view& whole) const {
+  if (q.about_keyspaces)
+    return versions_in(whole, rules, q.id);
   if (q.about_users) {
     auto made = rules.answer(q.who, q.request.view(), whole);
     return {q.id, made.code, payload{std::move(made.body)}};

@@ -23,11 +23,11 @@ public:
   using handles = messages<read_job>;
   static constexpr role_kind kind = role_kind::reader;
 
-  /// `users`: see replica_setup.
+  /// `users`: see replica_setup. `shard`: the group is a shard, and refuses queries once it has ended.
   explicit reader(std::shared_ptr<const state_machine> machine,
                   std::shared_ptr<answer_budget> memory = std::make_shared<answer_budget>(),
-                  bool users = false)
-      : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users) {}
+                  bool users = false, bool shard = false)
+      : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard) {}
 
   /// A job without a view says that the state was replaced by a different one.
   void on(node_id from, const read_job& msg, out& o);
@@ -39,6 +39,7 @@ private:
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;
+  bool is_shard_;
   std::any cache_;  ///< the state machine's, see cached_view
 };
 

@@ -2,6 +2,7 @@
 #include "runtime/setup/node_of_spec.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/program_features.hpp"
 #include "actors/rows.hpp"
 #include "balancers/registry.hpp"
 #include "protocols/registry.hpp"
@@ -11,6 +12,41 @@
 #include <utility>
 
 namespace quorate {
+
+namespace {
+
+/// `cluster_machine` makes group 0's state machine.
+shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
+                              const machine_factory& cluster_machine) {
+  shard_settings settings;
+  // "services +64 NAME" is another name for "services", see founded_machine.
+  const auto plain = [](std::string_view name) { return std::string{name.substr(0, name.find(" +"))}; };
+  for (const auto& row : machines())
+    settings.machines.try_emplace(plain(row.name), row.make);
+  settings.machines.insert_or_assign(plain(spec.machine), cluster_machine);
+  // Its shards would enable the features of group 0's machine, which they lack.
+  if (plain(spec.machine) != actor_keyspace_machine && program_features::of(*cluster_machine()) != nullptr)
+    settings.machines.erase(std::string{actor_keyspace_machine});
+  settings.zone = self.zone;
+  settings.holds_shards = self.shards.value_or(!self.standby);
+  settings.move_bytes = spec.limits.move_bytes;
+  settings.rules_valid_for = spec.timeouts.rules;
+  for (const auto& wanted : spec.keyspaces)
+    settings.keyspaces.push_back(keyspace_of_spec(wanted));
+  return settings;
+}
+
+}  // namespace
+
+shards::Keyspace keyspace_of_spec(const keyspace_spec& wanted) {
+  shards::Keyspace keyspace;
+  keyspace.set_name(wanted.name);
+  keyspace.set_shards(wanted.shards);
+  keyspace.set_replicas(wanted.replicas);
+  keyspace.set_machine(wanted.machine);
+  keyspace.set_protocol(wanted.protocol);
+  return keyspace;
+}
 
 node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id disk, boot_id boot,
                         machine_factory own_machine, const protocol* own_protocol) {
@@ -58,6 +94,7 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.clients.requests_max = spec.limits.requests_in_flight;
   n.log.entries_max = spec.limits.log_entries;
   n.log.bytes_max = spec.limits.log_bytes;
+  n.shards = shards_of_spec(spec, self, n.make_machine);
   return n;
 }
 

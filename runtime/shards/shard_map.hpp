@@ -5,10 +5,13 @@
 #include "actors/errors.hpp"
 #include "actors/ids.hpp"
 #include "actors/store.hpp"
+#include "runtime/shards/shard_limits.hpp"
 #include "runtime/shards/shards.pb.h"
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -19,14 +22,6 @@ namespace quorate {
 /// The feature level from which a cluster can have keyspaces.
 inline constexpr std::uint32_t shards_level = 5;
 
-namespace limits {
-
-inline constexpr std::size_t keyspaces_max = 64;
-inline constexpr std::uint32_t shards_max = 1'024;        ///< of one keyspace
-inline constexpr std::size_t replicas_of_node_max = 256;  ///< of all keyspaces
-
-}  // namespace limits
-
 /// Rows are immutable, and versions of the map share the rows that did not change.
 using shard_row = std::shared_ptr<const shards::Shard>;
 
@@ -35,16 +30,21 @@ struct keyspace_entry {
   std::vector<shard_row> shards;  ///< by shard number
 };
 
-/// A part of group 0's state, changed only by shards::Command.
+/// A part of group 0's state, changed only through `map_editor` (see map_commands.hpp).
 /// Invariants: the target of a row is among its holders; a plan only adds holders, and only a report for the current
 /// plan removes them; group IDs are never reused.
 class shard_map {
 public:
   /// Reads the map from group 0's store. It is empty if no keyspace was ever created.
   [[nodiscard]] static std::variant<shard_map, failure> load(const store_view& view);
+  /// The version of the map in the store, without reading the rest. Nothing if its row is damaged.
+  [[nodiscard]] static std::optional<std::uint64_t> version_in(const store_view& view);
+  /// A map with only these keyspaces, for a client that received them from a node.
+  [[nodiscard]] static shard_map of(std::uint64_t version, std::vector<keyspace_entry> keyspaces,
+                                    std::uint64_t history = 0);
 
   /// One more than the index of the batch that last changed the map; 0 if none has.
-  [[nodiscard]] std::uint64_t version() const { return version_; }
+  [[nodiscard]] std::uint64_t version() const { return head_.version(); }
   [[nodiscard]] const std::map<std::string, keyspace_entry, std::less<>>& keyspaces() const {
     return keyspaces_;
   }
@@ -58,11 +58,38 @@ public:
   /// Identifies the history of group 0 that this map belongs to. It changes with a forced recovery or a restore of group 0,
   /// after which versions and group IDs of the earlier history cannot be compared with this map's.
   [[nodiscard]] std::uint64_t history() const { return history_; }
+  /// Whether a keyspace has or ever had this name.
+  [[nodiscard]] bool was_used(std::string_view keyspace) const { return past_->names.contains(keyspace); }
+  /// Whether the node's replicas are being moved away so that it can be removed.
+  [[nodiscard]] bool is_draining(node_id node) const;
+  /// Whether the node is draining and may be removed although it holds replicas.
+  [[nodiscard]] bool is_abandoned(node_id node) const;
+  /// Whether a majority of group 0's members did not hear the node at the last update.
+  [[nodiscard]] bool is_unheard(node_id node) const;
+  /// Whether the node's disk was full at the last update.
+  [[nodiscard]] bool is_full(node_id node) const;
+  /// The rows that list the node as a holder, by group ID.
+  [[nodiscard]] std::vector<shard_row> held_by(node_id node) const;
+  /// All rows, by group ID.
+  [[nodiscard]] const std::vector<shard_row>& rows() const { return rows_; }
+  [[nodiscard]] const shards::Head& head() const { return head_; }
 
 private:
-  std::uint64_t version_ = 0;
+  friend class map_editor;
+
+  /// These only grow and seldom change, so versions of the map share them.
+  struct past {
+    std::set<std::string, std::less<>> names;
+    std::set<group_id> replaced;
+  };
+
+  void index_rows();
+
+  shards::Head head_;
   std::uint64_t history_ = 0;
   std::map<std::string, keyspace_entry, std::less<>> keyspaces_;
+  std::vector<shard_row> rows_;
+  std::shared_ptr<const past> past_ = std::make_shared<const past>();
 };
 
 using shared_map = std::shared_ptr<const shard_map>;
@@ -73,5 +100,9 @@ using shared_map = std::shared_ptr<const shard_map>;
 [[nodiscard]] inline bool is_stable(const shards::Shard& row) {
   return row.stable_plan() == row.plan();
 }
+
+/// Group 0's members and observers by ID. The values point into `record`.
+using cluster_nodes = std::map<node_id, const wire::Member*>;
+[[nodiscard]] cluster_nodes nodes_in(const wire::Epoch& record);
 
 }  // namespace quorate

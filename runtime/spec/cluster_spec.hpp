@@ -5,10 +5,12 @@
 #include "actors/errors.hpp"
 #include "actors/ids.hpp"
 #include "actors/origin.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +39,19 @@ struct node_spec {
   bool founded_without = false;  ///< of this spec, but no member of the cluster that was founded
   bool votes = true;             ///< false: it follows the log, and is no member
   bool standby = false;          ///< has no vote until it takes the place of a member that stays away
+  std::string zone = {};         ///< its failure domain; empty: its name
+  /// Whether it holds replicas of shards, or only routes requests to them. By default all but standbys do.
+  std::optional<bool> shards = std::nullopt;
+};
+
+/// A keyspace that the cluster creates once it has enough nodes, unless its name was ever used.
+struct keyspace_spec {
+  std::string name;
+  std::uint32_t shards = keyspace_defaults::shards;
+  std::uint32_t replicas = keyspace_defaults::replicas;
+  std::string machine = std::string{keyspace_defaults::machine};
+  std::string protocol = {};  ///< empty: the cluster's
+  friend bool operator==(const keyspace_spec&, const keyspace_spec&) = default;
 };
 
 /// What it is there for, as long as it has no vote.
@@ -51,6 +66,8 @@ struct spec_timeouts {
   duration heartbeat = std::chrono::milliseconds{100};  ///< nodes tell one another that they live
   duration suspect = std::chrono::seconds{1};           ///< silence after which a node counts as unreachable
   duration replace_after{0};  ///< absence after which a standby takes a member's place; 0: never
+  duration rules =
+      std::chrono::seconds{10};  ///< how old the access rules may be that admit a keyspace request
 };
 
 struct spec_limits {
@@ -63,6 +80,7 @@ struct spec_limits {
   std::uint64_t log_bytes = 256ULL * 1024 * 1024;
   std::uint64_t disk_reserve = 0;  ///< bytes of each disk that writes leave free; 0: see disk_gauge.hpp
   std::uint64_t streams = 2048;    ///< HTTP event streams per node; they also count as connections
+  std::uint64_t move_bytes = 64ULL * 1024 * 1024;  ///< of shard replicas, copied into one node per second
 };
 
 /// Files in PEM; in their names "{node}" stands for the node's. Either none is named, or all are.
@@ -114,6 +132,7 @@ struct cluster_spec {
   spec_audit audit;
   spec_observe observe;
   std::vector<std::string> warnings = {};  ///< about values that were adjusted when the file was read
+  std::vector<keyspace_spec> keyspaces = {};
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

@@ -32,11 +32,20 @@ constexpr std::array known_keys = {
     known_key{"cluster.nodes[].http", value_kind::text},
     known_key{"cluster.nodes[].votes", value_kind::flag},
     known_key{"cluster.nodes[].standby", value_kind::flag},
+    known_key{"cluster.nodes[].zone", value_kind::text},
+    known_key{"cluster.nodes[].shards", value_kind::flag},
+    known_key{"cluster.keyspaces", value_kind::list},
+    known_key{"cluster.keyspaces[].name", value_kind::text},
+    known_key{"cluster.keyspaces[].shards", value_kind::number},
+    known_key{"cluster.keyspaces[].replicas", value_kind::number},
+    known_key{"cluster.keyspaces[].machine", value_kind::text},
+    known_key{"cluster.keyspaces[].protocol", value_kind::text},
     known_key{"cluster.replace_after", value_kind::duration},
     known_key{"cluster.timeouts", value_kind::dictionary},
     known_key{"cluster.timeouts.request", value_kind::duration},
     known_key{"cluster.timeouts.heartbeat", value_kind::duration},
     known_key{"cluster.timeouts.suspect", value_kind::duration},
+    known_key{"cluster.timeouts.rules", value_kind::duration},
     known_key{"cluster.tls", value_kind::dictionary},
     known_key{"cluster.tls.ca", value_kind::text},
     known_key{"cluster.tls.certificate", value_kind::text},
@@ -64,6 +73,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.limits.log-bytes", value_kind::size},
     known_key{"cluster.limits.disk-reserve", value_kind::size},
     known_key{"cluster.limits.streams", value_kind::number},
+    known_key{"cluster.limits.move-bytes", value_kind::size},
 };
 
 }  // namespace

@@ -35,6 +35,8 @@ static_assert(log_bytes_min >= limits::long_batch_bytes);
 constexpr std::uint64_t log_bytes_max = 1024ULL * 1024 * 1024 * 1024;
 constexpr std::uint64_t disk_reserve_min = 1024 * 1024;
 constexpr std::uint64_t disk_reserve_max = log_bytes_max;
+constexpr std::uint64_t move_bytes_min = 1024 * 1024;
+constexpr std::uint64_t move_bytes_max = log_bytes_max;
 
 bool is_name(std::string_view name) {
   return !name.empty() && name.size() <= name_bytes_max && std::all_of(name.begin(), name.end(), [](char c) {
@@ -57,7 +59,7 @@ spec_result spec_reader::run() {
     flatten(value, name);
   for (const auto step : {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::read_nodes,
                           &spec_reader::read_options, &spec_reader::read_timeouts, &spec_reader::read_limits,
-                          &spec_reader::read_tls, &spec_reader::read_access})
+                          &spec_reader::read_tls, &spec_reader::read_access, &spec_reader::read_keyspaces})
     if (auto problem = (this->*step)())
       return std::move(*problem);
   return std::move(spec_);
@@ -142,16 +144,11 @@ status spec_reader::unknown_key(const std::string& path) const {
 status spec_reader::read_names() {
   const auto known = [this](const std::string& key, const std::vector<std::string>& names, std::string& out) {
     const auto path = "cluster." + key;
-    const auto* value = value_at(path);
-    if (value != nullptr) {
-      out = spelling::resolve(caf::get<std::string>(*value), names);
+    if (value_at(path) != nullptr)
       spec_.named.insert(key);
-    } else if (out.empty()) {
+    else if (out.empty())
       return status{fail(path, "missing")};
-    }
-    if (!contains(names, out))
-      return status{fail(path, quoted(out) + " is not known; known: " + listed(names))};
-    return status{};
+    return read_choice(path, names, out);
   };
   if (auto problem = read_name("cluster.name", spec_.name))
     return problem;
@@ -162,6 +159,15 @@ status spec_reader::read_names() {
   if (auto problem = known("sync", known_.syncs, spec_.sync))
     return problem;
   return known("machine", known_.machines, spec_.machine);
+}
+
+status spec_reader::read_choice(const std::string& path, const std::vector<std::string>& names,
+                                std::string& out) const {
+  if (const auto* value = value_at(path))
+    out = spelling::resolve(caf::get<std::string>(*value), names);
+  if (!contains(names, out))
+    return fail(path, quoted(out) + " is not known; known: " + listed(names));
+  return {};
 }
 
 status spec_reader::read_name(const std::string& path, std::string& out) const {
@@ -247,6 +253,8 @@ status spec_reader::read_node(std::size_t at) {
   if (node.standby && value_at(path + ".votes") != nullptr && node.votes)
     return fail(path + ".standby", "a standby cannot vote until it replaces a member");
   node.votes = node.votes && !node.standby;
+  if (auto problem = read_placement(path, node))
+    return problem;
   spec_.nodes.push_back(std::move(node));
   return {};
 }
@@ -363,6 +371,8 @@ status spec_reader::read_timeouts() {
     return problem;
   if (auto problem = read_duration("cluster.timeouts.suspect", 10ms, 5min, out.suspect))
     return problem;
+  if (auto problem = read_duration("cluster.timeouts.rules", 1s, 24h, out.rules))
+    return problem;
   if (out.suspect < 2 * out.heartbeat)
     return fail("cluster.timeouts.suspect",
                 duration_text(out.suspect) + " is less than two heartbeats (cluster.timeouts.heartbeat is " +
@@ -396,6 +406,8 @@ status spec_reader::read_limits() {
           read_number("cluster.limits.log-entries", log_entries_min, log_entries_max, out.log_entries))
     return problem;
   if (auto problem = read_raised("cluster.limits.log-bytes", log_bytes_min, log_bytes_max, out.log_bytes))
+    return problem;
+  if (auto problem = read_number("cluster.limits.move-bytes", move_bytes_min, move_bytes_max, out.move_bytes))
     return problem;
   return read_number("cluster.limits.disk-reserve", disk_reserve_min, disk_reserve_max, out.disk_reserve);
 }

@@ -25,6 +25,9 @@ private:
   [[nodiscard]] status unknown_key(const std::string& path) const;
   [[nodiscard]] status read_names();
   [[nodiscard]] status read_name(const std::string& path, std::string& out) const;
+  /// One of `names`; `out` holds the default.
+  [[nodiscard]] status read_choice(const std::string& path, const std::vector<std::string>& names,
+                                   std::string& out) const;
   [[nodiscard]] status read_nodes();
   [[nodiscard]] status read_node(std::size_t at);
   /// An IP address or a name, in its one spelling.
@@ -32,6 +35,9 @@ private:
   [[nodiscard]] status read_endpoint(const std::string& path, std::string& to_host,
                                      std::uint16_t& to_port) const;
   [[nodiscard]] status check_addresses() const;
+  [[nodiscard]] status read_placement(const std::string& path, node_spec& node) const;
+  [[nodiscard]] status read_keyspaces();
+  [[nodiscard]] status read_keyspace(const std::string& path);
   [[nodiscard]] status read_options();
   [[nodiscard]] status read_options_of(const std::string& what, const std::string& used,
                                        const std::vector<std::string>& names,

@@ -359,4 +359,25 @@ TEST_CASE("no more commands are under way than the session's window holds") {
   CHECK(d.submitted().size() == 1);
 }
 
+TEST_CASE("an edge passes on requests about keyspaces, and responds to the role that sent each") {
+  desk_in_session d;
+  auto change = write_of(request_token(planner_edge, 1).value);
+  change.list[0].about_keyspaces = true;
+  d.on(n1, change);
+  CHECK(d.submitted().at(0).kind == command_kind::shard_map);
+  d.on(n1, write_of(2));
+  auto barrier = read_of(request_token(router_edge, 3).value);
+  barrier.list[0].about_keyspaces = true;
+  d.on(n1, barrier);
+  const auto asked = d.sent<queries>().at(0).list.at(0);
+  CHECK(asked.about_keyspaces);
+
+  d.on(n1, outcomes{{{in_8(0), errc::ok, {}}, {in_8(1), errc::ok, {}}}});
+  CHECK(d.sent<planner_replies>().at(0).list.at(0).id == change.list[0].id);
+  CHECK(d.sent<client_replies>().at(0).list.size() == 1);
+  d.on(n1, query_results{{{asked.id, errc::ok, {}}}});
+  CHECK(d.sent<router_replies>().at(0).list.at(0).id == barrier.list[0].id);
+  CHECK(d.sent<client_replies>().empty());
+}
+
 }  // namespace quorate::testing::edge_test

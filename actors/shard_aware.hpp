@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An optional hook of a state machine that behaves differently in a keyspace.
+#pragma once
+
+#include <cstdint>
+
+namespace quorate {
+
+/// A second base class for a `state_machine`. Most machines run in a shard unchanged and do not need it.
+class shard_aware {
+public:
+  virtual ~shard_aware() = default;
+
+  /// Called once, before any other function, on an instance that runs one of a keyspace's `shards` shards.
+  /// The machine may divide its default limits by that number, and reject features that need a single order
+  /// with errc::cross_shard.
+  virtual void run_in_shard(std::uint32_t shards) = 0;
+};
+
+}  // namespace quorate

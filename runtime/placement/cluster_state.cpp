@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/placement/cluster_state.hpp"
+
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/members/member_features.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// A plan of this many moves fits into one command. The next plan has the rest.
+constexpr int plan_moves_max = 4'096;
+
+void judge_health(node_state& node, const shard_view& view, node_id self, bool at_member) {
+  node.unheard = view.map->is_unheard(node.id);
+  node.full = view.map->is_full(node.id);
+  if (!at_member)
+    return;
+  const auto found = view.health.find(node.id);
+  const auto health = found == view.health.end() ? node_health{} : found->second;
+  // Members that cannot reach a node leave the recorded health alone, so that they do not undo each other's
+  // updates.
+  if (health.unheard) {
+    node.unheard = true;
+  } else if (health.reachable || node.id == self) {
+    node.unheard = false;
+    node.full = health.disk >= disk_level::full;
+  } else {
+    node.unreachable = true;
+  }
+}
+
+/// `replacing`: nodes that are unheard for `replace_after` lose their replicas.
+node_standing standing_of(const node_state& node, const shard_map& map, const planner_setup& setup,
+                          duration unheard_for, bool replacing) {
+  if (map.is_draining(node.id) || (node.is_described() && !node.described->holds_shards()))
+    return node_standing::leaving;
+  if (node.unheard && replacing && unheard_for >= setup.replace_after)
+    return node_standing::leaving;
+  if (node.unheard && unheard_for >= setup.shards.give_up_after)
+    return node_standing::overdue;
+  if (node.unheard || node.unreachable || node.joining || !node.is_described())
+    return node_standing::absent;
+  return node.full ? node_standing::full : node_standing::open;
+}
+
+/// Group 0's level if the programs of all target nodes have it, or else the row's.
+std::uint32_t level_for(const shards::Shard& row, std::span<const node_id> target, const wire::Epoch& record,
+                        std::span<const node_state> nodes) {
+  const auto lacks_it = [&](node_id id) {
+    const auto node = std::ranges::lower_bound(nodes, id, {}, &node_state::id);
+    return node != nodes.end() && node->id == id && node->described->level() < record.level();
+  };
+  return row.level() >= record.level() || std::ranges::any_of(target, lacks_it) ? row.level()
+                                                                                : record.level();
+}
+
+}  // namespace
+
+bool node_state::can_run(const shards::Keyspace& keyspace) const {
+  const auto& machines = described->machines();
+  const auto& protocols = described->protocols();
+  return std::ranges::find(machines, keyspace.machine()) != machines.end() &&
+         (protocols.empty() || keyspace.protocol() == cluster_protocol ||
+          std::ranges::find(protocols, keyspace.protocol()) != protocols.end());
+}
+
+std::vector<node_state> node_states(const shard_view& view, const planner_setup& setup,
+                                    const unheard_durations& unheard_for) {
+  std::set<node_id> joining;
+  for (const auto& one : view.record->observers())
+    if (one.purpose() == wire::Observer::JOINING)
+      joining.emplace(one.node().id());
+  const auto at_member = is_member(*view.record, setup.self);
+  std::vector<node_state> nodes;
+  for (const auto& [id, described] : nodes_in(*view.record)) {
+    nodes.push_back({id, described, view.record->protocol(), joining.contains(id)});
+    judge_health(nodes.back(), view, setup.self, at_member);
+  }
+  // When this many are unheard, the network is a likelier cause than their disks, and copying would overload
+  // the rest.
+  const auto unheard = static_cast<std::size_t>(std::ranges::count_if(nodes, &node_state::unheard));
+  const auto replacing = setup.replace_after > duration{0} && 3 * unheard < nodes.size();
+  for (auto& node : nodes) {
+    const auto since = unheard_for.find(node.id);
+    node.standing = standing_of(node, *view.map, setup,
+                                since == unheard_for.end() ? duration{0} : since->second, replacing);
+  }
+  return nodes;
+}
+
+std::vector<placement_node> placement_nodes(std::span<const node_state> nodes) {
+  std::vector<placement_node> out;
+  out.reserve(nodes.size());
+  for (const auto& node : nodes)
+    out.push_back(
+        {node.id, node.is_described() ? node.described->zone() : node.described->name(), node.standing});
+  return out;
+}
+
+placement_keyspace placement_of(const shards::Keyspace& keyspace, std::span<const node_state> nodes) {
+  placement_keyspace out{keyspace.name(), keyspace.replicas()};
+  for (const auto& node : nodes)
+    if (node.is_described() && !node.can_run(keyspace))
+      out.unable.insert(node.id);
+  return out;
+}
+
+std::vector<placement_keyspace> placement_of(const shard_map& map, std::span<const node_state> nodes) {
+  std::vector<placement_keyspace> out;
+  out.reserve(map.keyspaces().size());
+  for (const auto& [name, keyspace] : map.keyspaces()) {
+    auto& list = out.emplace_back(placement_of(keyspace.settings, nodes)).shards;
+    for (const auto& row : keyspace.shards) {
+      auto& shard = list.emplace_back();
+      for (const auto& node : row->target())
+        shard.target.emplace_back(node.id());
+      for (const auto id : row->stable_members())
+        shard.members.emplace_back(id);
+      shard.fixed = row->lost() || row->dropping();
+    }
+  }
+  return out;
+}
+
+std::vector<std::string> features_for(const shards::Keyspace& keyspace, const wire::Epoch& record) {
+  if (keyspace.machine() != actor_keyspace_machine)
+    return {};
+  return feature_entries(common_features(record));
+}
+
+std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span<const node_state> nodes) {
+  const auto& map = *view.map;
+  shards::Command::Plan plan;
+  plan.set_expect(map.version());
+  auto& health = *plan.mutable_health();
+  for (const auto& node : nodes) {
+    if (node.unheard)
+      health.add_unheard(node.id.value);
+    if (node.full)
+      health.add_full(node.id.value);
+  }
+
+  auto placed = placement_of(map, nodes);
+  place_replicas(placement_nodes(nodes), placed);
+  for (const auto& keyspace : placed) {
+    const auto& rows = map.find(keyspace.name)->shards;
+    for (std::size_t i = 0; i < rows.size() && plan.moves_size() < plan_moves_max; ++i) {
+      const auto& row = *rows[i];
+      const auto& target = keyspace.shards[i].target;
+      if (keyspace.shards[i].fixed || target.empty())
+        continue;
+      const auto level = level_for(row, target, *view.record, nodes);
+      if (level == row.level() &&
+          std::ranges::equal(target, row.target(), {}, &node_id::value, &wire::Member::id))
+        continue;
+      auto& move = *plan.add_moves();
+      move.set_group(row.group());
+      move.set_level(level);
+      for (const auto node : target)
+        move.add_target(node.value);
+    }
+  }
+  for (const auto& [name, keyspace] : map.keyspaces()) {
+    const auto wanted = features_for(keyspace.settings, *view.record);
+    if (keyspace.settings.dropping() || std::ranges::equal(wanted, keyspace.settings.features()))
+      continue;
+    auto& features = *plan.add_features();
+    features.set_keyspace(name);
+    features.mutable_entries()->Add(wanted.begin(), wanted.end());
+  }
+  const auto& recorded = map.head().health();
+  if (plan.moves().empty() && plan.features().empty() && !map.head().surveying() &&
+      std::ranges::equal(health.unheard(), recorded.unheard()) &&
+      std::ranges::equal(health.full(), recorded.full()))
+    return std::nullopt;
+  return plan;
+}
+
+}  // namespace quorate

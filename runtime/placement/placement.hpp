@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides which nodes hold each shard.
+#pragma once
+
+#include "actors/ids.hpp"
+
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+enum class node_standing : std::uint8_t {
+  open,     ///< takes replicas
+  full,     ///< gets nothing new, but its replicas may move for balance
+  absent,   ///< gets nothing new, and keeps what it has
+  overdue,  ///< like `absent`, but moves to it are given up
+  leaving,  ///< its replicas move to other nodes, if there are any
+};
+
+struct placement_node {
+  node_id id;
+  std::string zone;
+  node_standing standing = node_standing::open;
+};
+
+struct placement_shard {
+  std::vector<node_id> target;        ///< empty for a new shard; writes prefer the first
+  std::vector<node_id> members = {};  ///< the nodes that have its data, so that choosing them copies nothing
+  bool fixed = false;                 ///< its replicas count, but must not change
+  friend bool operator==(const placement_shard&, const placement_shard&) = default;
+};
+
+struct placement_keyspace {
+  std::string name;
+  std::size_t replicas = 3;
+  std::vector<placement_shard> shards = {};
+  std::set<node_id> unable = {};  ///< nodes that cannot run it, and count as leaving here
+  friend bool operator==(const placement_keyspace&, const placement_keyspace&) = default;
+};
+
+/// Changes the shards' targets. It keeps what may stay and copies as little as it can. In order of priority:
+/// 1. Each shard has `replicas` nodes, and as few of them as possible in one zone.
+/// 2. Open nodes of one zone differ by at most one replica of each keyspace. So do all open nodes, as far as
+/// 1 allows.
+/// 3. The same holds for their replicas of all keyspaces together.
+/// 4. First places in the targets are spread evenly.
+///
+/// No node gets more than limits::replicas_of_node_max replicas. If there are too few nodes, a target keeps
+/// its leaving members or stays short. A node that is not in `nodes` counts as leaving. The result depends
+/// only on the arguments.
+/// Source: ties are broken as in D. Thaler, C. Ravishankar, "A Name-Based Mapping Scheme for Rendezvous"
+/// (1996).
+void place_replicas(std::span<const placement_node> nodes, std::vector<placement_keyspace>& keyspaces);
+
+}  // namespace quorate

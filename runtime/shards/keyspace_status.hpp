@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A keyspace's placement as operators see it (GET /keyspaces/K).
+#pragma once
+
+#include "runtime/shards/shard_map.hpp"
+
+namespace quorate {
+
+struct shard_placement {
+  std::uint32_t shard = 0;
+  group_id group;
+  std::vector<std::string> members;  ///< of the last finished plan, by name; writes prefer the first
+  std::vector<std::string> target;   ///< the same nodes, unless the shard is moving
+  bool stable = false;               ///< it has all its replicas, and none has to move
+  bool available = false;            ///< a majority of `members` is in the cluster and heard
+  std::string why;                   ///< what it waits for; empty if it is stable and available
+};
+
+struct keyspace_status {
+  std::string name;
+  std::string machine;
+  std::string protocol;
+  std::uint32_t replicas = 0;
+  bool stable = false;  ///< all its shards are
+  bool dropping = false;
+  std::vector<shard_placement> shards;
+};
+
+/// Describes a keyspace of `map`. It uses only replicated state, so every node gives the same result.
+/// `record` is group 0's.
+[[nodiscard]] keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map,
+                                        const wire::Epoch& record);
+
+}  // namespace quorate

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/shards/map_editor.hpp"
+
+#include "actors/hash.hpp"
+#include "actors/limits.hpp"
+#include "runtime/shards/map_keys.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// The original history counts its groups from 1. Each later one starts at a random ID that leaves this many
+/// free below and above it, because the groups that the lost history created are unknown.
+constexpr std::uint32_t group_margin = 1U << 28;
+
+std::uint32_t first_group_of(std::uint64_t history) {
+  constexpr std::uint32_t starts = UINT32_MAX - 2 * group_margin;
+  return history == 0 ? 1 : group_margin + static_cast<std::uint32_t>(hash_bytes(history, "groups") % starts);
+}
+
+/// A member lists its features behind its protocols, and a list that is not empty must have the epoch's
+/// protocol.
+void advertise_features(google::protobuf::RepeatedPtrField<wire::Member>& members,
+                        const shards::Keyspace& keyspace) {
+  for (auto& member : members) {
+    member.clear_protocols();
+    if (keyspace.features().empty())
+      continue;
+    member.add_protocols(keyspace.protocol());
+    member.mutable_protocols()->MergeFrom(keyspace.features());
+  }
+}
+
+}  // namespace
+
+std::variant<std::vector<wire::Member>, failure> map_editor::resolve(std::span<const std::uint32_t> ids,
+                                                                     const shards::Shard& row) const {
+  if (ids.empty() || ids.size() > limits::members_max ||
+      std::set(ids.begin(), ids.end()).size() != ids.size())
+    return failure{errc::invalid_command,
+                   "a shard needs 1 to " + std::to_string(limits::members_max) + " different nodes"};
+  std::vector<wire::Member> members;
+  for (const auto id : ids) {
+    if (const auto holder = std::ranges::find(row.holders(), id, &wire::Member::id);
+        holder != row.holders().end()) {
+      members.push_back(*holder);
+      continue;
+    }
+    const auto node = nodes_.find(node_id{id});
+    if (node == nodes_.end() || map_.is_draining(node->first))
+      return failure{errc::epoch_changed,
+                     "node #" + std::to_string(id) + " has left the cluster or is leaving"};
+    auto& member = members.emplace_back();
+    member.set_id(id);
+    member.set_name(node->second->name());
+    member.set_disk(node->second->disk());
+  }
+  return members;
+}
+
+std::uint32_t map_editor::next_group() {
+  auto& head = edit_head();
+  const auto continues = !head.groups().empty() && head.history() == map_.history();
+  auto group = continues ? head.groups().rbegin()->to() : first_group_of(map_.history());
+  const auto is_given = [&](const shards::Head::Groups& range) {
+    return range.from() <= group && group < range.to();
+  };
+  while (std::ranges::any_of(head.groups(), is_given))
+    ++group;
+  if (!continues || group != head.groups().rbegin()->to())
+    head.add_groups()->set_from(group);
+  head.mutable_groups()->rbegin()->set_to(group + 1);
+  head.set_history(map_.history());
+  return group;
+}
+
+shards::Shard map_editor::new_row(const shards::Keyspace& keyspace, std::uint32_t shard,
+                                  std::span<const wire::Member> members) {
+  shards::Shard row;
+  row.set_keyspace(keyspace.name());
+  row.set_shard(shard);
+  row.set_shards(keyspace.shards());
+  row.set_machine(keyspace.machine());
+  row.set_group(next_group());
+  row.set_plan(version_);
+  row.set_stable_plan(version_);
+  row.set_protocol(keyspace.protocol());
+  *row.mutable_options() = keyspace.options();
+  row.set_level(record_.level());
+  for (const auto& member : members) {
+    *row.add_target() = member;
+    row.add_stable_members(member.id());
+  }
+  *row.mutable_holders() = row.target();
+
+  auto& first = *row.mutable_first();
+  *first.mutable_members() = row.target();
+  std::sort(first.mutable_members()->begin(), first.mutable_members()->end(),
+            [](const wire::Member& a, const wire::Member& b) { return a.id() < b.id(); });
+  advertise_features(*first.mutable_members(), keyspace);
+  first.set_protocol(row.protocol());
+  *first.mutable_options() = row.options();
+  first.set_next_node(record_.next_node());
+  first.set_level(row.level());
+  first.set_lag_max(record_.lag_max());
+  first.set_plan(version_);
+  return row;
+}
+
+shard_map::past& map_editor::edit_past() {
+  if (!own_past_)
+    map_.past_ = own_past_ = std::make_shared<shard_map::past>(*map_.past_);
+  return *own_past_;
+}
+
+shards::Head& map_editor::edit_head() {
+  head_changed_ = true;
+  return map_.head_;
+}
+
+void map_editor::put(const shards::Keyspace& settings) {
+  writes_.put(map_keys::of(map_keys::keyspace, settings.name()), settings.SerializeAsString());
+  if (!map_.was_used(settings.name())) {
+    edit_past().names.insert(settings.name());
+    writes_.put(map_keys::of(map_keys::name, settings.name()), {});
+  }
+  auto& entry = map_.keyspaces_[settings.name()];
+  entry.settings = settings;
+  entry.shards.resize(settings.shards());
+}
+
+void map_editor::put(shards::Shard row) {
+  auto& keyspace = map_.keyspaces_.at(row.keyspace());
+  row.set_version(version_);
+  advertise_features(*row.mutable_target(), keyspace.settings);
+  for (auto& holder : *row.mutable_holders())
+    holder.clear_protocols();
+  const auto stored = std::make_shared<const shards::Shard>(std::move(row));
+  auto& slot = keyspace.shards.at(stored->shard());
+  if (slot && slot->group() != stored->group()) {
+    const group_id replaced{slot->group()};
+    edit_past().replaced.insert(replaced);
+    writes_.put(map_keys::of(map_keys::replaced, replaced), {});
+    writes_.erase(map_keys::of(map_keys::row, replaced));
+    std::erase(map_.rows_, slot);
+  }
+  slot = stored;
+  const auto place = std::ranges::lower_bound(map_.rows_, stored->group(), {}, &shards::Shard::group);
+  if (place != map_.rows_.end() && (*place)->group() == stored->group())
+    *place = stored;
+  else
+    map_.rows_.insert(place, stored);
+  writes_.put(map_keys::of(map_keys::row, group_id{stored->group()}), stored->SerializeAsString());
+}
+
+void map_editor::erase(const std::string& keyspace) {
+  const auto entry = map_.keyspaces_.find(keyspace);
+  for (const auto& row : entry->second.shards)
+    writes_.erase(map_keys::of(map_keys::row, group_id{row->group()}));
+  writes_.erase(map_keys::of(map_keys::keyspace, keyspace));
+  std::erase_if(map_.rows_, [&](const shard_row& row) { return row->keyspace() == keyspace; });
+  map_.keyspaces_.erase(entry);
+  // Members update it only while there are keyspaces.
+  if (map_.keyspaces_.empty())
+    map_.head_.clear_health();
+}
+
+shared_map map_editor::finish(store_batch& writes) && {
+  if (writes_.empty() && !head_changed_)
+    return nullptr;
+  map_.head_.set_version(version_);
+  if (invalidates_plans_)
+    map_.head_.set_placed(version_);
+  writes_.put(std::string{map_keys::head}, map_.head_.SerializeAsString());
+  for (const auto& op : writes_.ops())
+    if (op.what == store_batch::op::kind::put)
+      writes.put(op.key, op.value);
+    else
+      writes.erase(op.key);
+  return std::make_shared<const shard_map>(std::move(map_));
+}
+
+}  // namespace quorate

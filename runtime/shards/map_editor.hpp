@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Builds the next version of the shard map together with its writes to the store.
+#pragma once
+
+#include "runtime/shards/shard_map.hpp"
+
+#include <span>
+
+namespace quorate {
+
+/// The steps that the map's commands are made of. Nothing reaches the store before `finish`, so a command
+/// that fails halfway changes nothing.
+/// Invariant: after `finish`, loading the store yields the returned map.
+class map_editor {
+public:
+  /// `record` is group 0's and outlives the editor. The changes get `version`.
+  map_editor(shard_map map, const wire::Epoch& record, std::uint64_t version)
+      : map_(std::move(map)), record_(record), nodes_(nodes_in(record)), version_(version) {}
+
+  /// Includes the changes so far. A change invalidates pointers into it, but not a `shard_row`.
+  [[nodiscard]] const shard_map& map() const { return map_; }
+  [[nodiscard]] const wire::Epoch& record() const { return record_; }
+  [[nodiscard]] const cluster_nodes& nodes() const { return nodes_; }
+  [[nodiscard]] std::uint64_t version() const { return version_; }
+
+  /// Returns the ID, name and disk of each node. A node that is not among the holders of `row` must be in the
+  /// cluster and not draining, or the result is epoch_changed. An empty, overlong or repetitive list is an
+  /// invalid_command.
+  [[nodiscard]] std::variant<std::vector<wire::Member>, failure> resolve(std::span<const std::uint32_t> ids,
+                                                                         const shards::Shard& row = {}) const;
+  /// Returns a stable row with a new group ID, whose first epoch has `members`.
+  [[nodiscard]] shards::Shard new_row(const shards::Keyspace& keyspace, std::uint32_t shard,
+                                      std::span<const wire::Member> members);
+
+  /// Adds a keyspace or replaces its settings. A new one needs a `put` for each of its rows.
+  void put(const shards::Keyspace& settings);
+  /// Stores the row with this change's version. If its shard had another group, that group counts as
+  /// replaced.
+  void put(shards::Shard row);
+  /// Removes the keyspace and its rows. \pre it exists
+  void erase(const std::string& keyspace);
+  /// The head, to be changed.
+  [[nodiscard]] shards::Head& edit_head();
+
+  /// Plans that were made from earlier versions stay valid after this change.
+  void keep_plans_valid() { invalidates_plans_ = false; }
+  /// Appends the writes and returns the new map, or null if nothing changed.
+  [[nodiscard]] shared_map finish(store_batch& writes) &&;
+
+private:
+  [[nodiscard]] std::uint32_t next_group();
+  [[nodiscard]] shard_map::past& edit_past();
+
+  shard_map map_;
+  const wire::Epoch& record_;
+  cluster_nodes nodes_;
+  std::uint64_t version_;
+  store_batch writes_;
+  std::shared_ptr<shard_map::past> own_past_;
+  bool head_changed_ = false;
+  bool invalidates_plans_ = true;
+};
+
+}  // namespace quorate

@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/placement/planner.hpp"
+
+#include "actors/bytes.hpp"
+#include "runtime/shards/keyspace_status.hpp"
+#include "tests/harness/core/lone_role.hpp"
+#include "tests/runtime/shards/map_fixture.hpp"
+
+#include <deque>
+
+namespace quorate::testing::planner_test {
+
+using namespace map_fixture;
+using namespace std::chrono_literals;
+
+namespace {
+
+const protocol* any_protocol(std::string_view name) {
+  static const protocol accepts_all{
+      "", true, [](const std::map<std::string, std::string>&) { return status{}; }, nullptr};
+  return name == "mencius" || name == "raft" ? &accepts_all : nullptr;
+}
+
+/// A planner on each node, around one copy of group 0 that executes commands at once.
+struct cluster : stored_map {
+  struct node {
+    explicit node(planner_setup setup) : role(std::move(setup)) {}
+    lone_role<planner> role;
+    std::map<timer_tag, time_point> timers;
+  };
+
+  explicit cluster(std::uint32_t size, const shard_settings& settings = {}, duration replace_after = {})
+      : stored_map(size) {
+    for (std::uint32_t id = 1; id <= size; ++id)
+      nodes.try_emplace(id, planner_setup{node_id{id}, boot_id{1}, settings, replace_after, any_protocol});
+    publish();
+  }
+
+  void collect(std::uint32_t id) {
+    auto& n = nodes.at(id);
+    for (const auto& timer : n.role.wanted<timer_effect>())
+      n.timers[timer.tag] = now + timer.after;
+    for (const auto& sent : n.role.sent<client_requests>())
+      for (const auto& request : sent.list)
+        requests.emplace_back(id, request);
+    for (const auto& sent : n.role.sent<client_replies>())
+      replies.insert(replies.end(), sent.list.begin(), sent.list.end());
+    for (const auto& sent : n.role.sent<change_requests>())
+      removals.push_back(sent.list.at(0).what.node.name);
+  }
+  template <class Message>
+  void tell(std::uint32_t id, const Message& message) {
+    nodes.at(id).role.on(node_id{id}, message);
+    collect(id);
+  }
+  /// Only members know which nodes are dead.
+  void publish() {
+    for (const auto& entry : nodes) {
+      const auto id = entry.first;
+      shard_view view{
+          map, std::make_shared<const wire::Epoch>(record), std::make_shared<const access_rules>(), {}};
+      for (const auto& [other, described] : nodes_in(record))
+        if (const auto is_dead = dead.contains(other.value); id <= 3)
+          view.health[other] = {!is_dead, is_dead};
+      if (!dead.contains(id) && !stuck.contains(id))
+        tell(id, planner_view{std::make_shared<const shard_view>(std::move(view))});
+    }
+  }
+  void serve() {
+    for (; !requests.empty(); requests.pop_front()) {
+      const auto [id, request] = requests.front();
+      client_reply reply{request.id, errc::ok, {}};
+      const auto before = map;
+      if (request.kind == request_kind::write) {
+        ++writes[id];
+        auto result = execute(request.body.view());
+        reply = {request.id, result.code, payload{std::move(result.body)}};
+        if (std::exchange(lose_response, false))
+          reply.code = errc::unknown_outcome;
+      } else {
+        std::string version;
+        put_little(version, map->version());
+        reply = {request.id, majority ? errc::ok : errc::no_quorum, payload{version}};
+      }
+      tell(id, planner_replies{{reply}});
+      if (map != before)
+        publish();
+    }
+  }
+  void pass(duration time) {
+    for (const auto end = now + time; serve(), now < end;) {
+      auto next = end;
+      for (const auto& [id, n] : nodes)
+        for (const auto& [tag, due] : n.timers)
+          next = std::min(next, due);
+      for (auto& [id, n] : nodes)
+        n.role.pass(next - now);
+      now = next;
+      for (auto& [id, n] : nodes)
+        for (const auto& [tag, due] : std::map{n.timers})
+          if (due <= now && n.timers.erase(tag) > 0 && !dead.contains(id)) {
+            n.role.tick(tag.value);
+            collect(id);
+          }
+    }
+  }
+  /// Returns the one response.
+  client_reply ask(std::uint32_t id, keyspace_admin request) {
+    request.id = token{7};
+    request.timeout = 5s;
+    replies.clear();
+    tell(id, request);
+    for (const auto end = now + 6s; replies.empty() && now < end;)
+      pass(10ms);
+    REQUIRE(replies.size() == 1);
+    return replies[0];
+  }
+  client_reply put(const std::string& name, std::uint32_t shards = 0, std::uint32_t replicas = 0,
+                   const std::string& machine = "", const std::string& protocol = "") {
+    keyspace_admin request;
+    request.keyspace.set_name(name);
+    request.keyspace.set_shards(shards);
+    request.keyspace.set_replicas(replicas);
+    request.keyspace.set_machine(machine);
+    request.keyspace.set_protocol(protocol);
+    return ask(via, request);
+  }
+  client_reply drop(const std::string& name, bool force = false) {
+    keyspace_admin request{{}, keyspace_admin::action::drop};
+    request.keyspace.set_name(name);
+    request.force = force;
+    return ask(via, request);
+  }
+  client_reply drain(const std::string& name, bool force = false) {
+    return ask(via, {{}, keyspace_admin::action::drain, {}, name, force});
+  }
+  /// All shards report that they have finished.
+  void finish_moves() {
+    pass(100ms);
+    for (const auto& one : std::vector{map->rows()})
+      tell(via, shard_reports{finishing(*one).reports()});
+    pass(100ms);
+  }
+  [[nodiscard]] std::size_t targets_on(std::uint32_t id) const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        map->rows(), [&](const shard_row& one) { return is_target(*one, node_id{id}); }));
+  }
+  [[nodiscard]] bool is_idle() const {
+    return std::ranges::all_of(nodes, [](const auto& one) { return one.second.timers.empty(); });
+  }
+
+  std::map<std::uint32_t, node> nodes;
+  std::uint32_t via = 1;  ///< the node that takes requests
+  std::set<std::uint32_t> dead;
+  std::set<std::uint32_t> stuck;  ///< reachable, but without new views
+  bool majority = true;
+  bool lose_response = false;
+  time_point now{};
+  std::deque<std::pair<std::uint32_t, client_request>> requests;
+  std::vector<client_reply> replies;
+  std::vector<std::string> removals;
+  std::map<std::uint32_t, std::size_t> writes;
+};
+
+bool fails(const client_reply& reply, errc code, std::string_view words) {
+  const std::string body{reply.body.view()};
+  CHECK_MESSAGE(has(body, words), body);
+  return reply.code == code;
+}
+
+}  // namespace
+
+TEST_CASE("a planner without keyspaces does nothing") {
+  cluster c{4};
+  CHECK(c.is_idle());
+  CHECK(c.requests.empty());
+  c.majority = false;
+  CHECK(c.drain("n4").code == errc::ok);
+}
+
+TEST_CASE("creating a keyspace fills in the defaults, is idempotent, and leaves nothing to plan") {
+  cluster c{6};
+  REQUIRE(c.put("users").code == errc::ok);
+  CHECK(c.now <= 10ms);
+  const auto settings = c.map->find("users")->settings;
+  CHECK(settings.shards() == 12);
+  CHECK(settings.machine() == "key_value");
+  CHECK(settings.options(0).ShortDebugString() == R"(name: "window" value: "2")");
+  CHECK(c.targets_on(6) == 6);
+  CHECK(c.put("users", 12, 3, "Key-Value", "Mencius").code == errc::ok);
+  c.pass(10s);
+  CHECK(c.map->version() == 1);
+  CHECK(c.is_idle());
+}
+
+TEST_CASE("a wrong request for a keyspace is refused with its cause") {
+  cluster c{3};
+  REQUIRE(c.put("users", 4).code == errc::ok);
+  CHECK(fails(c.put("Us ers"), errc::invalid_command, "not a valid keyspace name"));
+  CHECK(fails(c.put("k", 1'025), errc::invalid_command, "from 1 to 1024"));
+  CHECK(fails(c.put("k", 1, 10), errc::invalid_command, "from 1 to 9"));
+  CHECK(fails(c.put("k", 1, 1, "bank"), errc::invalid_command, "known: key_value, services"));
+  CHECK(fails(c.put("k", 1, 1, "", "zab"), errc::invalid_command, "known: mencius, raft"));
+  CHECK(fails(c.put("k", 1, 4), errc::too_few_nodes, "needs 4 nodes for its replicas, but has 3"));
+  CHECK(fails(c.put("k", 253), errc::too_few_nodes, "at most 256"));
+  CHECK(fails(c.put("users", 0, 4), errc::too_few_nodes, "add nodes"));
+  CHECK(fails(c.put("users", 5), errc::keyspace_exists, "4 shards"));
+  CHECK(fails(c.put("users", 0, 0, "services"), errc::keyspace_exists, "key_value"));
+  CHECK(fails(c.drop("k"), errc::no_such_keyspace, "\"k\""));
+  CHECK(c.now < 1s);
+  c.majority = false;
+  CHECK(c.put("k").code == errc::no_quorum);
+  c.majority = true;
+  c.record.set_level(4);
+  c.publish();
+  CHECK(fails(c.put("k"), errc::not_spoken, "level 5"));
+  CHECK(c.map->version() == 1);
+}
+
+TEST_CASE("a non-voting node places a keyspace only on nodes that the members hear") {
+  cluster c{5};
+  c.dead = {4};
+  c.via = 5;
+  c.publish();
+  REQUIRE(c.put("users").code == errc::ok);
+  CHECK(c.targets_on(4) == 0);
+  CHECK(c.targets_on(5) == 9);
+  CHECK(fails(c.put("wide", 1, 5), errc::too_few_nodes, "n4 is unreachable"));
+}
+
+TEST_CASE("a creation waits briefly for a node that has not described itself") {
+  cluster c{3};
+  c.record.mutable_members(2)->clear_zone();
+  c.publish();
+  CHECK(fails(c.put("users"), errc::too_few_nodes, "n3 is still joining"));
+  keyspace_admin request{token{8}};
+  request.keyspace.set_name("users");
+  request.timeout = 5s;
+  c.tell(1, request);
+  c.pass(500ms);
+  c.record.mutable_members(2)->set_zone("n3");
+  c.publish();
+  c.pass(100ms);
+  CHECK(c.replies.back().code == errc::ok);
+}
+
+TEST_CASE("a change whose response is lost is confirmed, not refused") {
+  cluster c{3};
+  c.lose_response = true;
+  CHECK(c.put("users").code == errc::ok);
+  c.pass(1s);
+  c.lose_response = true;
+  CHECK(c.drop("users", true).code == errc::ok);
+  CHECK(c.map->keyspaces().empty());
+}
+
+TEST_CASE("replicas, protocol, level and actors of a keyspace change by plans") {
+  cluster c{5};
+  REQUIRE(c.put("users", 4, 3, "services").code == errc::ok);
+  REQUIRE(c.put("users", 0, 5, "", "raft").code == errc::ok);
+  CHECK_FALSE(status_of(*c.map->find("users"), *c.map, c.record).stable);
+  c.finish_moves();
+  CHECK(status_of(*c.map->find("users"), *c.map, c.record).stable);
+  CHECK(c.row("users")->protocol() == "raft");
+  CHECK(c.row("users")->stable_members_size() == 5);
+
+  c.record.set_level(6);
+  for (auto& member : *c.record.mutable_members()) {
+    member.set_level(6);
+    member.add_protocols("+bank=1");
+  }
+  c.publish();
+  c.pass(1s);
+  CHECK(c.row("users")->level() == 5);
+  CHECK(c.row("users")->target(0).protocols(1) == "+bank=1");
+  CHECK_FALSE(is_stable(*c.row("users")));
+  c.finish_moves();
+  for (auto& observer : *c.record.mutable_observers())
+    observer.mutable_node()->set_level(6);
+  c.publish();
+  c.pass(1s);
+  CHECK(c.row("users")->level() == 6);
+  CHECK_FALSE(is_stable(*c.row("users")));
+}
+
+TEST_CASE("a drop continues after its deadline, and holds the name meanwhile") {
+  cluster c{3};
+  REQUIRE(c.put("users").code == errc::ok);
+  CHECK(c.drop("users").body.view() == keyspace_change_continues);
+  CHECK(fails(c.put("users"), errc::keyspace_exists, "being dropped"));
+  c.finish_moves();
+  CHECK(c.drop("users").code == errc::no_such_keyspace);
+  CHECK(c.put("users", 2).code == errc::ok);
+}
+
+TEST_CASE("only the first member plans, and the next takes over if it does not") {
+  cluster c{3};
+  REQUIRE(c.put("users").code == errc::ok);
+  c.writes.clear();
+  add_observer(c.record, 4);
+  add_observer(c.record, 5, wire::Observer::JOINING);
+  add_observer(c.record, 6, wire::Observer::STANDBY).set_holds_shards(false);
+  c.publish();
+  c.pass(10s);
+  CHECK(c.targets_on(4) == 9);
+  CHECK(c.targets_on(5) + c.targets_on(6) == 0);
+  CHECK(c.writes == std::map<std::uint32_t, std::size_t>{{1, 1}});
+  c.stuck = {1};
+  add_observer(c.record, 7);
+  c.publish();
+  c.pass(10s);
+  CHECK(c.targets_on(7) == 7);
+  CHECK(c.writes == std::map<std::uint32_t, std::size_t>{{1, 1}, {2, 1}});
+}
+
+TEST_CASE("an unheard node loses its replicas after replace_after, unless a third of the nodes is unheard") {
+  cluster c{6, {}, 60s};
+  REQUIRE(c.put("users").code == errc::ok);
+  c.dead = {6};
+  c.publish();
+  c.pass(59s);
+  CHECK(c.map->is_unheard(node_id{6}));
+  CHECK(c.targets_on(6) == 6);
+  c.dead = {5, 6};
+  c.publish();
+  c.pass(120s);
+  CHECK(c.targets_on(6) == 6);
+  c.dead = {6};
+  c.publish();
+  c.pass(1s);
+  CHECK(c.targets_on(6) == 0);
+}
+
+TEST_CASE("moves to a node that stays unheard are given up") {
+  cluster c{3};
+  REQUIRE(c.put("users").code == errc::ok);
+  add_observer(c.record, 4);
+  c.publish();
+  c.pass(1s);
+  c.dead = {4};
+  c.publish();
+  c.pass(29s);
+  CHECK(c.targets_on(4) == 9);
+  c.pass(2s);
+  CHECK(c.targets_on(4) == 0);
+  CHECK(c.targets_on(3) == 12);
+}
+
+TEST_CASE("a drained node is removed once it holds nothing, also if it is dead") {
+  cluster c{4};
+  REQUIRE(c.put("users").code == errc::ok);
+  c.dead = {4};
+  c.publish();
+  CHECK(c.drain("n9").code == errc::ok);
+  CHECK(fails(c.drain("n3"), errc::too_few_nodes, "without n3"));
+  CHECK_FALSE(c.map->is_draining(node_id{3}));
+  CHECK(c.drain("n4").body.view() == keyspace_change_continues);
+  CHECK(c.targets_on(4) == 0);
+  CHECK(c.removals.empty());
+  c.finish_moves();
+  const auto again = c.drain("n4");
+  CHECK((again.code == errc::ok && again.body.empty()));
+  c.pass(1s);
+  CHECK(c.removals == std::vector<std::string>{"n4"});
+
+  const auto forced = c.drain("n3", true);
+  CHECK((forced.code == errc::ok && forced.body.empty()));
+  CHECK(c.map->is_abandoned(node_id{3}));
+}
+
+TEST_CASE("a node that is drained right after joining gets no replicas") {
+  cluster c{3};
+  REQUIRE(c.put("users").code == errc::ok);
+  add_observer(c.record, 4);
+  c.publish();
+  CHECK(c.drain("n4").body.empty());
+  c.pass(100ms);
+  CHECK(c.targets_on(4) == 0);
+}
+
+TEST_CASE("a configured keyspace is created once there are enough nodes, and never again") {
+  shard_settings settings;
+  settings.keyspaces.resize(2);
+  settings.keyspaces[0].set_name("wide");
+  settings.keyspaces[0].set_replicas(4);
+  settings.keyspaces[1].set_name("users");
+  cluster c{3, settings};
+  c.pass(100ms);
+  CHECK(c.map->find("users") != nullptr);
+  CHECK(c.map->find("wide") == nullptr);
+  add_observer(c.record, 4);
+  c.publish();
+  c.pass(100ms);
+  CHECK(c.map->find("wide") != nullptr);
+  CHECK(c.replies.empty());
+  REQUIRE(c.drop("users", true).code == errc::ok);
+  c.nodes.erase(2);
+  c.nodes.try_emplace(2, planner_setup{node_id{2}, boot_id{2}, settings, {}, any_protocol});
+  c.nodes.at(2).role.pass(c.now);
+  c.publish();
+  c.pass(60s);
+  CHECK(c.map->find("users") == nullptr);
+  CHECK(c.is_idle());
+}
+
+}  // namespace quorate::testing::planner_test
