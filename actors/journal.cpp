@@ -54,6 +54,22 @@ std::string key_prefix_of(const role_address& role) {
   return out;
 }
 
+group_id group_of_key(std::string_view key) {
+  return group_id{key.size() < key_prefix_bytes ? 0 : byte_reader{key.substr(1)}.big<std::uint32_t>()};
+}
+
+std::vector<journal_op> erasure_of_group(group_id group) {
+  ENSURE(group != group_id{0}, "group 0 cannot be erased");
+  std::vector<journal_op> ops;
+  for (const auto role : {role_kind::replica, role_kind::proposer, role_kind::acceptor, role_kind::learner,
+                          role_kind::sync, role_kind::reader, role_kind::feed, role_kind::timekeeper}) {
+    auto all_epochs = key_prefix_of({group, epoch_id{0}, role});
+    all_epochs.resize(key_prefix_bytes - sizeof(epoch_id::rep));
+    ops.push_back({all_epochs, behind(all_epochs), std::nullopt, true});
+  }
+  return ops;
+}
+
 std::optional<std::string> journal_view::get(std::string_view key) const {
   std::optional<std::string> result;
   auto next = std::string{key};
@@ -79,16 +95,17 @@ void batch_references::put(const std::string& key, const std::optional<batch_ref
     release(old, out);
     return;
   }
-  if (known != keys_.end() && known->second == batch->id)
+  const group_batch_id id{group_of_key(key), batch->id};
+  if (known != keys_.end() && known->second == id)
     return;
   // The new one first: its bytes must not be dropped and stored again where both are the same.
-  if (++counts_[batch->id] == 1)
+  if (++counts_[id] == 1)
     out.store.push_back(*batch);
   if (known == keys_.end()) {
-    keys_.emplace(key, batch->id);
+    keys_.emplace(key, id);
     return;
   }
-  const auto old = std::exchange(known->second, batch->id);
+  const auto old = std::exchange(known->second, id);
   release(old, out);
 }
 
@@ -101,17 +118,19 @@ void batch_references::erase(const std::string& from, const std::string& to, cha
 }
 
 void batch_references::found(const std::string& key, const batch_id& id) {
-  const auto fresh = keys_.emplace(key, id).second;
+  const group_batch_id in_group{group_of_key(key), id};
+  const auto fresh = keys_.emplace(key, in_group).second;
   ENSURE(fresh, "a key of the journal was found twice");
-  ++counts_[id];
+  ++counts_[in_group];
 }
 
-void batch_references::release(const batch_id& id, changes& out) {
+void batch_references::release(const group_batch_id& id, changes& out) {
   const auto count = counts_.find(id);
-  ENSURE(count != counts_.end(), "batch " + text(id) + " is released more often than it was referred to");
+  ENSURE(count != counts_.end(),
+         "batch " + text(id.batch) + " is released more often than it was referred to");
   if (--count->second == 0) {
     counts_.erase(count);
-    out.drop.push_back(id);
+    out.drop.push_back(id.batch);
   }
 }
 }  // namespace quorate

@@ -26,6 +26,24 @@ struct journal_op {
   bool erase = false;  ///< drop every key in [key, value): `value` is the end of the range
 };
 
+/// The group in whose key space a full key lies; 0 if the key is shorter than a prefix.
+[[nodiscard]] group_id group_of_key(std::string_view key);
+/// The changes that erase the rows of all roles of a shard. \pre group is not 0
+[[nodiscard]] std::vector<journal_op> erasure_of_group(group_id group);
+
+/// Identifies a batch's bytes in a journal. A batch ID alone does not, because each group numbers its own batches.
+struct group_batch_id {
+  group_id group;
+  batch_id batch;
+  friend constexpr auto operator<=>(const group_batch_id&, const group_batch_id&) = default;
+
+  struct hash {
+    std::size_t operator()(const group_batch_id& x) const noexcept {
+      return std::hash<batch_id>{}(x.batch) ^ (x.group.value * 0x9e3779b97f4a7c15ULL);
+    }
+  };
+};
+
 /// What a role had saved when it starts: its own key space, keys without the prefix, in order.
 class journal_view {
 public:
@@ -57,7 +75,7 @@ public:
   [[nodiscard]] std::unique_ptr<journal_view> view(const role_address& space) const;
 };
 
-/// Keeps count of which keys refer to which batch, so that a batch's bytes are stored once and dropped with
+/// Keeps count of which keys refer to which batch, so that a batch's bytes are stored once per group and dropped with
 /// the last key that refers to it. Part of every journal; lives in memory and is rebuilt from a scan at the
 /// start. Not thread-safe: used by the writer.
 class batch_references {
@@ -75,14 +93,15 @@ public:
   void erase(const std::string& from, const std::string& to, changes& out);
   /// At the start: `key` was found to refer to `id`.
   void found(const std::string& key, const batch_id& id);
-  [[nodiscard]] bool holds(const batch_id& id) const { return counts_.contains(id); }
+  [[nodiscard]] bool holds(const batch_id& id) const { return holds(group_id{0}, id); }
+  [[nodiscard]] bool holds(group_id group, const batch_id& id) const { return counts_.contains({group, id}); }
   [[nodiscard]] std::size_t size() const { return counts_.size(); }
 
 private:
-  void release(const batch_id& id, changes& out);
+  void release(const group_batch_id& id, changes& out);
 
-  std::map<std::string, batch_id, std::less<>> keys_;
-  std::unordered_map<batch_id, std::uint32_t> counts_;
+  std::map<std::string, group_batch_id, std::less<>> keys_;
+  std::unordered_map<group_batch_id, std::uint32_t, group_batch_id::hash> counts_;
 };
 
 }  // namespace quorate

@@ -2,9 +2,9 @@
 #include "runtime/recovery/node_storage.hpp"
 
 #include "runtime/members/founding.hpp"
-#include "runtime/replica/state_restore.hpp"
+#include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/recovery/state_check.hpp"
 #include "runtime/replica/store_keys.hpp"
-#include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/disk_gauge.hpp"
 
 #include <algorithm>
@@ -50,108 +50,6 @@ status open_journal(node_storage& node, cluster_spec& spec, database presence, n
   return std::nullopt;
 }
 
-/// Checks a node's state before it is opened for writing, which would delete files that a damaged manifest does not list.
-class state_check {
-public:
-  state_check(const node_storage& node, const storage_options& options, node_logger& log)
-      : options_(options), log_(log), path_(node.disk->state_path()), files_(path_), boot_(node.disk->boot()),
-        disk_(node.disk->disk()), replica_journal_(node.journal->view(lasting_role(role_kind::replica))),
-        bootstrap_(node.bootstrap().value_or(wire::Hello{})),
-        lowest_(state_restore::lowest_usable_index(*replica_journal_)) {}
-
-  /// Changes nothing. Errors: corrupt if the state is damaged, otherwise the reason why it cannot be read.
-  [[nodiscard]] status inspect() {
-    if (files_.interrupted())
-      return failure{errc::corrupt,
-                     "the state in " + path_.string() + " was found damaged at an earlier start"};
-    if (std::error_code error;
-        std::filesystem::is_symlink(path_, error) && !std::filesystem::exists(path_, error))
-      return failure{errc::io_failed, path_.string() + " is a link to a missing directory; mount its volume"};
-    auto opened = rocks_store::open(path_, database::read_only);
-    if (auto* failed = std::get_if<failure>(&opened))
-      return std::move(*failed);
-    const auto& state = *std::get<std::unique_ptr<rocks_store>>(opened);
-    state_restore::rows rows;
-    for (const auto& [from, to] : state_restore::salvaged_ranges())
-      if (auto failed =
-              state.try_scan(from, to, [&](auto key, auto value) { return rows.emplace(key, value).second; }))
-        return failed;
-    if (state_restore::has_lost_writes(rows, lowest_))
-      return failure{errc::corrupt, "the state in " + path_.string() +
-                                        " has lost writes: it ends before index " +
-                                        std::to_string(lowest_.value) + ", where the journal continues"};
-    salvaged_ = std::move(rows);
-    if (!options_.verify_files)
-      return std::nullopt;
-    auto failed = state.verify_files();
-    if (!failed)
-      log_.write(severity::warning, "storage", "all files of the state are intact; the error was transient");
-    return failed;
-  }
-
-  /// Leaves a state that can be opened, or returns `damage` with the remedy.
-  [[nodiscard]] status replace(const failure& damage, const rocks_store::tuning& sizes) const {
-    const auto replays = lowest_ == log_index{0};
-    if (!replays && !has_peers() && !files_.interrupted())
-      return failure{errc::corrupt,
-                     damage.message + "; this node has no peer to restore its state from, and has left the "
-                                      "files as they are. Replace it from a backup: start it with --restore "
-                                      "and an empty data directory"};
-    if (options_.on_repair)
-      options_.on_repair();
-    log_.write(severity::warning, "storage",
-               damage.message +
-                   (replays ? "; rebuilding the state from this node's log"
-                            : "; restoring the state from a peer. If no peer has a good copy, replace "
-                              "the cluster from a backup with --restore"));
-    return files_.set_aside(boot_, [&]() -> status {
-      auto opened = rocks_store::open(path_, database::may_be_new, sizes);
-      if (auto* failed = std::get_if<failure>(&opened))
-        return std::move(*failed);
-      if (replays)
-        return std::nullopt;
-      auto& state = *std::get<std::unique_ptr<rocks_store>>(opened);
-      if (auto failed = state.write(state_restore::placeholder(lowest_, epoch(), salvaged_), log_index{0}))
-        return failed;
-      return state.flush_and_wait();
-    });
-  }
-
-  /// Damaged files are kept for as long as they may be the only other copy.
-  void discard_damaged_files(const store_view& state) const {
-    const auto folders = files_.folders();
-    if (folders.empty() || state_restore::awaited_index(state))
-      return;
-    if (has_peers())
-      files_.discard();
-    else
-      log_.write(severity::warning, "storage",
-                 folders.front().string() +
-                     " holds a damaged state that has been rebuilt; it can be deleted");
-  }
-
-private:
-  [[nodiscard]] wire::Epoch epoch() const {
-    return state_restore::newest_epoch(salvaged_, *replica_journal_, bootstrap_);
-  }
-  [[nodiscard]] bool has_peers() const {
-    const auto newest = epoch();
-    const auto self = find_disk(newest, disk_) != nullptr ? 1 : 0;
-    return newest.members_size() + newest.observers_size() > self;
-  }
-
-  const storage_options& options_;
-  node_logger& log_;
-  std::filesystem::path path_;
-  damaged_files files_;
-  boot_id boot_;
-  disk_id disk_;
-  std::unique_ptr<journal_view> replica_journal_;
-  wire::Hello bootstrap_;
-  log_index lowest_;
-  std::optional<state_restore::rows> salvaged_;
-};
-
 }  // namespace
 
 std::optional<wire::Hello> node_storage::bootstrap() const {
@@ -185,28 +83,24 @@ status open_storage(node_storage& node, cluster_spec& spec, const storage_option
   // A tiny reserve on a large disk must not result in millions of files.
   sizes.scale =
       std::clamp(std::max(sizes.reserve, disk_reserve_for(capacity, 0)), store_scale_min, store_scale_max);
-  const auto open_state = [&]() -> status {
-    auto opened = rocks_store::open(path, presence, sizes, options.on_damage);
-    if (auto* failed = std::get_if<failure>(&opened))
-      return std::move(*failed);
-    node.state = std::get<std::unique_ptr<rocks_store>>(std::move(opened));
-    return std::nullopt;
-  };
-  if (node.disk->fresh())
-    return open_state();
+  const auto& disk = *node.disk;
+  auto opened = disk.fresh() ? rocks_store::open(path, presence, sizes, options.on_damage)
+                             : state_check{{path, group_id{0}, disk.boot(), disk.disk(),
+                                            node.bootstrap().value_or(wire::Hello{})},
+                                           *node.journal,
+                                           options,
+                                           log}
+                                   .open(sizes);
+  if (auto* failed = std::get_if<failure>(&opened))
+    return std::move(*failed);
+  node.state = std::get<std::unique_ptr<rocks_store>>(std::move(opened));
 
-  state_check check{node, options, log};
-  auto failed = check.inspect();
-  if (!failed)
-    failed = open_state();
-  if (failed && failed->code == errc::corrupt) {
-    failed = check.replace(*failed, sizes);
-    if (!failed)
-      failed = open_state();
-  }
-  if (!failed)
-    check.discard_damaged_files(*node.state);
-  return failed;
+  auto for_shards = options;
+  for_shards.sizes = sizes;
+  node.shards = std::make_shared<disk_shard_stores>(
+      disk_shard_stores::site{disk.shards_path(), disk.boot(), disk.disk()}, node.journal,
+      std::move(for_shards), log);
+  return std::nullopt;
 }
 
 }  // namespace quorate

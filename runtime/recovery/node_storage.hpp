@@ -11,11 +11,14 @@
 
 namespace quorate {
 
+class disk_shard_stores;
+
 /// A node's locked data directory, and the databases in it once they are open.
 struct node_storage {
   std::unique_ptr<data_directory> disk;
   std::shared_ptr<segment_journal> journal;
   std::shared_ptr<rocks_store> state;
+  std::shared_ptr<disk_shard_stores> shards;
 
   /// Returns what the node has saved about its cluster's bootstrap; nothing if that cannot be read.
   [[nodiscard]] std::optional<wire::Hello> bootstrap() const;
@@ -30,12 +33,13 @@ struct storage_options {
   std::function<void(const std::string& why)> on_damage = {};
   /// Called when a damaged state is about to be replaced. Optional.
   std::function<void()> on_repair = {};
+  std::uint64_t shard_files = 0;  ///< file descriptors for the stores of all shards
 };
 
 /// Chooses a segment size that keeps the number of journal files small.
 [[nodiscard]] segment_journal::tuning journal_sizes(const cluster_spec& spec);
 
-/// Opens `node.journal` and `node.state`, sized for the file system. May lower `spec.limits.log_bytes`.
+/// Opens `node.journal`, `node.state` and `node.shards`, sized for the file system. May lower `spec.limits.log_bytes`.
 ///
 /// A damaged state is set aside for one that the node can rebuild from its log or from a peer (state_restore.hpp). If it
 /// has neither, the files stay as they are and the error names the remedy.

@@ -39,7 +39,7 @@ std::variant<std::set<std::string>, failure> names_in(const fs::path& path) {
 status refuse_without_identity(const fs::path& path, const std::set<std::string>& names) {
   if (names.contains(identity_file))
     return std::nullopt;
-  if (names.contains("journal") || names.contains("state"))
+  if (names.contains("journal") || names.contains("state") || names.contains("shards"))
     return failure{errc::corrupt,
                    (path / identity_file).string() + " is missing, but the directory holds data"};
   for (const auto& name : names)
@@ -118,7 +118,7 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   auto strange = found;
   if (result->stored_format() == 1)
     strange.erase("lock");
-  for (const auto* own : {identity_file, "journal", "state"})
+  for (const auto* own : {identity_file, "journal", "state", "shards"})
     strange.erase(own);
   // States that were set aside, for people to look at, and what was written down for them.
   std::erase_if(strange, [](const std::string& name) {

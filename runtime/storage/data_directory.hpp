@@ -67,6 +67,7 @@ public:
   [[nodiscard]] const std::filesystem::path& path() const { return path_; }
   [[nodiscard]] std::filesystem::path journal_path() const { return path_ / "journal"; }
   [[nodiscard]] std::filesystem::path state_path() const { return path_ / "state"; }
+  [[nodiscard]] std::filesystem::path shards_path() const { return path_ / "shards"; }
 
 private:
   struct identity {

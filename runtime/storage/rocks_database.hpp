@@ -48,6 +48,8 @@ public:
   [[nodiscard]] static bool is_damage(const rocksdb::Status& s);
   /// An integer property of the first family; 0 if RocksDB does not provide it.
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
+  /// Expires when the database has been closed, and no longer touches its directory.
+  [[nodiscard]] std::weak_ptr<const void> lifetime() const { return lifetime_; }
 
   /// Options that suit a small machine: few threads, no info log on disk, no statistics.
   [[nodiscard]] static rocksdb::DBOptions small_options();
@@ -56,6 +58,7 @@ private:
   static failure describe(const std::string& what, const rocksdb::Status& s);
   rocks_database() = default;
 
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();  ///< first, so that it is destroyed last
   std::string what_;
   damage_listener on_damage_;
   std::unique_ptr<rocksdb::DB> db_;

@@ -9,8 +9,13 @@ namespace quorate {
 
 rocksdb::ColumnFamilyOptions state_family_options(std::size_t memtable_bytes, std::size_t cache_bytes,
                                                   std::uint64_t scale) {
+  return state_family_options(memtable_bytes, rocksdb::NewLRUCache(cache_bytes), scale);
+}
+
+rocksdb::ColumnFamilyOptions
+state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t scale) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(cache_bytes);
+  table.block_cache = std::move(cache);
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));

@@ -14,5 +14,8 @@ inline constexpr std::uint64_t store_scale_min = 32u << 20;
 /// reserve, so that one compaction fits into the second reserve. `memtable_bytes` is the size at `store_scale_max`.
 [[nodiscard]] rocksdb::ColumnFamilyOptions state_family_options(std::size_t memtable_bytes,
                                                                 std::size_t cache_bytes, std::uint64_t scale);
+/// The same with a block cache that other databases may use too.
+[[nodiscard]] rocksdb::ColumnFamilyOptions
+state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t scale);
 
 }  // namespace quorate

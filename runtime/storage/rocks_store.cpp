@@ -77,7 +77,13 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   auto options = rocks_database::small_options();
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
   options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
-  auto family = state_family_options(sizes.memory, sizes.cache, sizes.scale);
+  const auto* shared = sizes.shared.get();
+  auto family = shared != nullptr ? state_family_options(sizes.memory, shared->cache(), sizes.scale)
+                                  : state_family_options(sizes.memory, sizes.cache, sizes.scale);
+  if (shared != nullptr) {
+    shared->apply_to(options, family);
+    result->copy_prefix_ = directory.filename().string() + ".";
+  }
   family.table_properties_collector_factories.push_back(result->pacer_);
   auto opened = rocks_database::open("the state", directory, presence, options,
                                      {{rocksdb::kDefaultColumnFamilyName, family}}, on_damage);
@@ -97,12 +103,15 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   std::error_code ignored;
   std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died
   if (sizes.reserve > 0)
-    result->reclaimer_ =
-        std::make_unique<space_reclaimer>(*result->database_, directory, sizes.reserve, sizes.scale);
+    result->reclaimer_ = std::make_unique<space_reclaimer>(
+        *result->database_, directory, sizes.reserve, sizes.scale,
+        shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>());
   if (auto failed = result->drop_other_generation())
     return std::move(*failed);
   if (on_damage)
-    result->scrub_ = std::make_unique<table_scrub>(*result->database_, sizes.scrub);
+    result->scrub_ = std::make_unique<table_scrub>(*result->database_, sizes.scrub,
+                                                   shared != nullptr ? shared->scrub_thread()
+                                                                     : std::make_shared<job_thread>());
   return result;
 }
 
@@ -391,7 +400,7 @@ status rocks_store::take_other(log_index index) {
 status rocks_store::keep_copy(const std::string& name) {
   release_for_read();
   pacer_->watch(nullptr);  // until the next flush: a copy waits for one
-  const auto folder = directory_.parent_path() / name;
+  const auto folder = directory_.parent_path() / (copy_prefix_ + name);
   rocksdb::Checkpoint* made = nullptr;
   auto s = rocksdb::Checkpoint::Create(&database_->db(), &made);
   const std::unique_ptr<rocksdb::Checkpoint> copy{made};

@@ -9,6 +9,7 @@
 #include "runtime/storage/held_rows.hpp"
 #include "runtime/storage/rocks_generation.hpp"
 #include "runtime/storage/rocks_options.hpp"
+#include "runtime/storage/store_resources.hpp"
 #include "runtime/storage/table_pacer.hpp"
 #include "runtime/storage/table_scrub.hpp"
 
@@ -39,6 +40,8 @@ public:
     std::uint64_t reserve = 0;
     std::uint64_t scale = store_scale_max;  ///< see state_family_options
     scrub_pace scrub = {};
+    /// Budgets and threads shared with other stores, in place of `cache`. Null: the store has its own.
+    std::shared_ptr<const store_resources> shared = {};
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
@@ -88,6 +91,9 @@ public:
   /// Whether flushes and compactions pause at present; see table_pacer.
   [[nodiscard]] bool is_paced() const { return pacer_->may_pause(); }
 
+  /// Expires when the store and all its views are gone, and its files are closed.
+  [[nodiscard]] std::weak_ptr<const void> lifetime() const { return database_->lifetime(); }
+
   /// The index that the store stands at.
   [[nodiscard]] std::optional<log_index> newest() const { return newest_; }
   /// How long flushes have taken. From any thread.
@@ -131,6 +137,7 @@ private:
   mutable std::mutex switching_;              ///< from one generation to the other
   std::shared_ptr<std::mutex> order_ = std::make_shared<std::mutex>();  ///< see rocks_other
   std::filesystem::path directory_;
+  std::string copy_prefix_;  ///< keeps the copies of stores with the same parent directory apart
   std::uint64_t reserve_ = 0;
   bool other_begun_ = false;
   std::weak_ptr<other_state> other_;

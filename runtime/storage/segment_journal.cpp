@@ -24,9 +24,12 @@ enum op_kind : std::uint8_t {
   erase_op = 4,      // from, to
   oldest_op = 5,     // generations below this are given up
   start_op = 6,      // a random number
+  // For groups other than 0, with the group in front of the batch's ID. Release 4716c50 cannot read these.
+  shard_batch_row_op = 7,
+  shard_bytes_op = 8,
 };
 
-constexpr std::size_t id_bytes = 4 + 8 + 8;
+constexpr std::size_t id_bytes = 4 + 4 + 8 + 8;  // at most
 
 void put_text(std::string& out, std::string_view text) {
   put_little(out, static_cast<std::uint32_t>(text.size()));
@@ -38,18 +41,37 @@ std::string_view take_text(byte_reader& in) {
   return in.take(size);
 }
 
-void put_id(std::string& out, const batch_id& id) {
-  put_little(out, id.node.value);
-  put_little(out, id.boot.value);
-  put_little(out, id.number);
+void put_id(std::string& out, const group_batch_id& id) {
+  if (id.group != group_id{0})
+    put_little(out, id.group.value);
+  put_little(out, id.batch.node.value);
+  put_little(out, id.batch.boot.value);
+  put_little(out, id.batch.number);
 }
 
-batch_id take_id(byte_reader& in) {
-  batch_id id;
-  id.node = node_id{in.little<std::uint32_t>()};
-  id.boot = boot_id{in.little<std::uint64_t>()};
-  id.number = in.little<std::uint64_t>();
+group_batch_id take_id(byte_reader& in, bool has_group) {
+  group_batch_id id;
+  if (has_group)
+    id.group = group_id{in.little<std::uint32_t>()};
+  id.batch.node = node_id{in.little<std::uint32_t>()};
+  id.batch.boot = boot_id{in.little<std::uint64_t>()};
+  id.batch.number = in.little<std::uint64_t>();
   return id;
+}
+
+void put_row(std::string& out, std::string_view key, std::string_view value,
+             const std::optional<group_batch_id>& batch) {
+  const auto kind = !batch ? row_op : batch->group == group_id{0} ? batch_row_op : shard_batch_row_op;
+  put_little(out, static_cast<std::uint8_t>(kind));
+  put_text(out, key);
+  put_text(out, value);
+  if (batch)
+    put_id(out, *batch);
+}
+
+std::string batch_name(const group_batch_id& id) {
+  return "batch " + text(id.batch) +
+         (id.group == group_id{0} ? "" : " of group " + std::to_string(id.group.value));
 }
 
 // At the most: a batch's bytes may be known already.
@@ -149,20 +171,22 @@ status segment_journal::go_on_behind(const segment_file::replayed& found) {
 bool segment_journal::apply(const file& from, std::size_t at, std::string_view body) {
   byte_reader in{body};
   while (in.ok() && !in.at_end()) {
-    switch (in.little<std::uint8_t>()) {
+    switch (const auto kind = in.little<std::uint8_t>()) {
     case row_op: {
       std::string key{take_text(in)};
       put(key, {std::string{take_text(in)}, std::nullopt, from.get()});
       break;
     }
-    case batch_row_op: {
+    case batch_row_op:
+    case shard_batch_row_op: {
       std::string key{take_text(in)};
       std::string value{take_text(in)};
-      put(key, {std::move(value), take_id(in), from.get()});
+      put(key, {std::move(value), take_id(in, kind == shard_batch_row_op), from.get()});
       break;
     }
-    case bytes_op: {
-      const auto id = take_id(in);
+    case bytes_op:
+    case shard_bytes_op: {
+      const auto id = take_id(in, kind == shard_bytes_op);
       const auto bytes = take_text(in);
       auto& b = batches_[id];
       b.home = from;
@@ -196,7 +220,7 @@ status segment_journal::check_replayed() const {
                            directory_.path().string());
   for (const auto& [key, row] : rows_)
     if (row.batch && !batches_.at(*row.batch).home)
-      return damaged_journal("the bytes of batch " + text(*row.batch) + " are missing");
+      return damaged_journal("the bytes of " + batch_name(*row.batch) + " are missing");
   return std::nullopt;
 }
 
@@ -233,7 +257,7 @@ void segment_journal::release(const stored_row& row) {
     return;
   const auto found = batches_.find(*row.batch);
   ENSURE(found != batches_.end() && found->second.rows > 0,
-         "batch " + text(*row.batch) + " is released more often than it was referred to");
+         batch_name(*row.batch) + " is released more often than it was referred to");
   --found->second.rows;
   // A replay may still come to a row that refers to it.
   if (found->second.rows > 0 || replaying_)
@@ -244,24 +268,14 @@ void segment_journal::release(const stored_row& row) {
 
 // --- writing -------------------------------------------------------------------------------------
 
-void segment_journal::encode_put(const std::string& key, const std::string& value,
-                                 const std::optional<batch_ref>& batch, std::string& out) {
-  if (batch && !batches_.contains(batch->id)) {
-    put_little(out, static_cast<std::uint8_t>(bytes_op));
-    put_id(out, batch->id);
-    put_text(out, batch->body.view());
-    auto& b = batches_[batch->id];
-    b.home = head_;
-    b.size = static_cast<std::uint32_t>(batch->body.size());
-    b.at = head_->end() + segment_file::record_head_bytes + out.size() - batch->body.size();
-    b.sum = crc32c(batch->body.view());
-    head_->live_bytes += b.size;
-  }
-  put_little(out, static_cast<std::uint8_t>(batch ? batch_row_op : row_op));
-  put_text(out, key);
-  put_text(out, value);
-  if (batch)
-    put_id(out, batch->id);
+void segment_journal::encode_batch(const group_batch_id& id, std::string_view bytes, stored_batch& place) {
+  put_little(buffer_, static_cast<std::uint8_t>(id.group == group_id{0} ? bytes_op : shard_bytes_op));
+  put_id(buffer_, id);
+  put_text(buffer_, bytes);
+  place.home = head_;
+  place.size = static_cast<std::uint32_t>(bytes.size());
+  place.at = head_->end() + segment_file::record_head_bytes + buffer_.size() - bytes.size();
+  head_->live_bytes += place.size;
 }
 
 status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
@@ -286,8 +300,16 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
         erase(op.key, op.value);
         continue;
       }
-      encode_put(op.key, op.value, op.batch, buffer_);
-      put(op.key, {std::move(op.value), op.batch ? std::optional{op.batch->id} : std::nullopt, head_.get()});
+      std::optional<group_batch_id> batch;
+      if (op.batch) {
+        batch = {group_of_key(op.key), op.batch->id};
+        if (const auto [stored, fresh] = batches_.try_emplace(*batch); fresh) {
+          encode_batch(*batch, op.batch->body.view(), stored->second);
+          stored->second.sum = crc32c(op.batch->body.view());
+        }
+      }
+      put_row(buffer_, op.key, op.value, batch);
+      put(op.key, {std::move(op.value), batch, head_.get()});
     }
     failed_ = write(buffer_, false);
   }
@@ -387,7 +409,7 @@ status segment_journal::move_on(const segment_file& oldest) {
   for (const auto& [key, row] : rows_)
     if (row.home == &oldest)
       rows.emplace_back(key, row);
-  std::vector<std::pair<batch_id, std::string>> bodies;
+  std::vector<std::pair<group_batch_id, std::string>> bodies;
   std::size_t most = 16;
   for (const auto& [key, row] : rows)
     most += 9 + key.size() + row.value.size() + id_bytes;
@@ -408,21 +430,10 @@ status segment_journal::move_on(const segment_file& oldest) {
   put_little(buffer_, static_cast<std::uint8_t>(oldest_op));
   oldest_ = std::max(oldest_, oldest.current().number + 1);
   put_little(buffer_, oldest_);
-  for (auto& [id, bytes] : bodies) {
-    put_little(buffer_, static_cast<std::uint8_t>(bytes_op));
-    put_id(buffer_, id);
-    put_text(buffer_, bytes);
-    auto& b = batches_.at(id);
-    b.home = head_;
-    b.at = head_->end() + segment_file::record_head_bytes + buffer_.size() - bytes.size();
-    head_->live_bytes += b.size;
-  }
+  for (const auto& [id, bytes] : bodies)
+    encode_batch(id, bytes, batches_.at(id));
   for (auto& [key, row] : rows) {
-    put_little(buffer_, static_cast<std::uint8_t>(row.batch ? batch_row_op : row_op));
-    put_text(buffer_, key);
-    put_text(buffer_, row.value);
-    if (row.batch)
-      put_id(buffer_, *row.batch);
+    put_row(buffer_, key, row.value, row.batch);
     rows_.at(key).home = head_.get();
     head_->live_bytes += row_bytes(key, row.value);
   }
@@ -436,12 +447,12 @@ void segment_journal::count() {
 
 // --- reading -------------------------------------------------------------------------------------
 
-std::variant<std::string, failure> segment_journal::body_of(const stored_batch& b, const batch_id& id) {
+std::variant<std::string, failure> segment_journal::body_of(const stored_batch& b, const group_batch_id& id) {
   std::string bytes;
   if (auto failed = b.home->read(b.at, b.size, bytes))
     return std::move(*failed);
   if (crc32c(bytes) != b.sum)
-    return damaged_journal("the bytes of batch " + text(id) + " in " + b.home->path().string() +
+    return damaged_journal("the bytes of " + batch_name(id) + " in " + b.home->path().string() +
                            " do not match their checksum");
   return bytes;
 }
@@ -451,7 +462,7 @@ status segment_journal::scan(std::string_view from, std::string_view to,
   struct found_row {
     std::string key;
     std::string value;
-    std::optional<batch_id> batch;
+    std::optional<group_batch_id> batch;
     stored_batch place;
   };
   // Rows and places of one moment. The bytes stay where they are while their file has an owner.
@@ -464,15 +475,17 @@ status segment_journal::scan(std::string_view from, std::string_view to,
         one.place = batches_.at(*one.batch);
     }
   }
+  std::optional<group_batch_id> last_id;
   batch_ref last;
   for (auto& one : found) {
     journal_row out{std::move(one.key), std::move(one.value), std::nullopt};
     // Neighbours often share a batch.
-    if (one.batch && (last.id != *one.batch || last.body.empty())) {
+    if (one.batch && one.batch != last_id) {
       auto body = body_of(one.place, *one.batch);
       if (auto* failed = std::get_if<failure>(&body))
         return std::move(*failed);
-      last = {*one.batch, payload{std::move(std::get<std::string>(body))}};
+      last_id = one.batch;
+      last = {one.batch->batch, payload{std::move(std::get<std::string>(body))}};
     }
     if (one.batch)
       out.batch = last;

@@ -15,7 +15,7 @@
 namespace quorate {
 
 /// A node's journal on disk: a log of commits in files of one size, used again and again; rows and the places
-/// of batches are kept in memory, batches' bytes on disk, each stored once while any row refers to it.
+/// of batches are kept in memory, batches' bytes on disk, each stored once while any row of its group refers to it.
 /// Invariant: one commit is one record, so it survives whole or not at all, and only with all those before
 /// it; a file is given up only when what is still wanted of it stands in a later one, durably.
 /// Durability: a commit with sync, and everything before it, is on disk when it returns; everything that
@@ -63,7 +63,7 @@ private:
   using file = segment_directory::file;
   struct stored_row {
     std::string value;
-    std::optional<batch_id> batch;
+    std::optional<group_batch_id> batch;
     segment_file* home = nullptr;
   };
   struct stored_batch {
@@ -86,8 +86,8 @@ private:
   void put(const std::string& key, stored_row row);
   void erase(const std::string& from, const std::string& to);
   void release(const stored_row& row);
-  void encode_put(const std::string& key, const std::string& value, const std::optional<batch_ref>& batch,
-                  std::string& out);
+  /// Appends a batch's bytes to `buffer_`, and records where they will be in the newest file.
+  void encode_batch(const group_batch_id& id, std::string_view bytes, stored_batch& place);
   [[nodiscard]] status write(std::string_view body, bool sync);
   [[nodiscard]] status sync_head();
   [[nodiscard]] status make_room(std::size_t body_bytes);
@@ -96,7 +96,8 @@ private:
   [[nodiscard]] status give_up_old(bool early = false);
   [[nodiscard]] bool crowded() const;
   [[nodiscard]] status move_on(const segment_file& oldest);
-  [[nodiscard]] static std::variant<std::string, failure> body_of(const stored_batch& b, const batch_id& id);
+  [[nodiscard]] static std::variant<std::string, failure> body_of(const stored_batch& b,
+                                                                  const group_batch_id& id);
   void count();
 
   const tuning sizes_;
@@ -104,7 +105,7 @@ private:
   // Changed by the writer, under the mutex; read by readers under it.
   mutable std::mutex mutex_;
   std::map<std::string, stored_row, std::less<>> rows_;
-  std::unordered_map<batch_id, stored_batch> batches_;
+  std::unordered_map<group_batch_id, stored_batch, group_batch_id::hash> batches_;
 
   // The writer's.
   segment_directory directory_;

@@ -9,6 +9,10 @@ namespace quorate {
 namespace {
 
 constexpr duration reclaim_tick = std::chrono::milliseconds{250};
+/// On a shared thread, a store without writes is looked at after this many ticks at most.
+constexpr std::size_t idle_ticks_max = 20;
+/// On a shared thread, a compaction waits only this long for older views.
+constexpr duration shared_view_wait_max = std::chrono::milliseconds{200};
 constexpr duration reclaim_poll = std::chrono::milliseconds{5};
 constexpr duration census_slice = std::chrono::milliseconds{20};
 constexpr duration writer_waits_max = std::chrono::seconds{3};
@@ -24,9 +28,11 @@ constexpr std::size_t key_suffix_bytes = 8;
 }  // namespace
 
 space_reclaimer::space_reclaimer(const rocks_database& database, std::filesystem::path directory,
-                                 std::uint64_t reserve, std::uint64_t scale)
+                                 std::uint64_t reserve, std::uint64_t scale,
+                                 std::shared_ptr<job_thread> thread)
     : database_(database), directory_(std::move(directory)), reserve_(reserve), scale_(scale),
-      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+      thread_(std::move(thread)),
+      job_(thread_, reclaim_tick, [this](const std::stop_token& stop) { return run_round(stop); }) {}
 
 void space_reclaimer::wrote(const rocksdb::WriteBatch& changes) {
   written_bytes_ += changes.GetDataSize();
@@ -59,24 +65,22 @@ void space_reclaimer::make_room_for(std::uint64_t bytes) {
   waited_at_bytes_ = written;
   std::unique_lock lock{mutex_};
   const auto request = ++requests_;
-  wakeup_.notify_all();
+  job_.run_soon();
   wakeup_.wait_for(lock, writer_waits_max, [&] { return requests_served_ >= request; });
 }
 
-void space_reclaimer::run(const std::stop_token& stop) {
+duration space_reclaimer::run_round(const std::stop_token& stop) {
   std::unique_lock lock{mutex_};
-  for (;;) {
-    const auto writer_waits =
-        wakeup_.wait_for(lock, stop, reclaim_tick, [&] { return requests_ > requests_served_; });
-    if (stop.stop_requested())
-      return;
-    const auto request = requests_;
-    lock.unlock();
-    look(stop, writer_waits);
-    lock.lock();
-    requests_served_ = request;
-    wakeup_.notify_all();
-  }
+  const auto request = requests_;
+  const auto writer_waits = request > requests_served_;
+  lock.unlock();
+  const auto was_written = written_bytes_ != seen_bytes_;
+  look(stop, writer_waits);
+  lock.lock();
+  requests_served_ = request;
+  wakeup_.notify_all();
+  const auto idle = !was_written && !census_ && ranges_.empty();
+  return reclaim_tick * static_cast<duration::rep>(idle ? std::min(thread_->jobs(), idle_ticks_max) : 1);
 }
 
 void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
@@ -119,8 +123,8 @@ void space_reclaimer::compact_erased_ranges(const std::stop_token& stop) {
     const rocksdb::Range keys{range.first, range.second};
     std::uint64_t bytes = 0;
     const auto s = database_.db().GetApproximateSizes(database_.family(0), &keys, 1, &bytes);
-    if (s.ok() && bytes >= scale_ / 64)
-      compact(stop, &range, false);
+    if (s.ok() && bytes >= scale_ / 64 && !compact(stop, &range, false))
+      has_erasures_ = true;
   }
 }
 
@@ -162,12 +166,15 @@ bool space_reclaimer::compact(const std::stop_token& stop, const key_range* rang
   using names = rocksdb::DB::Properties;
   auto& db = database_.db();
   // Rows that an older view can still read would survive. The property is 0 if there is no view.
+  const auto give_up_at = clock::now() + shared_view_wait_max;
   for (const auto now = db.GetLatestSequenceNumber();; std::this_thread::sleep_for(reclaim_poll)) {
     const auto oldest = database_.property(names::kOldestSnapshotSequence);
     if (stop.stop_requested())
       return false;
     if (oldest == 0 || oldest >= now)
       break;
+    if (clock::now() >= give_up_at && thread_->jobs() > 1)
+      return false;
   }
   // The compaction begins with a flush, and a failed flush ends the node.
   const auto free = free_bytes();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/storage/disk_gauge.hpp"
+#include "runtime/storage/job_thread.hpp"
 #include "runtime/storage/rocks_database.hpp"
 
 #include <atomic>
@@ -22,9 +23,9 @@ namespace quorate {
 class space_reclaimer {
 public:
   /// `database` outlives the reclaimer. `reserve` is the disk reserve in bytes, and `scale` the one that the database's
-  /// files are sized for (see rocks_options.hpp).
+  /// files are sized for (see rocks_options.hpp). `thread` may be shared with other reclaimers.
   space_reclaimer(const rocks_database& database, std::filesystem::path directory, std::uint64_t reserve,
-                  std::uint64_t scale);
+                  std::uint64_t scale, std::shared_ptr<job_thread> thread = std::make_shared<job_thread>());
   space_reclaimer(const space_reclaimer&) = delete;
   space_reclaimer& operator=(const space_reclaimer&) = delete;
 
@@ -47,7 +48,8 @@ private:
     std::uint64_t live_bytes = 0;
   };
 
-  void run(const std::stop_token& stop);
+  /// Returns the pause before the next round.
+  [[nodiscard]] duration run_round(const std::stop_token& stop);
   void look(const std::stop_token& stop, bool writer_waits);
   void compact_erased_ranges(const std::stop_token& stop);
   /// Continues the census. Returns true when it ends with much garbage.
@@ -85,7 +87,8 @@ private:
   clock::time_point next_census_;
   std::optional<census> census_;
 
-  std::jthread thread_;
+  std::shared_ptr<job_thread> thread_;
+  job_thread::job job_;
 };
 
 }  // namespace quorate

@@ -55,6 +55,10 @@ void table_pacer::watch(rocksdb::DB* database) {
 
 bool table_pacer::may_pause() const {
   using names = rocksdb::DB::Properties;
+  // All stores share these threads, so a pause would also delay the others' work.
+  if (const auto& threads = *rocksdb::Env::Default(); threads.GetThreadPoolQueueLen(rocksdb::Env::HIGH) > 0 ||
+                                                      threads.GetThreadPoolQueueLen(rocksdb::Env::LOW) > 1)
+    return false;
   const std::lock_guard guard{mutex_};
   std::uint64_t memtables = 0;
   std::uint64_t bytes = 0;

@@ -79,17 +79,14 @@ bool sleep_unless_stopped(const std::stop_token& stop, duration time) {
   return !stop.stop_requested();
 }
 
-void scrub_until_stopped(const std::stop_token& stop, const rocks_database& database,
-                         const scrub_pace& pace) {
-  const auto throttle = [&](std::size_t bytes) {
+/// Returns how long it took.
+duration scrub_once(const std::stop_token& stop, const rocks_database& database, const scrub_pace& pace) {
+  const auto began = std::chrono::steady_clock::now();
+  // Other failures, such as a lack of descriptors, say nothing about the data. The next pass tries again.
+  static_cast<void>(verify_tables(database, [&](std::size_t bytes) {
     return sleep_unless_stopped(stop, duration{bytes * std::nano::den / pace.bytes_per_second});
-  };
-  for (duration last_pass{0}; sleep_unless_stopped(stop, pace.pause + 4 * last_pass);) {
-    const auto began = std::chrono::steady_clock::now();
-    // Other failures, such as a lack of descriptors, say nothing about the data. The next pass tries again.
-    static_cast<void>(verify_tables(database, throttle));
-    last_pass = std::chrono::steady_clock::now() - began;
-  }
+  }));
+  return std::chrono::steady_clock::now() - began;
 }
 
 }  // namespace
@@ -115,8 +112,12 @@ status verify_tables(const rocks_database& database, const read_throttle& thrott
   return std::nullopt;
 }
 
-table_scrub::table_scrub(const rocks_database& database, const scrub_pace& pace)
-    : thread_([&database, pace](const std::stop_token& stop) { scrub_until_stopped(stop, database, pace); }) {
-}
+table_scrub::table_scrub(const rocks_database& database, const scrub_pace& pace,
+                         const std::shared_ptr<job_thread>& thread)
+    : job_(thread, pace.pause * static_cast<duration::rep>(thread->jobs() + 1),
+           [&database, pace, &shared = *thread](const std::stop_token& stop) {
+             const auto took = scrub_once(stop, database, pace);
+             return (pace.pause + 4 * took) * static_cast<duration::rep>(shared.jobs());
+           }) {}
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/ids.hpp"
+#include "runtime/storage/job_thread.hpp"
 #include "runtime/storage/rocks_database.hpp"
 
 #include <thread>
@@ -18,19 +19,20 @@ using read_throttle = std::function<bool(std::size_t bytes)>;
 
 struct scrub_pace {
   std::uint64_t bytes_per_second = 16u << 20;
-  /// Before the first pass. Between two passes, four times the length of the last one is added.
+  /// Before the first pass, for each database that shares the thread. Between two passes, four times the length of the last one is added.
   duration pause = std::chrono::seconds{5};
 };
 
-/// Runs `verify_tables` again and again on its own thread, so that damage in data that nobody reads is found while the
+/// Runs `verify_tables` again and again in the background, so that damage in data that nobody reads is found while the
 /// peers still have a good copy. Damage goes to the database's listener.
 class table_scrub {
 public:
   /// `database` outlives the scrub.
-  table_scrub(const rocks_database& database, const scrub_pace& pace);
+  table_scrub(const rocks_database& database, const scrub_pace& pace,
+              const std::shared_ptr<job_thread>& thread = std::make_shared<job_thread>());
 
 private:
-  std::jthread thread_;
+  job_thread::job job_;
 };
 
 }  // namespace quorate

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The stores of a node's shards in its data directory.
+#pragma once
+
+#include "runtime/recovery/node_storage.hpp"
+#include "runtime/shards/shard_stores.hpp"
+#include "runtime/storage/shard_directory.hpp"
+
+#include <map>
+#include <mutex>
+
+namespace quorate {
+
+/// One RocksDB database per group, all on shared budgets and threads. A store is checked against the journal before it is
+/// opened, so one that is damaged or missing is rebuilt and never comes back empty (state_check.hpp).
+class disk_shard_stores final : public shard_stores {
+public:
+  struct site {
+    std::filesystem::path path;
+    boot_id boot;
+    disk_id disk;
+  };
+  struct hooks {
+    /// A write or a flush has failed.
+    std::function<void(const failure&)> failed;
+    /// A peer's state has replaced a placeholder, so the replica must start again.
+    std::function<void()> restored;
+  };
+
+  /// `options.sizes` are those of group 0's state. `log` must outlive the object.
+  disk_shard_stores(site where, std::shared_ptr<const journal> saved, storage_options options,
+                    node_logger& log);
+
+  /// Call it before the first `open`.
+  void set_hooks(hooks given) { hooks_ = std::move(given); }
+
+  [[nodiscard]] opened open(const shards::Shard& row) override;
+  [[nodiscard]] std::shared_ptr<store> find(group_id group) const override;
+  [[nodiscard]] status erase(group_id group, bool set_aside) override;
+
+  /// Of all open stores, approximately.
+  [[nodiscard]] std::uint64_t disk_bytes() const;
+  [[nodiscard]] const store_resources& resources() const { return *options_.sizes.shared; }
+
+private:
+  [[nodiscard]] rocks_store::opened open_checked(const shards::Shard& row) const;
+  /// \pre the mutex is held
+  void warn_of_file_limit();
+
+  const site site_;
+  const shard_directory directory_;
+  const std::shared_ptr<const journal> journal_;
+  storage_options options_;
+  node_logger& log_;
+  hooks hooks_;
+
+  mutable std::mutex mutex_;  ///< guards the rest
+  bool warned_of_files_ = false;
+  std::map<group_id, std::shared_ptr<rocks_store>> stores_;
+  std::map<group_id, std::weak_ptr<const void>> closing_;  ///< see rocks_store::lifetime
+};
+
+}  // namespace quorate

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/storage/shard_directory.hpp"
+
+#include <cerrno>
+#include <vector>
+
+namespace quorate {
+
+namespace {
+
+constexpr const char* erased_extension = ".erased";
+
+}  // namespace
+
+status shard_directory::create(group_id group) const {
+  if (auto failed = files_.make_directories(path_of(group)))
+    return failed;
+  // An earlier process may have died before these names were durable.
+  if (auto failed = files_.sync_directory(path_))
+    return failed;
+  return files_.sync_directory(path_.parent_path());
+}
+
+status shard_directory::rename_folder(group_id group, const std::filesystem::path& to) const {
+  if (std::error_code error; !std::filesystem::exists(path_, error) && !error)
+    return std::nullopt;
+  const auto from = path_of(group);
+  if (files_.calls().rename(from, to) != 0 && errno != ENOENT)
+    return durable_files::cannot(from, "renamed");
+  // Also if the folder is missing: an earlier process may have died between these two steps.
+  return files_.sync_directory(path_);
+}
+
+status shard_directory::erase(group_id group) const {
+  const auto erased = path_of(group) += erased_extension;
+  std::error_code ignored;
+  std::filesystem::remove_all(erased, ignored);
+  if (auto failed = rename_folder(group, erased))
+    return failed;
+  // What cannot be deleted now is left to the next start.
+  std::filesystem::remove_all(erased, ignored);
+  return std::nullopt;
+}
+
+status shard_directory::set_aside(group_id group) const {
+  std::error_code ignored;
+  for (unsigned number = 1;; ++number)
+    if (const auto to = path_of(group) += ".set-aside-" + std::to_string(number);
+        !std::filesystem::exists(to, ignored))
+      return rename_folder(group, to);
+}
+
+void shard_directory::remove_leftovers() const {
+  std::vector<std::filesystem::path> leftovers;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it{path_, error}, end; !error && it != end; it.increment(error))
+    if (it->path().extension() == erased_extension)
+      leftovers.push_back(it->path());
+  for (const auto& folder : leftovers)
+    std::filesystem::remove_all(folder, error);
+}
+
+}  // namespace quorate

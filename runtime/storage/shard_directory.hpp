@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The directory that holds the stores of a node's shards.
+#pragma once
+
+#include "actors/ids.hpp"
+#include "runtime/storage/durable_files.hpp"
+
+namespace quorate {
+
+/// Has a folder `<group ID>` for each store. It is created with the first one, so a node without shards has none.
+/// Durability: a folder loses its name atomically before any file in it is deleted, so a crash never leaves part of an erased
+/// store in use. Stateless, and so thread-safe for different groups.
+class shard_directory {
+public:
+  explicit shard_directory(std::filesystem::path path, system_calls& calls = system_calls::real())
+      : path_(std::move(path)), files_(calls) {}
+
+  [[nodiscard]] std::filesystem::path path_of(group_id group) const {
+    return path_ / std::to_string(group.value);
+  }
+  /// Durably creates the group's folder if it is missing. Errors: io_failed.
+  [[nodiscard]] status create(group_id group) const;
+  /// Deletes the group's folder, if there is one. \pre its store is closed. Errors: io_failed.
+  [[nodiscard]] status erase(group_id group) const;
+  /// Renames it to `<group ID>.set-aside-<n>` instead.
+  [[nodiscard]] status set_aside(group_id group) const;
+  /// Deletes what an interrupted `erase` has left.
+  void remove_leftovers() const;
+
+private:
+  [[nodiscard]] status rename_folder(group_id group, const std::filesystem::path& to) const;
+
+  std::filesystem::path path_;
+  durable_files files_;
+};
+
+}  // namespace quorate
