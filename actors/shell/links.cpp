@@ -9,7 +9,9 @@ namespace quorate {
 
 caf::strong_actor_ptr link::find(const role_address& role) const {
   std::lock_guard lock{mutex_};
-  const auto found = handles_.find(role);
+  auto found = handles_.find(role);
+  if (found == handles_.end() && role.group != group_id{0})
+    found = handles_.find(relay_address(role.role));
   return found == handles_.end() ? nullptr : found->second;
 }
 
@@ -75,6 +77,15 @@ link::handle_map link::handles() const {
   return handles_;
 }
 
+link::handle_map link::handles(group_id group) const {
+  std::lock_guard lock{mutex_};
+  handle_map out;
+  for (auto it = handles_.lower_bound({group, epoch_id{0}, role_kind{}});
+       it != handles_.end() && it->first.group == group; ++it)
+    out.insert(*it);
+  return out;
+}
+
 bool link::admit(std::size_t bytes) {
   if (bytes_max_ == 0)
     return true;
@@ -109,6 +120,13 @@ link& links::know(node_id node) {
     table_[node.value].store(found.get(), std::memory_order_release);
   }
   return *found;
+}
+
+void links::received(node_id from, std::size_t bytes) const {
+  // Received bytes are acknowledged at least this often; see docs/transport.md.
+  constexpr std::size_t acknowledge_after_bytes = std::size_t{256} * 1024;
+  if (auto* link = find(from); link && link->received(bytes) >= acknowledge_after_bytes && acknowledge_soon)
+    acknowledge_soon(from);
 }
 
 std::vector<std::pair<node_id, const link*>> links::others() const {

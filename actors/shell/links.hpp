@@ -18,6 +18,11 @@
 
 namespace quorate {
 
+/// The address under which a node publishes its relay for the roles of this kind in all its shards (shard_relay.hpp).
+[[nodiscard]] constexpr role_address relay_address(role_kind role) {
+  return {group_id{UINT32_MAX}, epoch_id{0}, role};
+}
+
 /// The way to one node: its roles' actors while it is connected, and how much is on its way to it.
 /// Thread-safe.
 /// Invariant: the bytes in flight never exceed the limit by more than one message.
@@ -28,7 +33,7 @@ public:
   /// `bytes_max`: unacknowledged bytes at which messages are dropped; 0 for no limit (the own node).
   explicit link(std::size_t bytes_max = 0) : bytes_max_(bytes_max) {}
 
-  /// The actor of a role there, or null while there is none.
+  /// The actor of a role there, or null while there is none. For a shard's role on another node, that node's relay.
   [[nodiscard]] caf::strong_actor_ptr find(const role_address& role) const;
   /// One role more, on this node or told by the other one. It gets what was held for it.
   void add(const role_address& role, caf::strong_actor_ptr handle);
@@ -41,6 +46,8 @@ public:
   /// The other process is gone: no handles, nothing in flight.
   void reset();
   [[nodiscard]] handle_map handles() const;
+  /// Those of one group's roles.
+  [[nodiscard]] handle_map handles(group_id group) const;
 
   /// May a message of this size be sent? Counts it as in flight if so, as dropped if not.
   [[nodiscard]] bool admit(std::size_t bytes);
@@ -85,6 +92,8 @@ public:
   }
   /// The link to this node, made where there is none. \pre its number is below limits::node_numbers_max
   link& know(node_id node);
+  /// Counts bytes from another node as received, so that they are acknowledged.
+  void received(node_id from, std::size_t bytes) const;
   /// But for the own one.
   [[nodiscard]] std::vector<std::pair<node_id, const link*>> others() const;
   [[nodiscard]] node_id self() const { return self_; }

@@ -2,6 +2,7 @@
 #include "actors/shell/shell.hpp"
 
 #include "actors/shell/actor_exceptions.hpp"
+#include "actors/shell/shard_relay.hpp"
 
 #include <caf/actor_clock.hpp>
 #include <caf/actor_system.hpp>
@@ -14,8 +15,6 @@ namespace quorate {
 
 namespace {
 
-// Received bytes are acknowledged at least this often; see docs/transport.md.
-constexpr std::size_t acknowledge_after_bytes = 256 * 1024;
 // What is lazy waits for the role's next sync, but not for ever: each hand-over wakes the journal's thread.
 constexpr std::size_t lazy_ops_max = 64;
 constexpr std::size_t lazy_bytes_max = 256 * 1024;
@@ -29,9 +28,18 @@ void enqueue(caf::scheduled_actor* self, const caf::strong_actor_ptr& to, caf::m
   to->enqueue(self->ctrl(), caf::make_message_id(), std::move(content), self->context());
 }
 
-std::uint64_t mix(std::uint64_t seed, const role_identity& identity) {
-  return seed * 0x9e3779b97f4a7c15ULL + identity.self.boot.value * 1'000'003 +
-         identity.self.node.value * 101 + static_cast<std::uint64_t>(identity.at.role);
+std::uint64_t mix(const shell_environment& environment, const role_identity& identity) {
+  const auto shard = environment.shards.find(identity.at.group);
+  const auto start = shard == environment.shards.end() ? 0 : shard->second.start;
+  return environment.seed * 0x9e3779b97f4a7c15ULL + identity.self.boot.value * 1'000'003 +
+         identity.self.node.value * 101 + static_cast<std::uint64_t>(identity.at.role) +
+         identity.at.group.value * 0xbf58476d1ce4e5b9ULL + start * 0x94d049bb133111ebULL;
+}
+
+std::shared_ptr<const shard_clock> clock_of(const shell_environment& environment, const role_address& role) {
+  const auto shard = environment.shards.find(role.group);
+  // A feed sets timers only while it has rows to deliver.
+  return shard == environment.shards.end() || role.role == role_kind::feed ? nullptr : shard->second.clock;
 }
 
 }  // namespace
@@ -46,7 +54,7 @@ shell_core::shell_core(caf::scheduled_actor* self, std::unique_ptr<any_role> rol
                        std::shared_ptr<shell_environment> environment, const role_identity& identity)
     : self_(self), role_(std::move(role)), environment_(std::move(environment)), identity_(identity),
       place_(text(identity.at)), gate_(identity.at), filter_(identity.self, identity.members),
-      prng_(mix(environment_->seed, identity)) {
+      prng_(mix(*environment_, identity)), clock_(clock_of(*environment_, identity.at)) {
   role_->out().set_prng(prng_);
   ignore_unexpected_messages(self_);
   end_with_exceptions(
@@ -81,9 +89,7 @@ void shell_core::come_back() {
 bool shell_core::accepts(const origin& from, std::size_t wire_size) {
   start();
   if (wire_size > 0)
-    if (auto* link = environment_->links->find(from.node);
-        link && link->received(wire_size) >= acknowledge_after_bytes && environment_->links->acknowledge_soon)
-      environment_->links->acknowledge_soon(from.node);
+    environment_->links->received(from.node, wire_size);
   const auto verdict = filter_.check(from);
   if (verdict == origin_filter::verdict::pass)
     return true;
@@ -100,7 +106,7 @@ time_point shell_core::now() const {
 }
 
 void shell_core::before() {
-  role_->out().set_now(now());
+  role_->out().set_now(role_now());
 }
 
 void shell_core::after() {
@@ -155,8 +161,16 @@ void shell_core::send(send_effect&& effect) {
     if (!link)
       return;
     if (const auto handle = link->find(address)) {
+      auto stamped = content;
+      if (address.group != group_id{0} && n != identity_.self.node) {
+        const auto from = relayed_origin(stamp(), address);
+        if (!from)
+          return;
+        if (*from != stamp())
+          stamped.get_mutable_as<origin>(0) = *from;
+      }
       if (link->admit(size))
-        enqueue(self_, handle, content);
+        enqueue(self_, handle, std::move(stamped));
     } else if (address.epoch != epoch_id{0}) {
       link->hold(address, caf::actor_cast<caf::strong_actor_ptr>(self_), content, size, now());
     }
@@ -174,7 +188,7 @@ void shell_core::send(send_effect&& effect) {
 
 void shell_core::set_timer(const timer_effect& effect) {
   // Not in the same turn once more: what has come meanwhile is heard first.
-  timers_.set(effect.tag, std::max(now() + effect.after, woken_at_ + duration{1}));
+  timers_.set(effect.tag, std::max(role_now() + effect.after, woken_at_ + duration{1}));
   schedule();
 }
 
@@ -184,6 +198,8 @@ void shell_core::cancel_timer(const cancel_effect& effect) {
 
 void shell_core::schedule() {
   auto next = timers_.next();
+  if (next && clock_)
+    next = clock_->due_at(*next);
   if (lazy_until_ && (!next || *lazy_until_ < *next))
     next = lazy_until_;
   if (!next || (scheduled_ && *scheduled_ <= *next))
@@ -210,11 +226,16 @@ void shell_core::wake_up() {
   const auto wanted = std::exchange(scheduled_, std::nullopt);
   if (lazy_until_ && *lazy_until_ <= now())
     hand_over({}, false, 0);
-  woken_at_ = now();
-  if (wanted && woken_at_ - probed_at_ >= probe_every) {
-    probed_at_ = woken_at_;
-    measure({.what = measure_effect::kind::time, .name = "role_lag", .took = woken_at_ - *wanted});
+  const auto woken_at = now();
+  if (wanted && woken_at - probed_at_ >= probe_every) {
+    probed_at_ = woken_at;
+    measure({.what = measure_effect::kind::time, .name = "role_lag", .took = woken_at - *wanted});
   }
+  if (clock_ && clock_->asleep()) {
+    schedule();
+    return;
+  }
+  woken_at_ = clock_ ? clock_->now() : woken_at;
   while (const auto tag = timers_.pop(woken_at_)) {
     trace([&] { return step_text::rang(*tag); });
     before();
@@ -233,12 +254,13 @@ void shell_core::read(read_effect&& effect) {
 }
 
 void shell_core::measure(const measure_effect& effect) {
-  if (environment_->measure)
+  // These metrics, such as the Raft term, describe group 0.
+  if (environment_->measure && !in_shard())
     environment_->measure(effect);
 }
 
 void shell_core::mark(const mark_effect& effect) {
-  if (environment_->mark)
+  if (marks())
     environment_->mark(effect, now());
 }
 

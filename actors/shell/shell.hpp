@@ -7,6 +7,7 @@
 #include "actors/role.hpp"
 #include "actors/shell/alarm_clock.hpp"
 #include "actors/shell/links.hpp"
+#include "actors/shell/shard_clock.hpp"
 #include "actors/shell/type_ids.hpp"
 #include "actors/step_text.hpp"
 #include "actors/timers.hpp"
@@ -66,6 +67,16 @@ public:
   std::function<void(const std::string& message)> fatal;
   std::uint64_t seed = 1;        ///< for the roles' randomness
   std::set<role_kind> detached;  ///< roles that may block, and so get a thread of their own
+  /// In shards, the `detached` roles run on these shared threads instead.
+  std::map<role_kind, caf::execution_unit*> pools;
+  /// What the roles of one shard share.
+  struct shard_context {
+    std::shared_ptr<shard_clock> clock;
+    std::uint64_t start = 0;                ///< differs each time that the shard starts in this process
+    std::shared_ptr<const void> kept = {};  ///< its store
+  };
+  /// Read when a role is spawned. Only the actor that spawns roles may use it.
+  std::map<group_id, shard_context> shards;
   /// Runs all other roles, where it is set: the network's event loop (io_bound.hpp). Null: CAF's scheduler.
   caf::execution_unit* loop = nullptr;
   /// What the roles point to: it lives as long as any of them. An actor that was told to exit may still
@@ -135,6 +146,8 @@ public:
   }
   void durable(const journal_done& done);
   void alarmed(time_point at);
+  /// Sets the alarm for the next timer, unless the role's group is asleep.
+  void schedule();
 
   void write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) override;
   void send(send_effect&& effect) override;
@@ -144,7 +157,7 @@ public:
   void note(note_effect&& effect) override;
   void measure(const measure_effect& effect) override;
   void mark(const mark_effect& effect) override;
-  [[nodiscard]] bool marks() const override { return environment_->mark != nullptr; }
+  [[nodiscard]] bool marks() const override { return environment_->mark != nullptr && !in_shard(); }
 
   /// Turns a box into a CAF message with our origin in front; set by the typed shell.
   virtual caf::message to_message(box& message) = 0;
@@ -160,9 +173,12 @@ protected:
   void come_back();
 
 private:
+  [[nodiscard]] bool in_shard() const { return identity_.at.group != group_id{0}; }
+  /// The node's time: of alarms and lazy saves.
   [[nodiscard]] time_point now() const;
+  /// The group's time: of the role and its timers.
+  [[nodiscard]] time_point role_now() const { return clock_ ? clock_->now() : now(); }
   void wake_up();
-  void schedule();
   void hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket);
 
   caf::scheduled_actor* self_;
@@ -173,9 +189,10 @@ private:
   quorate::gate gate_;
   origin_filter filter_;
   quorate::prng prng_;
+  std::shared_ptr<const shard_clock> clock_;  ///< null if the role never sleeps
   timers timers_;
   std::optional<time_point> scheduled_;
-  time_point woken_at_{};
+  time_point woken_at_{};         ///< in the group's time
   time_point probed_at_{};        ///< when it was last measured how late it is woken
   std::vector<journal_op> lazy_;  ///< that rides with the next sync
   std::size_t lazy_bytes_ = 0;
@@ -222,6 +239,7 @@ private:
             [this](const start_role&) {
               start();
               handle_joined();
+              schedule();
             },
             [this](const role_alarm& alarm) {
               handle_joined();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // CAF's numbers for the messages of actors/. They go over the wire: append only. Blocks begin at
-// first_custom_type_id + 100 k: k = 0 here, 1 runtime and sync, 2 paxos, 3 mencius, 4 raft; users begin
-// at 10.
+// first_custom_type_id + 100 k: k = 0 here, 1 runtime and sync, 2 paxos, 3 mencius, 4 raft, 7 and 8 shards;
+// users begin at 10.
 #pragma once
 
 #include "actors/journal.hpp"
@@ -35,7 +35,7 @@ struct journal_done {
   std::uint64_t ticket = 0;
 };
 
-/// Whoever spawned a role -> role: all your neighbours have an address now.
+/// Whoever spawned a role -> role: all your neighbours have an address now. Sent again when its group wakes.
 struct start_role {};
 
 /// alarm clock -> role: this time has come.

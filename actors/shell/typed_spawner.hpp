@@ -6,6 +6,7 @@
 #include "actors/shell/io_bound.hpp"
 #include "actors/shell/role_spawner.hpp"
 #include "actors/shell/shell.hpp"
+#include "actors/shell/wire_sizes.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/detail/meta_object.hpp>
@@ -22,17 +23,22 @@ public:
                                             const role_identity& identity) const override {
     using actor = typename actor_of<R>::template stateful_impl<shell<R, role_host<R>>>;
     ensure_registered(static_cast<typename R::handles*>(nullptr));
-    if (environment->detached.contains(kinds_of<R>().front()))
+    ENSURE(sizes_registered, "a role is spawned before main");
+    const auto may_block = environment->detached.contains(kinds_of<R>().front());
+    if (may_block && identity.at.group == group_id{0})
       return caf::actor_cast<caf::strong_actor_ptr>(
           system.spawn<actor, caf::detached>(std::move(role), std::move(environment), identity));
-    if (auto* loop = environment->loop)
+    if (auto* unit = may_block ? environment->pools.at(kinds_of<R>().front()) : environment->loop)
       return caf::actor_cast<caf::strong_actor_ptr>(
-          system.spawn<io_bound<actor>>(loop, std::move(role), std::move(environment), identity));
+          system.spawn<io_bound<actor>>(unit, std::move(role), std::move(environment), identity));
     return caf::actor_cast<caf::strong_actor_ptr>(
         system.spawn<actor>(std::move(role), std::move(environment), identity));
   }
 
 private:
+  /// Before `main`, because messages can arrive for a class of roles that has never run here.
+  static inline const bool sizes_registered = register_wire_sizes(typename R::handles{});
+
   /// CAF would end with signal 11 at the first message.
   template <class... Ms>
   static void ensure_registered(messages<Ms...>*) {

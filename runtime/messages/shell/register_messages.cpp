@@ -4,6 +4,7 @@
 #include "protocols/registry.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
+#include "runtime/routing/shell/type_ids.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
 
@@ -16,6 +17,8 @@ void register_messages() {
   caf::init_global_meta_objects<caf::id_block::quorate_balancers>();
   caf::init_global_meta_objects<caf::id_block::quorate_runtime>();
   caf::init_global_meta_objects<caf::id_block::quorate_epochs>();
+  caf::init_global_meta_objects<caf::id_block::quorate_shards>();
+  caf::init_global_meta_objects<caf::id_block::quorate_routing>();
   caf::init_global_meta_objects<caf::id_block::quorate_protocols>();
   caf::init_global_meta_objects<caf::id_block::quorate_protocols_more>();
   register_protocol_messages();

@@ -9,7 +9,21 @@
 #include "runtime/messages/clock_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/replica_messages.hpp"
+#include "runtime/shards/shard_view.hpp"
 #include "sync/shell/type_ids.hpp"
+
+#include <functional>
+
+namespace quorate {
+
+/// Any thread -> the node's actor: run this.
+struct node_task {
+  std::function<void()> run;
+};
+
+}  // namespace quorate
 
 CAF_BEGIN_TYPE_ID_BLOCK(quorate_runtime, first_custom_type_id + 150)
 CAF_ADD_TYPE_ID(quorate_runtime, (quorate::founded))
@@ -46,6 +60,30 @@ CAF_ADD_TYPE_ID(quorate_epochs, (quorate::own_figures))
 CAF_ADD_TYPE_ID(quorate_epochs, (quorate::traced_batches))
 CAF_END_TYPE_ID_BLOCK(quorate_epochs)
 
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_shards, first_custom_type_id + 700)
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::router_replies))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::planner_replies))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::keyspace_requests))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::keyspace_subscribe))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::keyspace_credit))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::keyspace_admin))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_reports))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::start_shard))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::erase_shard))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_erased))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_assignment))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_progress))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_sleeps))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::cluster_changed))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::health_changed))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::shard_peers))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::router_view))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::service_view))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::planner_view))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::node_view))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::node_task))
+CAF_END_TYPE_ID_BLOCK(quorate_shards)
+
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::founded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::not_founded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::connectivity)
@@ -74,3 +112,24 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::state_moved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::watch_clock)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::clock_moved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::node_command)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::router_replies)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::planner_replies)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_requests)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_subscribe)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_credit)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_admin)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_reports)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::start_shard)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::erase_shard)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_erased)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_assignment)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_progress)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_sleeps)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::cluster_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::health_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::shard_peers)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::router_view)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::service_view)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::planner_view)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::node_view)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::node_task)

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/shell/node_host.hpp"
 
-#include "actors/shell/actor_exceptions.hpp"
 #include "actors/shell/io_bound.hpp"
-#include "actors/shell/role_spawner.hpp"
 #include "balancers/balancer.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
+#include "runtime/node/shell/keyspace_streams.hpp"
+#include "runtime/node/shell/node_runner.hpp"
+#include "runtime/placement/planner.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/routing/router.hpp"
 #include "runtime/storage/journal_actor.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -18,239 +20,18 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <condition_variable>
 #include <iterator>
 #include <mutex>
-#include <set>
+#include <thread>
 #include <utility>
 
 namespace quorate {
 
 namespace {
 
-using node_actor =
-    caf::typed_actor<caf::result<void>(origin, founded), caf::result<void>(origin, not_founded),
-                     caf::result<void>(origin, connectivity), caf::result<void>(origin, replica_stats),
-                     caf::result<void>(origin, client_requests), caf::result<void>(origin, balancer_stats),
-                     caf::result<void>(origin, sync_stats), caf::result<void>(origin, handover),
-                     caf::result<void>(origin, epoch_began), caf::result<void>(origin, epochs_retired),
-                     caf::result<void>(origin, record_changed)>;
 using gateway_actor =
     caf::typed_actor<caf::result<void>(origin, client_replies), caf::result<void>(origin, feed_parts)>;
-
-/// The messages that the actor of every role accepts.
-using any_role_actor = caf::typed_actor<caf::result<void>(start_role), caf::result<void>(role_identity)>;
-
-/// Returns the local actor of this kind, or null if it does not run. \pre it implements `Handle`
-template <class Handle>
-Handle local_actor(const links& all, role_kind kind) {
-  return caf::actor_cast<Handle>(all.own().find(lasting_role(kind)));
-}
-
-template <class Role>
-actor_of<Role> local_role(const links& all) {
-  return local_actor<actor_of<Role>>(all, Role::kind);
-}
-
-/// What the node's actor, its runner and its owner share.
-struct shared_parts {
-  std::shared_ptr<shell_environment> environment;
-  std::shared_ptr<status_board> board;
-  std::shared_ptr<std::vector<caf::strong_actor_ptr>> actors;
-  std::shared_ptr<std::mutex> mutex;
-  std::shared_ptr<bool> stopped;  ///< guarded by `mutex`
-  std::function<void(const role_address&, const caf::strong_actor_ptr&)> published;
-  std::function<void(const role_address&)> withdrawn;
-  std::function<void(const wire::Epoch&)> members_changed;
-  std::function<void()> restart;
-  std::function<void(const std::vector<traced_batch>&)> traced;
-  vital_parts vital;
-
-  /// False where the owner has stopped already: then the actor is asked to end.
-  bool keep(const role_address& address, const caf::strong_actor_ptr& handle) {
-    {
-      std::lock_guard lock{*mutex};
-      if (*stopped) {
-        caf::anon_send_exit(caf::actor_cast<caf::actor>(handle), caf::exit_reason::user_shutdown);
-        return false;
-      }
-      actors->push_back(handle);
-    }
-    vital.watch(handle, text(address));
-    environment->links->own().add(address, handle);
-    return true;
-  }
-  /// One more address of an actor that is kept.
-  void also_found_at(const role_address& address, const caf::strong_actor_ptr& handle) const {
-    environment->links->own().add(address, handle);
-  }
-};
-
-/// The node's actor: owns the `node` that assembles the roles, and runs them.
-struct node_state : role_runner {
-  static inline const char* name = "node";
-
-  node_state(node_actor::pointer self, node_setup setup, shared_parts parts)
-      : self_(self), parts_(std::move(parts)), node_(std::move(setup), *this) {}
-
-  node_actor::behavior_type make_behavior() {
-    ignore_unexpected_messages(self_);  // other nodes have its handle
-    end_with_exceptions(self_, parts_.environment->fatal, "node");
-    // Not only by whoever spawned this actor: where the cluster is founded already, founding says so at once,
-    // perhaps before that thread gets to it.
-    const auto address = lasting_role(role_kind::node);
-    const auto own = caf::actor_cast<caf::strong_actor_ptr>(self_);
-    parts_.environment->links->own().add(address, own);
-    // Balancers of other nodes hand commands over to this one.
-    if (parts_.published)
-      parts_.published(address, own);
-    node_.start();
-    launch();
-    return {
-        [this](const origin&, const founded& msg) {
-          node_.on(msg);
-          launch();
-          if (!node_.has_group())
-            return;
-          tell_members(node_.record());
-          parts_.board->set([&](auto& board) {
-            board.founded = true;
-            board.members = node_.members();
-            board.protocol = msg.protocol;
-          });
-        },
-        [this](const origin&, const epoch_began& msg) {
-          node_.on(msg);
-          launch();
-          tell_members(msg.record);
-          parts_.board->set([&](auto& board) {
-            board.members = members_of(msg.record);
-            board.protocol = msg.record.protocol();
-          });
-        },
-        [this](const origin&, const epochs_retired& msg) { node_.on(msg); },
-        [this](const origin&, const record_changed& msg) {
-          node_.on(msg);
-          tell_members(msg.record);
-        },
-        [this](const origin&, const not_founded& msg) {
-          parts_.board->set([&](auto& board) {
-            board.reason = msg.reason;
-            board.fenced = msg.fenced;
-          });
-        },
-        [this](const origin&, const connectivity& msg) {
-          if (!msg.traced.empty() && parts_.traced)
-            parts_.traced(msg.traced);
-          parts_.board->set([&](auto& board) {
-            board.peers = msg;
-            board.peers_at = std::chrono::steady_clock::now();
-          });
-        },
-        [this](const origin&, const replica_stats& msg) {
-          parts_.board->set([&](auto& board) { board.replica = msg; });
-        },
-        // Only those that came before the edge could be found; it runs by now.
-        [this](const origin& from, const client_requests& msg) { pass_on<edge>(from, msg); },
-        [this](const origin&, const balancer_stats& msg) {
-          parts_.board->set([&](auto& board) { board.balancer = msg; });
-        },
-        [this](const origin&, const sync_stats& msg) {
-          parts_.board->set([&](auto& board) { board.sync = msg; });
-        },
-        // The replica judges whether the sender counts, and answers it.
-        [this](const origin& from, handover& msg) {
-          const auto bytes = wire_size(msg);
-          if (!pass_on<replica>(from, submission{std::move(msg.commands)}))
-            if (auto* link = parts_.environment->links->find(from.node))
-              link->received(bytes);
-        },
-    };
-  }
-
-  void adopt(const role_identity& identity) override {
-    if (const auto role = local_actor<any_role_actor>(*parts_.environment->links, identity.at.role))
-      self_->send(role, identity);
-  }
-
-  /// The owner, who finds them, and the clients of other processes, who follow them.
-  void tell_members(const wire::Epoch& record) {
-    if (parts_.members_changed)
-      parts_.members_changed(record);
-    client_members places;
-    places.epoch = record.number();
-    for (const auto& m : record.members())
-      if (!m.address().empty())
-        places.addresses.push_back(m.address());
-    if (const auto service =
-            local_actor<client_service_actor>(*parts_.environment->links, role_kind::client_service))
-      caf::anon_send(service, std::move(places));
-  }
-  void restart() override {
-    if (parts_.restart)
-      parts_.restart();
-  }
-
-  void retire(group_id group, epoch_id below) override {
-    const auto all = parts_.environment->links->own().handles();
-    std::set<caf::strong_actor_ptr> ended;
-    for (const auto& [address, handle] : all)
-      if (lives_in_epoch(address.role) && address.group == group && address.epoch < below) {
-        parts_.environment->links->own().remove(address);
-        // One may serve several kinds.
-        if (ended.insert(handle).second)
-          parts_.vital.release(handle);
-        if (parts_.withdrawn)
-          parts_.withdrawn(address);
-      }
-    for (const auto& handle : ended)
-      caf::anon_send_exit(caf::actor_cast<caf::actor>(handle), caf::exit_reason::user_shutdown);
-    std::vector<journal_op> ops;
-    for (const auto role : {role_kind::proposer, role_kind::acceptor, role_kind::learner})
-      ops.push_back({key_prefix_of({group, epoch_id{0}, role}), key_prefix_of({group, below, role}),
-                     std::nullopt, true});
-    caf::anon_send(parts_.environment->journal, journal_write{std::move(ops), false, 0, nullptr});
-  }
-
-  void run(std::unique_ptr<any_role> role, const role_identity& identity) override {
-    const auto* spawner = role->spawner();
-    const std::vector<role_kind> also(role->kinds().begin() + 1, role->kinds().end());
-    const auto handle = spawner->spawn(std::move(role), self_->system(), parts_.environment, identity);
-    if (!parts_.keep(identity.at, handle))
-      return;
-    spawned_.emplace_back(identity.at, handle);
-    for (const auto kind : also) {
-      const auto address = address_of(kind, identity.at);
-      parts_.also_found_at(address, handle);
-      spawned_.emplace_back(address, handle);
-    }
-  }
-
-  /// Starts what was spawned, once all of it can be found: a message to a neighbour that is not there yet
-  /// would be lost, and nobody sends again within a node.
-  void launch() {
-    for (const auto& [address, handle] : spawned_) {
-      self_->send(caf::actor_cast<any_role_actor>(handle), start_role{});
-      if (parts_.published)
-        parts_.published(address, handle);
-    }
-    spawned_.clear();
-  }
-
-private:
-  /// \returns whether there is such a role
-  template <class Role, class Message>
-  bool pass_on(const origin& from, Message&& message) {
-    const auto role = local_role<Role>(*parts_.environment->links);
-    if (role)
-      self_->send(role, from, std::forward<Message>(message));
-    return static_cast<bool>(role);
-  }
-
-  node_actor::pointer self_;
-  shared_parts parts_;
-  std::vector<std::pair<role_address, caf::strong_actor_ptr>> spawned_;
-  node node_;
-};
 
 /// The host's own request. No external client's number gets there, and the other edges' ids are the program's.
 constexpr token host_asks = request_token(external_clients, (std::uint64_t{1} << 56) - 1);
@@ -282,11 +63,18 @@ gateway_actor spawn_gateway(caf::actor_system& system, caf::execution_unit* loop
 
 }  // namespace
 
+/// How many replicas have stepped aside.
+struct node_host::aside_count {
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::size_t replicas = 0;
+};
+
 node_host::node_host(caf::actor_system& system, node_host_setup setup)
     : environment_(std::make_shared<shell_environment>()), board_(std::make_shared<status_board>()),
-      actors_(std::make_shared<std::vector<caf::strong_actor_ptr>>()), mutex_(std::make_shared<std::mutex>()),
-      stopped_(std::make_shared<bool>(false)), vital_(setup.fatal), system_(system), threads_(setup.threads),
-      replies_(setup.replies) {
+      actors_(std::make_shared<live_actors>()), streams_(std::make_shared<keyspace_streams>()),
+      vital_(setup.fatal), system_(system), threads_(setup.threads), replies_(setup.replies),
+      has_shards_(setup.shards != nullptr), aside_(std::make_shared<aside_count>()) {
   own_ = {cluster_hash(setup.node.cluster),
           group_id{0},
           epoch_id{0},
@@ -307,18 +95,30 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
   if (setup.threads) {
     environment_->detached = {role_kind::reader, role_kind::sync, role_kind::feed, role_kind::timekeeper};
     environment_->alarms = setup.alarms ? setup.alarms : std::make_shared<alarm_thread>();
+    create_pools();
   }
   environment_->journal = spawn_journal(system, {setup.target, setup.fatal, setup.threads});
   environment_->rows = spawn_row_reader(system, {setup.target, setup.fatal, setup.threads});
-  actors_->push_back(caf::actor_cast<caf::strong_actor_ptr>(environment_->journal));
-  actors_->push_back(caf::actor_cast<caf::strong_actor_ptr>(environment_->rows));
+  for (const auto& [name, actor] :
+       {std::pair{"journal", caf::actor_cast<caf::strong_actor_ptr>(environment_->journal)},
+        std::pair{"journal reader", caf::actor_cast<caf::strong_actor_ptr>(environment_->rows)}}) {
+    actors_->add(actor);
+    vital_.watch(actor, name);
+  }
 
-  vital_.watch(actors_->at(0), "journal");
-  vital_.watch(actors_->at(1), "journal reader");
-
-  shared_parts parts{environment_,  board_,          actors_,         mutex_,
-                     stopped_,      setup.published, setup.withdrawn, setup.members_changed,
-                     setup.restart, setup.traced,    vital_};
+  node_runner_parts parts{.self = own_,
+                          .environment = environment_,
+                          .board = board_,
+                          .shard_board = shard_board_,
+                          .actors = actors_,
+                          .vital = vital_,
+                          .stores = setup.shards,
+                          .disk_work = disk_pool_.get(),
+                          .published = setup.published,
+                          .withdrawn = setup.withdrawn,
+                          .members_changed = setup.members_changed,
+                          .restart = setup.restart,
+                          .traced = setup.traced};
   // Gateway, clients' service and node first: the roles that `node` starts talk to them.
   client_service_setup service{setup.node.cluster,
                                own_,
@@ -333,16 +133,18 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.node.make_machine,
                                setup.access};
   const auto clients = spawn_client_service(system, setup.loop, std::move(service));
-  const auto aside = std::make_shared<std::promise<void>>();
-  aside_ = aside->get_future().share();
-  setup.replies.add(external_clients, [clients, aside, told = false](std::vector<client_reply> list) mutable {
-    if (std::erase_if(list, [](const client_reply& r) { return r.id == host_asks; }) > 0 &&
-        !std::exchange(told, true))
-      aside->set_value();
+  setup.replies.add(external_clients, [clients, aside = aside_](std::vector<client_reply> list) {
+    if (const auto done = std::erase_if(list, [](const client_reply& r) { return r.id == host_asks; })) {
+      const std::lock_guard lock{aside->mutex};
+      aside->replicas += done;
+      aside->changed.notify_all();
+    }
     if (!list.empty())
       caf::anon_send(clients, client_replies{std::move(list)});
   });
-  const auto feeds = [clients, edges = std::move(setup.feeds)](std::vector<feed_part> parts) {
+  const auto feeds = [clients, streams = streams_,
+                      edges = std::move(setup.feeds)](std::vector<feed_part> parts) {
+    streams->note_ends(parts);
     const auto theirs = std::stable_partition(
         parts.begin(), parts.end(), [](const feed_part& p) { return edge_of(p.id) != external_clients; });
     if (theirs != parts.end()) {
@@ -357,8 +159,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
   auto replies = spawn_gateway(system, setup.loop, std::move(setup.replies), feeds);
   parts.keep(lasting_role(role_kind::gateway), caf::actor_cast<caf::strong_actor_ptr>(replies));
   parts.keep(lasting_role(role_kind::client_service), caf::actor_cast<caf::strong_actor_ptr>(clients));
-  auto node = system.spawn<node_actor::stateful_impl<node_state>>(std::move(setup.node), parts);
-  node_ = caf::actor_cast<caf::strong_actor_ptr>(node);
+  node_ = caf::actor_cast<caf::strong_actor_ptr>(spawn_node(system, std::move(setup.node), std::move(parts)));
   vital_.watch(node_, "node");
   environment_->links->own().add(lasting_role(role_kind::node), node_);
 }
@@ -367,12 +168,23 @@ node_host::~node_host() {
   stop();
 }
 
+void node_host::create_pools() {
+  const auto query_threads = std::clamp(std::thread::hardware_concurrency() / 2, 2U, 3U);
+  query_pool_ = std::make_unique<worker_pool>(system_, "shard.query", query_threads);
+  disk_pool_ = std::make_unique<worker_pool>(system_, "shard.disk", 2);
+  for (const auto kind : environment_->detached)
+    environment_->pools[kind] = kind == role_kind::sync ? disk_pool_.get() : query_pool_.get();
+}
+
 void node_host::step_aside(std::chrono::milliseconds within) {
-  const auto handle = local_role<replica>(*environment_->links);
-  if (!handle)
-    return;
-  caf::anon_send(handle, own_, node_stops{host_asks});
-  aside_.wait_for(within);
+  std::size_t asked = 0;
+  for (const auto& [address, handle] : environment_->links->own().handles())
+    if (address.role == role_kind::replica) {
+      caf::anon_send(caf::actor_cast<actor_of<replica>>(handle), own_, node_stops{host_asks});
+      ++asked;
+    }
+  std::unique_lock lock{aside_->mutex};
+  aside_->changed.wait_for(lock, within, [&] { return aside_->replicas >= asked; });
 }
 
 void node_host::stop() {
@@ -386,12 +198,7 @@ void node_host::stop() {
       self->wait_for(caf::actor_cast<caf::actor>(node));
     }
   }
-  std::vector<caf::strong_actor_ptr> all;
-  {
-    std::lock_guard lock{*mutex_};
-    all.swap(*actors_);
-    *stopped_ = true;
-  }
+  const auto all = actors_->close();
   environment_->links->own().reset();
   if (environment_->alarms)
     environment_->alarms->stop();
@@ -403,6 +210,8 @@ void node_host::stop() {
   caf::scoped_actor self{system_};
   for (const auto& actor : all)
     self->wait_for(caf::actor_cast<caf::actor>(actor));
+  query_pool_->stop();
+  disk_pool_->stop();
 }
 
 status node_host::change_policy(balancers::chosen_policy chosen) {
@@ -433,20 +242,42 @@ void node_host::save(std::vector<journal_op> rows, bool sync) {
   caf::anon_send(environment_->journal, journal_write{std::move(rows), sync, 0, nullptr});
 }
 
+client_reply node_host::without_shard_roles(token request) const {
+  if (!has_shards_)
+    return {request, errc::no_such_keyspace, payload{"this cluster cannot hold keyspaces"}};
+  return {request, errc::not_founded, payload{"this node has no cluster yet"}};
+}
+
 void node_host::subscribe(feed_subscribe request) {
-  if (const auto handle = local_role<feed>(*environment_->links)) {
-    caf::anon_send(handle, own_, std::move(request));
-    return;
+  const auto& all = *environment_->links;
+  client_reply refusal{request.id, errc::not_founded, payload{"this node has no cluster yet"}};
+  if (request.shards.keyspace.empty()) {
+    if (const auto handle = local_role<feed>(all))
+      return caf::anon_send(handle, own_, std::move(request));
+  } else if (const auto handle = local_role<router>(all)) {
+    streams_->add(request.id);
+    return caf::anon_send(handle, own_, keyspace_subscribe{std::move(request)});
+  } else {
+    refusal = without_shard_roles(refusal.id);
   }
-  if (const auto gateway = local_actor<gateway_actor>(*environment_->links, role_kind::gateway))
-    caf::anon_send(
-        gateway, own_,
-        feed_parts{{{request.id, {}, errc::not_founded, payload{"this node has no cluster yet"}}}});
+  if (const auto gateway = local_actor<gateway_actor>(all, role_kind::gateway))
+    caf::anon_send(gateway, own_, feed_parts{{{refusal.id, {}, refusal.code, refusal.body}}});
 }
 
 void node_host::give_credit(feed_credit credit) {
-  if (const auto handle = local_role<feed>(*environment_->links))
-    caf::anon_send(handle, own_, credit);
+  if (!streams_->takes(credit)) {
+    if (const auto handle = local_role<feed>(*environment_->links))
+      caf::anon_send(handle, own_, credit);
+  } else if (const auto handle = local_role<router>(*environment_->links)) {
+    caf::anon_send(handle, own_, keyspace_credit{credit});
+  }
+}
+
+void node_host::administer(keyspace_admin request) {
+  if (const auto handle = local_role<planner>(*environment_->links))
+    caf::anon_send(handle, own_, std::move(request));
+  else
+    replies_.deliver({without_shard_roles(request.id)});
 }
 
 void node_host::change(std::vector<change_request> requests) {
@@ -461,6 +292,30 @@ void node_host::change(std::vector<change_request> requests) {
 }
 
 void node_host::submit(std::vector<client_request> requests) {
+  const auto in_group_0 = [](const client_request& r) { return r.shards.keyspace.empty(); };
+  if (std::ranges::all_of(requests, in_group_0))
+    return submit_to_edge(std::move(requests));
+  if (std::ranges::none_of(requests, in_group_0))
+    return submit_to_router(std::move(requests));
+  std::vector<client_request> for_edge;
+  std::vector<client_request> for_router;
+  for (auto& request : requests)
+    (in_group_0(request) ? for_edge : for_router).push_back(std::move(request));
+  submit_to_edge(std::move(for_edge));
+  submit_to_router(std::move(for_router));
+}
+
+void node_host::submit_to_router(std::vector<client_request> requests) {
+  if (const auto handle = local_role<router>(*environment_->links))
+    return caf::anon_send(handle, own_, keyspace_requests{std::move(requests)});
+  std::vector<client_reply> refused;
+  refused.reserve(requests.size());
+  for (const auto& request : requests)
+    refused.push_back(without_shard_roles(request.id));
+  replies_.deliver(std::move(refused));
+}
+
+void node_host::submit_to_edge(std::vector<client_request> requests) {
   if (const auto handle = local_role<edge>(*environment_->links)) {
     caf::anon_send(handle, own_, client_requests{std::move(requests)});
     return;

@@ -8,7 +8,9 @@
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/node/node.hpp"
+#include "runtime/observe/shard_board.hpp"
 #include "runtime/observe/status_board.hpp"
+#include "runtime/shards/shard_stores.hpp"
 
 #include <caf/actor_system.hpp>
 
@@ -18,6 +20,9 @@
 namespace quorate {
 
 class access_control;
+class keyspace_streams;
+class live_actors;
+class worker_pool;
 
 struct node_host_setup {
   node_setup node;                                ///< what `saved` and `state` point to belongs into `kept`
@@ -55,6 +60,8 @@ struct node_host_setup {
   std::function<void(std::vector<feed_part>)> feeds = {};
   bool restricted = false;                      ///< see restricted_mode.hpp
   std::shared_ptr<access_control> access = {};  ///< see client_service_setup
+  /// The stores of this node's shards. Null: the node neither holds shards nor routes to them.
+  std::shared_ptr<shard_stores> shards = {};
 };
 
 /// A node's actors: node, gateway, journal and all roles. Destroying it ends them; where one of them ends
@@ -66,11 +73,17 @@ public:
   node_host(const node_host&) = delete;
   node_host& operator=(const node_host&) = delete;
 
-  /// Hands requests to the node's edge. From any thread.
+  /// Hands requests to the node's edge, or to its router if they name a keyspace. From any thread.
   void submit(std::vector<client_request> requests);
-  /// Event streams: parts come by `feeds`. From any thread.
+  /// Event streams, of group 0 or of the keyspace that the request names: parts come by `feeds`. From any thread.
   void subscribe(feed_subscribe request);
   void give_credit(feed_credit credit);
+  /// Hands an operator's request about keyspaces to the planner. The reply goes to the edge of its token. From any thread.
+  void administer(keyspace_admin request);
+  /// The latest view of the cluster's shards; null until the cluster is founded. Cheap. From any thread.
+  [[nodiscard]] shared_view shard_view() const { return shard_board_->view(); }
+  /// The same view, with the figures of this node's shard replicas. From any thread.
+  [[nodiscard]] shard_board::contents shard_figures() const { return shard_board_->get(); }
   /// Hands an operator's wishes to the node's replica. From any thread.
   void change(std::vector<change_request> requests);
   /// Another balancing policy from now on, for what this node's clients send. Fails with errc::not_founded
@@ -87,25 +100,36 @@ public:
   /// Queues rows for the journal, without waiting for them. From any thread.
   void save(std::vector<journal_op> rows, bool sync);
   [[nodiscard]] status_board::contents figures() const { return board_->get(); }
-  /// Has others take over what only this node does for them, before it stops; returns when that is done, at the latest
+  /// Has others take over what only this node does for them, in group 0 and in its shards, before it stops; returns when that is done, at the latest
   /// after `within`. From any thread but the scheduler's.
   void step_aside(std::chrono::milliseconds within);
   /// Ends all actors, and waits for them unless the scheduler is a deterministic one. Not from an actor.
   void stop();
 
 private:
+  void create_pools();
+  void submit_to_edge(std::vector<client_request> requests);
+  void submit_to_router(std::vector<client_request> requests);
+  /// The reply to a keyspace request while the shard roles do not run.
+  [[nodiscard]] client_reply without_shard_roles(token request) const;
+
   std::shared_ptr<shell_environment> environment_;
   std::shared_ptr<status_board> board_;
-  std::shared_ptr<std::vector<caf::strong_actor_ptr>> actors_;
-  std::shared_ptr<std::mutex> mutex_;
-  std::shared_ptr<bool> stopped_;
+  std::shared_ptr<shard_board> shard_board_ = std::make_shared<shard_board>();
+  std::shared_ptr<live_actors> actors_;
+  std::shared_ptr<keyspace_streams> streams_;
+  /// For the shards: readers, feeds and timekeepers; syncs and store directories. Null under a deterministic scheduler.
+  std::unique_ptr<worker_pool> query_pool_;
+  std::unique_ptr<worker_pool> disk_pool_;
   vital_parts vital_;
   caf::strong_actor_ptr node_;
   caf::actor_system& system_;
   bool threads_;
   reply_router replies_;
   origin own_;
-  std::shared_future<void> aside_;  ///< see `step_aside`
+  bool has_shards_;
+  struct aside_count;
+  std::shared_ptr<aside_count> aside_;
 };
 
 }  // namespace quorate
