@@ -78,6 +78,8 @@ nlohmann::ordered_json audited_keys(const std::vector<access_need>& needs) {
       continue;
     nlohmann::ordered_json item{{"verb", need.what == access_verb::read ? "read" : "write"},
                                 {"service", need.service}};
+    if (!need.keyspace.empty())
+      item["keyspace"] = need.keyspace;
     if (need.to == need.from + '\0') {
       set_key_field(item, "key", need.from);
     } else {

@@ -4,6 +4,7 @@
 #include "actors/members.hpp"
 #include "actors/wording.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/observe/shard_pages.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -22,8 +23,11 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
   // Members publish their addresses in the epoch record after they start.
   if (const auto* record = board.replica.epoch.get())
     for (const auto& published : record->members())
-      if (published.id() == m.id.value)
+      if (published.id() == m.id.value) {
         entry["http"] = published.http();
+        entry["zone"] = published.zone();
+        entry["holds_shards"] = published.holds_shards();
+      }
   if (const auto found = board.balancer.of.find(m.id); found != board.balancer.of.end()) {
     const auto& a = found->second;
     auto& commands = entry["commands"];
@@ -126,6 +130,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
           {{"name", o.node().name()},
            {"disk", hexadecimal(o.node().disk())},
            {"http", o.node().http()},
+           {"zone", o.node().zone()},
+           {"holds_shards", o.node().holds_shards()},
            {"purpose",
             std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(o.purpose()) % 3]}});
     page["changes"] = board.replica.changes;
@@ -133,6 +139,9 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     if (!board.replica.member)
       page["safe_to_stop"] = board.replica.closed >= record->number();
   }
+  page["shards"] = local_shards_json(facts.shards);
+  if (!facts.shards.replicas.empty())
+    page["safe_to_stop"] = false;
   auto& log = page["log"];
   log["applied"] = board.replica.next;
   log["durable"] = board.replica.durable;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/observe/shard_board.hpp"
 #include "runtime/observe/status_board.hpp"
 
 #include <string>
@@ -34,6 +35,7 @@ struct page_facts {
   std::map<node_id, std::string> names;
   std::uint64_t lineage = 0;      ///< changes with each restore or forced recovery
   std::string peer_address = {};  ///< this node's, from the config file
+  shard_board::contents shards = {};
 };
 
 /// The text of a JSON object.

@@ -2,6 +2,7 @@
 #include "runtime/observe/console_feed.hpp"
 
 #include "actors/members.hpp"
+#include "runtime/observe/shard_pages.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -93,7 +94,8 @@ std::string console_state(const console_board& console, std::uint64_t since, con
          nlohmann::ordered_json{{"ok", bad == health.end()},
                                 {"reason", bad == health.end() ? "" : bad->fault}}
              .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) +
-         R"(,"cluster":)" + cluster_page(facts, board) + R"(,"nodes":)" + nodes.dump() + "," +
+         R"(,"cluster":)" + cluster_page(facts, board) + R"(,"nodes":)" + nodes.dump() + R"(,"keyspaces":)" +
+         placement_json(facts.shards).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "," +
          console.news(since) + "}";
 }
 

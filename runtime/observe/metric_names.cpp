@@ -102,6 +102,18 @@ constexpr std::array names{
     metric_name{"balancer_outstanding", gauge, "to", "Commands routed to the member that await a response."},
     metric_name{"balancer_latency_seconds", gauge, "to", "The balancer's latency estimate for the member."},
 
+    metric_name{"shard_replicas", gauge, "keyspace", "Shard replicas on this node."},
+    metric_name{"shard_awake", gauge, "keyspace", "Shard replicas on this node that are not asleep."},
+    metric_name{"shard_moving", gauge, "keyspace",
+                "Shards that have not finished their current placement plan."},
+    metric_name{"shard_unavailable", gauge, "keyspace", "Shards of which this node cannot reach a majority."},
+    metric_name{"shard_commands_total", counter, "keyspace",
+                "Keyspace writes that this node took from clients."},
+    metric_name{"shard_batches_total", counter, "keyspace",
+                "Batches executed with writes that were submitted to this node's shard replicas."},
+    metric_name{"shard_forwarded_total", counter, "keyspace",
+                "Keyspace writes that this node took from clients and sent to another node."},
+
     metric_name{"mencius_revocations_total", counter, "owner",
                 "Mencius slot ranges that this node revoked from their owner."},
     metric_name{"mencius_yields_total", counter, "to",

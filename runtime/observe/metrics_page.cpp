@@ -5,6 +5,7 @@
 #include "actors/members.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/metric_names.hpp"
+#include "runtime/observe/shard_pages.hpp"
 
 #include <prometheus/text_serializer.h>
 
@@ -205,6 +206,21 @@ void put_peers(page_writer& out, const metric_facts& f) {
   given("balancer_latency_seconds", [](const auto& one) { return seconds(one.latency); });
 }
 
+void put_keyspaces(page_writer& out, const metric_facts& f) {
+  const auto keyspaces = figures_by_keyspace(f.page.shards);
+  const auto each = [&](std::string_view name, std::uint64_t keyspace_figures::*value) {
+    for (const auto& [keyspace, figures] : keyspaces)
+      out.put(name, static_cast<double>(figures.*value), {keyspace});
+  };
+  each("shard_replicas", &keyspace_figures::replicas);
+  each("shard_awake", &keyspace_figures::awake);
+  each("shard_moving", &keyspace_figures::moving);
+  each("shard_unavailable", &keyspace_figures::unavailable);
+  each("shard_commands_total", &keyspace_figures::commands);
+  each("shard_batches_total", &keyspace_figures::batches);
+  each("shard_forwarded_total", &keyspace_figures::forwarded);
+}
+
 /// What can happen stands there from the start: Prometheus sees only what grows.
 measures_board::sums with_zeros(const metric_facts& f) {
   auto out = f.measures;
@@ -273,6 +289,7 @@ std::string metrics_page(const metric_facts& facts) {
   put_clients(out, facts);
   put_log_and_disk(out, facts);
   put_peers(out, facts);
+  put_keyspaces(out, facts);
   put_measures(out, facts);
   put_process(out, facts);
   return out.text();

@@ -43,6 +43,7 @@ std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const 
                                         " open files are allowed (ulimit -n), but this node needs at least " +
                                         std::to_string(set_aside + connections_min) + "; raise the limit"};
   out.connections = std::min(spec.limits.connections, granted - set_aside);
+  out.shards = granted - set_aside - out.connections;
   return out;
 }
 

@@ -18,6 +18,7 @@ struct file_budget {
   std::uint64_t own = 0;          ///< log, spec, locks, event loops, what libraries open
   std::uint64_t turned_away = 0;  ///< clients beyond `connections` that are still told so
   std::uint64_t connections = 0;  ///< clients: those of the spec, or as many as are left
+  std::uint64_t shards = 0;       ///< the stores of shards: what is left after clients
 
   /// Or why that is too few to run with.
   [[nodiscard]] static std::variant<file_budget, failure> of(std::uint64_t granted, const cluster_spec& spec,

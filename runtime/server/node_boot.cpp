@@ -66,6 +66,7 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   if (auto failed = disk.begin())
     return failed;
   storage_options options{.verify_files = verify, .on_damage = hooks.damaged, .on_repair = hooks.repairing};
+  options.shard_files = node.files.shards;
   options.sizes.memory = staggered(options.sizes.memory, node.self.id);
   if (auto failed = open_storage(node.storage, node.spec, options, *hooks.log))
     return failed;

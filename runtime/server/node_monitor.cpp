@@ -5,6 +5,7 @@
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
+#include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/version/version.hpp"
 
@@ -78,7 +79,8 @@ page_facts node_monitor::facts() const {
   f.http = parts_.http->figures();
   f.journal_batches = storage_.journal->batches();
   f.journal_bytes = storage_.journal->disk_bytes();
-  f.state_bytes = storage_.state->disk_bytes();
+  f.state_bytes = storage_.state->disk_bytes() + storage_.shards->disk_bytes();
+  f.shards = parts_.host->shard_figures();
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
     f.links[id] = {link->in_flight(), link->dropped()};
@@ -115,6 +117,8 @@ std::string node_monitor::metrics() const {
   f.journal_written = storage_.journal->written_bytes();
   f.state_flushes = storage_.state->flush_times();
   f.state = storage_.state->figures();
+  f.state.memtable_bytes += storage_.shards->resources().memtable_usage();
+  f.state.cache_bytes += storage_.shards->resources().cache_usage();
   for (const auto& [other, link] : parts_.links->others())
     f.peer_bytes[other] = accounts_->bytes(other);
   for (const auto& one :

@@ -7,6 +7,7 @@
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/console_files.hpp"
@@ -118,7 +119,8 @@ status running_node::assembly::start_parts() {
     const auto record = host_->figures().replica.epoch;
     return record ? record->level() : 0U;
   };
-  access_ = std::make_unique<node_access>(spec, storage, machine, level, monitor_->timeline(), log_);
+  access_ = std::make_unique<node_access>(spec, storage, machine, level, monitor_->timeline(), log_,
+                                          [this] { return host_->shard_view(); });
   watch_certificates();
   create_actor_system();
   if (auto failed = create_transport())
@@ -171,7 +173,7 @@ void running_node::assembly::create_actor_system() {
 
 status running_node::assembly::create_transport() {
   const auto& self = boot_.self;
-  const auto& [disk, journal, state] = boot_.storage;
+  const auto& [disk, journal, state, shards] = boot_.storage;
   transport_setup t;
   std::vector<node_id> ids;
   for (const auto& n : boot_.spec.nodes) {
@@ -238,7 +240,7 @@ http_options running_node::assembly::gateway_options() {
 }
 
 void running_node::assembly::start_roles(const http_options& http) {
-  const auto& [disk, journal, state] = boot_.storage;
+  const auto& [disk, journal, state, shards] = boot_.storage;
   node_host_setup h;
   h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
@@ -254,6 +256,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.restricted = http.restricted;
   h.target = journal;
   h.kept = {journal, state};
+  h.shards = shards;
   h.seed = disk->disk().value;
   h.log = std::bind_front(&node_logger::write, &log_);
   h.trace = log_.enabled(severity::trace);
@@ -266,10 +269,14 @@ void running_node::assembly::start_roles(const http_options& http) {
   };
   monitor_->instrument(h);
   connect_replies(h);
-  state->when_failed(
-      [this](const failure& f) { failure_.fail("the state cannot be written: " + f.message); });
+  const auto failed = [this](const failure& f) {
+    failure_.fail("the state cannot be written: " + f.message);
+  };
+  const auto restored = [this] { request_restart("restarting with the restored state"); };
+  state->when_failed(failed);
   if (state_restore::awaited_index(*state))
-    state->when_replaced([this] { request_restart("restarting with the restored state"); });
+    state->when_replaced(restored);
+  shards->set_hooks({failed, restored});
 
   auto replies = h.replies;
   host_ = std::make_unique<node_host>(*system_, std::move(h));
@@ -303,7 +310,7 @@ void running_node::assembly::watch_disks() {
   disk_watch_setup w;
   w.directories = {storage.disk->journal_path(), storage.disk->state_path()};
   w.reserve = boot_.spec.limits.disk_reserve;
-  w.state_bytes = [&storage] { return storage.state->disk_bytes(); };
+  w.state_bytes = [&storage] { return storage.state->disk_bytes() + storage.shards->disk_bytes(); };
   w.tell = [this](disk_level level) { host_->tell_room(level); };
   w.log = [this](severity level, const std::string& line) { log_.write(level, "disk", line); };
   disks_ = std::make_unique<disk_watch>(std::move(w));

@@ -31,6 +31,9 @@ metric_facts full() {
   f.http.commands[errc::no_quorum] = 1;
   f.certificate_end = 1.9e9;
   f.log_lines["info"] = 4;
+  f.page.shards.replicas[group_id{1}] = {.keyspace = "users", .shard = 0, .asleep = true};
+  f.page.shards.replicas[group_id{2}] = {.keyspace = "users", .shard = 1};
+  f.page.shards.totals["users"].commands = 9;
   for (const auto* name :
        {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_history_bytes", "other"})
     f.machine.emplace_back(name, 5);
@@ -78,6 +81,13 @@ TEST_CASE("every metric in the table is on the page, each family once, and label
   CHECK(page.find("quorate_http_requests_total{page=\"POST /append_log\",code=\"200\"} 3") !=
         std::string::npos);
   CHECK(page.find("quorate_http_request_seconds_count{page=\"POST /append_log\"} 1") != std::string::npos);
+}
+
+TEST_CASE("shard metrics are sums by keyspace") {
+  const auto page = metrics_page(full());
+  CHECK(page.find(R"(quorate_shard_replicas{keyspace="users"} 2)") != std::string::npos);
+  CHECK(page.find(R"(quorate_shard_awake{keyspace="users"} 1)") != std::string::npos);
+  CHECK(page.find(R"(quorate_shard_commands_total{keyspace="users"} 9)") != std::string::npos);
 }
 
 TEST_CASE("a node that has just started has a page, too") {
