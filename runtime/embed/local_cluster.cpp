@@ -3,59 +3,16 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
-#include "actors/memory/memory_journal.hpp"
-#include "actors/memory/memory_store.hpp"
-#include "runtime/members/epoch_record.hpp"
-#include "runtime/members/founding.hpp"
+#include "runtime/embed/local_node.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 
 #include <caf/actor_system.hpp>
 
 #include <algorithm>
-#include <atomic>
 #include <cstdio>
 
 namespace quorate {
-
-/// One node: its disk outlives the host that runs on it.
-struct local_cluster::site : std::enable_shared_from_this<local_cluster::site> {
-  node_id id;
-  std::string name;
-  disk_id disk;
-  boot_id boot;
-  std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();
-  std::shared_ptr<memory_store> state = std::make_shared<memory_store>();
-  std::shared_ptr<quorate::links> links;
-  bool cut_off = false;
-  std::atomic<bool> partitioned = false;  ///< its side of a partition
-  std::size_t keep = 0;                   ///< unsynced commits that the last crash leaves
-
-  std::mutex mutex;
-  std::shared_ptr<node_host> host;  ///< guarded by mutex; null where the node is down
-  std::map<role_address, caf::strong_actor_ptr> roles;
-  std::uint64_t tokens = 0;
-  std::map<token, answer> waiting;
-
-  [[nodiscard]] bool reaches(const site& other) const {
-    return id != other.id && !cut_off && !other.cut_off && partitioned == other.partitioned;
-  }
-
-  void reply(std::vector<client_reply> replies) {
-    for (auto& r : replies) {
-      answer done;
-      {
-        std::lock_guard lock{mutex};
-        const auto found = waiting.find(r.id);
-        if (found == waiting.end())
-          continue;
-        done = std::move(found->second);
-        waiting.erase(found);
-      }
-      done(std::move(r));
-    }
-  }
-};
 
 void initialize() {
   register_messages();
@@ -98,6 +55,11 @@ void check(const cluster_spec& spec, const local_options& options) {
                                                 "\", and local_options::make_machine makes \"" +
                                                 std::string{machine->name()} + "\"");
   }
+  for (const auto& keyspace : spec.keyspaces)
+    ENSURE(keyspace.machine == spec.machine || find_machine(keyspace.machine) != nullptr ||
+               std::ranges::count(options.machines, keyspace.machine, &machine_row::name) > 0,
+           "the keyspace \"" + keyspace.name + "\" names the state machine \"" + keyspace.machine +
+               "\": add it to local_options::machines");
   ENSURE(options.ordering == nullptr || options.ordering->name == spec.protocol,
          "the spec names the protocol \"" + spec.protocol + "\", and local_options::ordering is \"" +
              options.ordering->name + "\"");
@@ -109,6 +71,14 @@ local_cluster::local_cluster(caf::actor_system& system, const cluster_spec& spec
     : system_(system), spec_(spec), options_(std::move(options)) {
   if (detail::adapt_local_cluster != nullptr)
     detail::adapt_local_cluster(spec_, options_);
+  for (const auto& own : options_.machines) {
+    ENSURE(own.make, "local_options::machines has no factory for \"" + std::string{own.name} + "\"");
+    if (!options_.make_machine && own.name == spec_.machine)
+      options_.make_machine = own.make;
+  }
+  options_.keyspaces = options_.keyspaces || !spec_.keyspaces.empty() || !options_.machines.empty();
+  for (const auto& keyspace : spec_.keyspaces)
+    configured_keyspaces_.insert(keyspace.name);
   check(spec_, options_);
   if (!options_.logger)
     options_.logger = &print_warning;
@@ -117,8 +87,10 @@ local_cluster::local_cluster(caf::actor_system& system, const cluster_spec& spec
     ids.push_back(n.id);
   for (const auto& n : spec_.nodes) {
     auto s = std::make_shared<site>();
-    s->id = n.id;
-    s->name = n.name;
+    s->spec.id = n.id;
+    s->spec.name = n.name;
+    s->spec.zone = n.zone;
+    s->spec.shards = n.shards;
     s->disk = disk_id{options_.seed * 1'000 + n.id.value};
     s->state->flush_at_once(true);
     s->links = std::make_shared<quorate::links>(n.id, ids, spec_.limits.link_bytes);
@@ -151,13 +123,17 @@ local_cluster::site& local_cluster::at(node_id node) const {
 void local_cluster::start(site& s) {
   s.boot = s.boot.next();
   node_host_setup h;
-  // Who has come later is in no spec.
-  node_spec self;
-  self.name = s.name;
-  self.id = s.id;
-  h.node = node_of_spec(spec_, self, s.disk, s.boot, options_.make_machine, options_.ordering);
+  h.node = node_of_spec(spec_, s.spec, s.disk, s.boot, options_.make_machine, options_.ordering);
   h.node.addresses.clear();  // nobody dials
-  h.node.protocols.clear();  // all run the same program
+  if (options_.keyspaces) {
+    h.shards = s.shards;
+    for (const auto& own : options_.machines)
+      h.node.shards.machines[std::string{own.name}] = own.make;
+    if (options_.ordering != nullptr && std::ranges::count(h.node.protocols, options_.ordering->name) == 0)
+      h.node.protocols.push_back(options_.ordering->name);
+  } else {
+    h.node.protocols.clear();  // all run the same program, so nodes need not describe themselves
+  }
   if (options_.balancing.make)
     h.node.balancing = options_.balancing;
   h.node.timings = options_.timings;
@@ -171,11 +147,11 @@ void local_cluster::start(site& s) {
   h.threads = !options_.deterministic;
   h.trace = options_.trace;
   h.verify = options_.verify;
-  h.log = [logger = options_.logger, id = s.id](severity level, std::string_view log_prefix,
-                                                const std::string& line) {
+  h.log = [logger = options_.logger, id = s.spec.id](severity level, std::string_view log_prefix,
+                                                     const std::string& line) {
     logger(level, id, log_prefix, line);
   };
-  h.fatal = [fatal = options_.fatal, id = s.id](const std::string& message) {
+  h.fatal = [fatal = options_.fatal, id = s.spec.id](const std::string& message) {
     if (fatal)
       fatal(id, message);
     else
@@ -202,8 +178,9 @@ void local_cluster::start(site& s) {
     std::lock_guard lock{other->mutex};
     for (const auto& [address, handle] : other->roles)
       if (s.reaches(*other))
-        s.links->know(other->id).add(
-            address, options_.between ? options_.between(s.id, other->id, address, handle) : handle);
+        s.links->know(other->spec.id)
+            .add(address,
+                 options_.between ? options_.between(s.spec.id, other->spec.id, address, handle) : handle);
   }
   auto host = std::make_shared<node_host>(system_, std::move(h));
   std::lock_guard lock{s.mutex};
@@ -217,39 +194,26 @@ void local_cluster::connect(site& from, const role_address& role, const caf::str
   }
   for (const auto& other : all())
     if (from.reaches(*other))
-      other->links->know(from.id).add(
-          role, options_.between ? options_.between(other->id, from.id, role, handle) : handle);
+      other->links->know(from.spec.id)
+          .add(role,
+               options_.between ? options_.between(other->spec.id, from.spec.id, role, handle) : handle);
 }
 
 void local_cluster::submit(node_id node, client_request request, answer done) {
   std::shared_ptr<site> found;
+  auto awaits_creation = false;
   {
     const std::shared_lock lock{mutex_};
     if (const auto i = sites_.find(node); i != sites_.end())
       found = i->second;
+    awaits_creation = configured_keyspaces_.contains(request.shards.keyspace);
   }
-  if (!found) {
+  if (!found)
     done({request.id, errc::not_founded, payload{"there is no node " + text(node) + " in this cluster"}});
-    return;
-  }
-  auto& s = *found;
-  std::shared_ptr<node_host> host;
-  {
-    std::lock_guard lock{s.mutex};
-    host = s.host;
-    if (host) {
-      request.id = token{++s.tokens};
-      s.waiting[request.id] = std::move(done);
-    }
-  }
-  if (!host) {
-    // Moved only where there is a host. NOLINTNEXTLINE(bugprone-use-after-move)
-    done({request.id, errc::shutting_down, payload{"this node is down"}});
-    return;
-  }
-  std::vector<client_request> list;
-  list.push_back(std::move(request));
-  host->submit(std::move(list));
+  else if (awaits_creation)
+    found->submit_once_created(system_.clock(), request, std::move(done));
+  else
+    found->submit(std::move(request), std::move(done));
 }
 
 std::future<client_reply> local_cluster::write(node_id node, std::string key, std::string body,
@@ -278,7 +242,7 @@ void local_cluster::crash(node_id node, std::size_t keep) {
     return;
   host->stop();
   for (const auto& other : all())
-    if (other->id != node)
+    if (other->spec.id != node)
       other->links->know(node).reset();
   std::map<token, answer> unanswered;
   {
@@ -298,29 +262,31 @@ void local_cluster::restart(node_id node) {
   // Only now: an actor that was told to exit may still have saved what it had at hand.
   s.journal->crash(std::min(s.keep, s.journal->unsynced()));
   s.state->crash();
+  s.shards->crash();
   start(s);
 }
 
 void local_cluster::update_link(site& s, site& other) const {
   if (!s.reaches(other)) {
-    other.links->know(s.id).reset();
-    s.links->know(other.id).reset();
+    other.links->know(s.spec.id).reset();
+    s.links->know(other.spec.id).reset();
     return;
   }
   std::scoped_lock lock{s.mutex, other.mutex};
   for (const auto& [address, handle] : s.roles)
-    other.links->know(s.id).add(address, options_.between ? options_.between(other.id, s.id, address, handle)
-                                                          : handle);
+    other.links->know(s.spec.id).add(
+        address, options_.between ? options_.between(other.spec.id, s.spec.id, address, handle) : handle);
   for (const auto& [address, handle] : other.roles)
-    s.links->know(other.id).add(address, options_.between ? options_.between(s.id, other.id, address, handle)
-                                                          : handle);
+    s.links->know(other.spec.id)
+        .add(address,
+             options_.between ? options_.between(s.spec.id, other.spec.id, address, handle) : handle);
 }
 
 void local_cluster::cut_off(node_id node, bool off) {
   auto& s = at(node);
   s.cut_off = off;
   for (const auto& other : all())
-    if (other->id != node)
+    if (other->spec.id != node)
       update_link(s, *other);
 }
 
@@ -329,7 +295,7 @@ void local_cluster::partition(const std::vector<node_id>& side) {
   std::vector<bool> moved;
   moved.reserve(sites.size());
   for (const auto& s : sites) {
-    const auto listed = std::ranges::find(side, s->id) != side.end();
+    const auto listed = std::ranges::find(side, s->spec.id) != side.end();
     moved.push_back(s->partitioned.exchange(listed) != listed);
   }
   for (std::size_t a = 0; a < sites.size(); ++a)
@@ -353,139 +319,29 @@ status local_cluster::change_policy(node_id node, balancers::chosen_policy chose
   return s.host->change_policy(std::move(chosen));
 }
 
-// --- changes -------------------------------------------------------------------------------------
-
-namespace {
-
-auto tell(local_cluster::answer done) {
-  return [done = std::move(done)](client_reply reply, const wire::Epoch&) { done(std::move(reply)); };
-}
-
-}  // namespace
-
-void local_cluster::ask_for(cluster_wish wish, changed done) {
-  constexpr duration goes_on_for = std::chrono::minutes{5};
-  for (const auto& s : all()) {
-    std::unique_lock lock{s->mutex};
-    const auto host = s->host;
-    if (!host || !host->figures().founded || !host->figures().replica.member || s->cut_off)
-      continue;
-    const token id{++s->tokens};
-    s->waiting[id] = [done = std::move(done)](client_reply reply) {
-      // Behind its first line there is the record.
-      const auto text = reply.body.view();
-      const auto line = text.substr(0, text.find('\n'));
-      wire::Epoch record;
-      if (reply.code == errc::ok && line.size() < text.size())
-        static_cast<void>(record.ParseFromArray(text.data() + line.size() + 1,
-                                                static_cast<int>(text.size() - line.size() - 1)));
-      reply.body = payload{std::string{line}};
-      done(std::move(reply), record);
-    };
-    lock.unlock();
-    host->change({{id, std::move(wish), goes_on_for}});
-    return;
-  }
-  done({token{}, errc::no_quorum, payload{"no member of this cluster is running"}}, {});
-}
-
-std::optional<node_id> local_cluster::welcome(site& newcomer, const wire::Epoch& record) {
-  const auto* seat = find_disk(record, newcomer.disk);
-  for (const auto& s : all()) {
-    const auto saved = founding::saved_in(*s->journal->view(lasting_role(founding::kind)));
-    if (seat == nullptr || !saved || saved->phase() != wire::Hello::FOUNDED)
-      continue;
-    wire::Hello hello;
-    *hello.mutable_founding() = saved->founding();
-    hello.set_admitted(seat->id());
-    *hello.mutable_epoch() = record;
-    const auto failed = newcomer.journal->commit({founding::saved_as(hello)}, true);
-    ENSURE(!failed, failed->message);
-    return node_id{seat->id()};
-  }
-  return std::nullopt;
-}
-
-void local_cluster::enter(const std::string& name, cluster_wish::kind as, answer done) {
-  auto s = std::make_shared<site>();
-  s->name = name;
-  {
-    const std::unique_lock lock{mutex_};
-    s->disk = disk_id{options_.seed * 1'000 + 500 + ++disks_};
-  }
-  s->state->flush_at_once(true);
-  cluster_wish follow;
-  follow.what = cluster_wish::kind::follow;
-  follow.node = {{}, name, s->disk};
-  auto wish = follow;
-  wish.what = as;
-  ask_for(std::move(follow),
-          [this, s, wish, done = std::move(done)](client_reply reply, const wire::Epoch& record) mutable {
-            const auto number = welcome(*s, record);
-            if (!number) {
-              done(std::move(reply));
-              return;
-            }
-            s->id = *number;
-            s->links = std::make_shared<quorate::links>(s->id, nodes(), spec_.limits.link_bytes);
-            {
-              const std::unique_lock lock{mutex_};
-              sites_.emplace(s->id, s);
-            }
-            start(*s);
-            ask_for(std::move(wish), tell(std::move(done)));
-          });
-}
-
-void local_cluster::add(const std::string& name, answer done) {
-  enter(name, cluster_wish::kind::add, std::move(done));
-}
-
-void local_cluster::replace(const std::string& name, answer done) {
-  if (const auto old = find(name))
-    crash(*old);
-  enter(name, cluster_wish::kind::replace, std::move(done));
-}
-
-void local_cluster::remove(const std::string& name, answer done) {
-  cluster_wish wish;
-  wish.what = cluster_wish::kind::remove;
-  wish.node.name = name;
-  ask_for(std::move(wish), tell(std::move(done)));
-}
-
-void local_cluster::change_protocol(const std::string& name, std::map<std::string, std::string> options,
-                                    answer done) {
-  cluster_wish wish;
-  wish.what = cluster_wish::kind::protocol;
-  wish.protocol = name;
-  wish.options = std::move(options);
-  ask_for(std::move(wish), tell(std::move(done)));
-}
-
 std::optional<node_id> local_cluster::find(const std::string& name) const {
   std::optional<node_id> out;
   for (const auto& s : all())
-    if (s->name == name)
-      out = std::max(out.value_or(s->id), s->id);
+    if (s->spec.name == name)
+      out = std::max(out.value_or(s->spec.id), s->spec.id);
   return out;
 }
 
 std::vector<node_id> local_cluster::nodes() const {
   std::vector<node_id> out;
   for (const auto& s : all())
-    out.push_back(s->id);
+    out.push_back(s->spec.id);
   return out;
 }
 
 status_board::contents local_cluster::figures(node_id node) const {
-  auto& s = at(node);
-  std::shared_ptr<node_host> host;
-  {
-    const std::lock_guard lock{s.mutex};
-    host = s.host;
-  }
+  const auto host = at(node).running_host();
   return host ? host->figures() : status_board::contents{};
+}
+
+shard_board::contents local_cluster::shard_figures(node_id node) const {
+  const auto host = at(node).running_host();
+  return host ? host->shard_figures() : shard_board::contents{};
 }
 
 }  // namespace quorate

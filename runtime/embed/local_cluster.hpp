@@ -6,6 +6,8 @@
 #include "actors/state_machine.hpp"
 #include "actors/traffic.hpp"
 #include "protocols/contract.hpp"
+#include "runtime/embed/local_keyspace.hpp"
+#include "runtime/machines/machines.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
@@ -16,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <shared_mutex>
 #include <string>
 
@@ -29,26 +32,30 @@ void initialize();
 
 struct local_options {
   /// A state machine of your own; empty: the spec's built-in one.
-  machine_factory make_machine;
+  machine_factory make_machine = {};
   /// A protocol of your own, which need not be registered; null: the spec's.
   const protocol* ordering = nullptr;
   /// A balancing policy of your own, which need not be registered; empty: the spec's.
-  balancers::chosen_policy balancing;
+  balancers::chosen_policy balancing = {};
   /// Wraps the way of one node's role to another node: null keeps it direct. For tests: a lossy link.
   std::function<caf::strong_actor_ptr(node_id from, node_id to, const role_address& role,
                                       const caf::strong_actor_ptr& handle)>
-      between;
+      between = {};
   /// Also what may block runs on CAF's scheduler: for its deterministic coordinator.
   bool deterministic = false;
   std::uint64_t seed = 1;
-  node_timings timings;
-  log_limits log;
+  node_timings timings = {};
+  log_limits log = {};
   /// Takes all log lines. Empty: warnings and errors go to stderr.
-  std::function<void(severity, node_id, std::string_view log_prefix, const std::string& line)> logger;
+  std::function<void(severity, node_id, std::string_view log_prefix, const std::string& line)> logger = {};
   bool trace = false;   ///< `logger` is told each step of each role, too, with severity::trace
   bool verify = false;  ///< each role checks its invariants after each step: for tests
   /// A part of a node has ended by an error; nothing: a broken invariant, which ends the process.
-  std::function<void(node_id, const std::string& why)> fatal;
+  std::function<void(node_id, const std::string& why)> fatal = {};
+  /// State machines of your own that the spec and keyspaces can name, besides the built-in ones and `make_machine`.
+  std::vector<machine_row> machines = {};
+  /// Whether the nodes can hold keyspaces. Implied if the spec has keyspaces or `machines` is not empty.
+  bool keyspaces = false;
 };
 
 namespace detail {
@@ -81,6 +88,14 @@ public:
   [[nodiscard]] std::future<client_reply> read(node_id node, std::string query,
                                                duration timeout = std::chrono::seconds{5});
 
+  /// A handle for requests to a keyspace. Requests to one of the spec wait until the cluster has created it.
+  [[nodiscard]] local_keyspace keyspace(std::string name) { return local_keyspace{*this, std::move(name)}; }
+  /// Creates a keyspace, or changes its replicas or protocol. Errors: too_few_nodes, keyspace_exists; bad_config without
+  /// `local_options::keyspaces`.
+  void create_keyspace(const keyspace_spec& settings, answer done);
+  /// `done` is called when all its shards have ended.
+  void drop_keyspace(const std::string& name, answer done);
+
   /// Stops a node's actors; what it had not made durable is lost, as far as `keep` says (of unsynced
   /// commits).
   void crash(node_id node, std::size_t keep = 0);
@@ -89,9 +104,11 @@ public:
   /// A new node of this name, on an empty disk: it follows the log, and is a member as soon as it has caught up. `done` of this and
   /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/membership.md.
   void add(const std::string& name, answer done);
+  /// A new node that never votes in group 0. It holds shards like any other. An empty `zone` means the node's name.
+  void add_observer(const std::string& name, answer done, const std::string& zone = {});
   /// The member of this name has lost its disk and gets an empty one.
   void replace(const std::string& name, answer done);
-  /// The member of this name is none any more. Its node goes on, serves nobody, and may be crashed when `done` says ok.
+  /// Moves the node's shard replicas away, then removes it. Its node goes on, serves nobody, and may be crashed when `done` says ok.
   void remove(const std::string& name, answer done);
   void change_protocol(const std::string& name, std::map<std::string, std::string> options, answer done);
   /// The node that has this name now, under its newest number.
@@ -111,6 +128,8 @@ public:
 
   [[nodiscard]] std::vector<node_id> nodes() const;
   [[nodiscard]] status_board::contents figures(node_id node) const;
+  /// A node's view of the shard map, and its own replicas.
+  [[nodiscard]] shard_board::contents shard_figures(node_id node) const;
   /// A node's state: of its machine, its sessions, and how far it is. \pre nothing runs meanwhile: under the
   /// deterministic coordinator only.
   [[nodiscard]] const store& state(node_id node) const;
@@ -124,7 +143,9 @@ private:
   /// Hands the wish to a member that runs.
   using changed = std::function<void(client_reply, const wire::Epoch& record)>;
   void ask_for(cluster_wish wish, changed done);
-  void enter(const std::string& name, cluster_wish::kind as, answer done);
+  void enter(const node_spec& node, cluster_wish::kind as, answer done);
+  /// Hands the request to the planner of a member that runs.
+  void administer(keyspace_admin request, answer done);
   /// Gives a disk that the cluster has admitted what its node begins with. \returns its number
   [[nodiscard]] std::optional<node_id> welcome(site& newcomer, const wire::Epoch& record);
   void start(site& s);
@@ -136,7 +157,9 @@ private:
   local_options options_;
   mutable std::shared_mutex mutex_;
   std::map<node_id, std::shared_ptr<site>> sites_;  ///< guarded by `mutex_`
-  std::uint64_t disks_ = 0;                         ///< guarded by `mutex_`
+  /// The spec's keyspaces, until they are dropped. Guarded by `mutex_`.
+  std::set<std::string, std::less<>> configured_keyspaces_;
+  std::uint64_t disks_ = 0;  ///< guarded by `mutex_`
 };
 
 }  // namespace quorate
