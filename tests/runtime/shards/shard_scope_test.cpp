@@ -161,7 +161,7 @@ TEST_CASE("a scoped machine has the hooks of the machine inside") {
   one_shard s{std::make_unique<services>(std::move(list))};
   CHECK(aware.shards == 12);
   CHECK(s.machine->events().size() == 1);
-  CHECK(dynamic_cast<const partial_access&>(*s.machine).redactor_of(key_value_service) != nullptr);
+  CHECK((dynamic_cast<const partial_access&>(*s.machine).redactor_of(key_value_service) != nullptr));
   CHECK(machine_extensions::of(*s.machine).retained_events(key_value_service, s.state).has_value());
   kvs::msg::Command erase;
   erase.mutable_delete_range()->set_key("alice");
