@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/routing/keyspace_routes.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+shard_route route_of(const shards::Shard& row) {
+  shard_route route{group_id{row.group()}, row.version()};
+  const auto add = [&](std::uint32_t id) {
+    if (is_holder(row, node_id{id}) && std::ranges::find(route.nodes, node_id{id}) == route.nodes.end())
+      route.nodes.emplace_back(id);
+  };
+  std::vector<std::uint32_t> members{row.stable_members().begin(), row.stable_members().end()};
+  if (members.empty())
+    for (const auto& m : row.first().members())
+      members.push_back(m.id());
+  for (const auto& m : row.target())
+    if (std::ranges::find(members, m.id()) != members.end())
+      add(m.id());
+  std::ranges::for_each(members, add);
+  route.members = static_cast<std::uint32_t>(route.nodes.size());
+  for (const auto& m : row.target())
+    add(m.id());
+  for (const auto& m : row.holders())
+    add(m.id());
+  return route;
+}
+
+keyspace_routes routes_of(const shard_map& map, const keyspace_entry& keyspace) {
+  const auto& settings = keyspace.settings;
+  keyspace_routes routes{settings.name(), settings.machine(), map.history(), map.version(),
+                         settings.dropping()};
+  routes.shards.reserve(keyspace.shards.size());
+  for (const auto& row : keyspace.shards)
+    routes.shards.push_back(route_of(*row));
+  return routes;
+}
+
+}  // namespace quorate

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The part of the shard map that is needed to route a keyspace's requests.
+#pragma once
+
+#include "runtime/shards/shard_map.hpp"
+
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+struct shard_route {
+  group_id group;
+  std::uint64_t version = 0;        ///< of the row
+  std::vector<node_id> nodes = {};  ///< the holders, in the order in which they are tried
+  std::uint32_t members = 0;        ///< so many of the first nodes are believed to be members
+  friend bool operator==(const shard_route&, const shard_route&) = default;
+};
+
+struct keyspace_routes {
+  std::string name;
+  std::string machine = {};
+  std::uint64_t history = 0;  ///< see shard_map::history
+  std::uint64_t version = 0;  ///< of the map
+  bool dropping = false;
+  std::vector<shard_route> shards = {};  ///< by shard number
+  friend bool operator==(const keyspace_routes&, const keyspace_routes&) = default;
+};
+
+/// Orders the holders: members that stay (in the target's order), members that leave, new targets, then all
+/// others. Until the shard has reported an epoch, its first members are assumed.
+[[nodiscard]] shard_route route_of(const shards::Shard& row);
+[[nodiscard]] keyspace_routes routes_of(const shard_map& map, const keyspace_entry& keyspace);
+
+}  // namespace quorate

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Numbers are base-128 varints, strings and lists begin with their length, and optional values with a flag.
+#include "runtime/routing/routing_codec.hpp"
+
+#include "actors/bytes.hpp"
+
+#include <limits>
+#include <type_traits>
+
+namespace quorate {
+
+namespace {
+
+/// List elements in one message. An element takes far more memory than bytes on the wire.
+constexpr std::size_t routing_elements_max = std::size_t{1} << 18;
+
+/// Passes the serialized fields of `x`, which may be const, to `f`.
+template <class T, class F>
+void routing_fields(T& x, F& f) {
+  using type = std::remove_const_t<T>;
+  if constexpr (std::same_as<type, command_id>)
+    f(x.session, x.number);
+  else if constexpr (std::same_as<type, principal>)
+    f(x.name, x.generation, x.token, x.direct);
+  else if constexpr (std::same_as<type, command_call>)
+    f(x.what.id, x.what.done_below, x.what.kind, x.what.key, x.what.body, x.what.idempotency, x.what.who,
+      x.frees_space);
+  else if constexpr (std::same_as<type, query_call>)
+    f(x.id, x.linearizable, x.request, x.who);
+  else if constexpr (std::same_as<type, stream_call>)
+    f(x.id, x.what, x.credits, x.service, x.from, x.only_new, x.resumed);
+  else if constexpr (std::same_as<type, group_calls>)
+    f(x.group, x.timeout, x.commands, x.queries, x.streams);
+  else if constexpr (one_of<type, shard_calls, shard_replies>)
+    f(x.caller, x.list);
+  else if constexpr (std::same_as<type, shard_status>)
+    f(x.serving, x.may.majority_lost, x.may.room_to_grow, x.may.room_to_free, x.version);
+  else if constexpr (std::same_as<type, outcome>)
+    f(x.id, x.code, x.body, x.shown, x.shown_before);
+  else if constexpr (std::same_as<type, query_result>)
+    f(x.id, x.code, x.body);
+  else if constexpr (std::same_as<type, feed_row>)
+    f(x.key, x.bytes);
+  else if constexpr (std::same_as<type, event_window>)
+    f(x.first, x.next, x.skipped);
+  else if constexpr (std::same_as<type, stream_part>)
+    f(x.subscription, x.number, x.part.id, x.part.rows, x.part.code, x.part.why, x.part.begins_before,
+      x.part.window);
+  else if constexpr (std::same_as<type, group_replies>)
+    f(x.group, x.status, x.outcomes, x.refusals, x.answers, x.parts);
+  else if constexpr (std::same_as<type, shard_route>)
+    f(x.group, x.version, x.nodes, x.members);
+  else if constexpr (std::same_as<type, keyspace_routes>)
+    f(x.name, x.machine, x.history, x.version, x.dropping, x.shards);
+  else if constexpr (std::same_as<type, node_address>)
+    f(x.id, x.name, x.address);
+  else if constexpr (std::same_as<type, routes_reply>)
+    f(x.client, x.id, x.code, x.why, x.routes, x.nodes);
+  else
+    f(x.value);  // a strong ID
+}
+
+class routing_writer {
+public:
+  explicit routing_writer(std::size_t expected) { bytes_.reserve(expected); }
+
+  template <class... Ts>
+  void operator()(const Ts&... fields) {
+    (put(fields), ...);
+  }
+  [[nodiscard]] std::string take() { return std::move(bytes_); }
+
+private:
+  void put_number(std::uint64_t n) {
+    for (; n >= 0x80; n >>= 7)
+      bytes_.push_back(static_cast<char>(n | 0x80));
+    bytes_.push_back(static_cast<char>(n));
+  }
+  void put_text(std::string_view x) {
+    put_number(x.size());
+    bytes_.append(x);
+  }
+  void put(const std::string& x) { put_text(x); }
+  void put(const payload& x) { put_text(x.view()); }
+  void put(duration x) { put_number(static_cast<std::uint64_t>(std::max(x, duration{0}).count())); }
+  template <class T>
+  void put(const std::vector<T>& list) {
+    put_number(list.size());
+    for (const auto& x : list)
+      put(x);
+  }
+  template <class T>
+  void put(const std::optional<T>& x) {
+    put(x.has_value());
+    if (x)
+      put(*x);
+  }
+  template <class T>
+  void put(const T& x) {
+    if constexpr (std::is_scalar_v<T>)
+      put_number(static_cast<std::uint64_t>(x));
+    else
+      routing_fields(x, *this);
+  }
+
+  std::string bytes_;
+};
+
+class routing_reader {
+public:
+  explicit routing_reader(const payload& bytes) : bytes_(bytes), in_(bytes.view()) {}
+
+  template <class... Ts>
+  void operator()(Ts&... fields) {
+    (get(fields), ...);
+  }
+  [[nodiscard]] bool ok() const { return valid_ && in_.ok(); }
+
+private:
+  /// Returns 0 if it is malformed or above `most`.
+  std::uint64_t get_number(std::uint64_t most) {
+    std::uint64_t n = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+      const std::uint64_t digit = in_.little<std::uint8_t>();
+      n |= (digit & 0x7f) << shift;
+      if (digit < 0x80 && n <= most)
+        return n;
+      if (digit < 0x80)
+        break;
+    }
+    valid_ = false;
+    return 0;
+  }
+  std::string_view get_text() { return in_.take(get_number(in_.left())); }
+  void get(std::string& x) { x = get_text(); }
+  void get(payload& x) {
+    const auto part = get_text();
+    x = part.empty() ? payload{} : bytes_.slice(part);
+  }
+  void get(duration& x) { x = duration{static_cast<duration::rep>(get_number(INT64_MAX))}; }
+  void get(stream_call::step& x) {
+    x = static_cast<stream_call::step>(get_number(static_cast<std::uint64_t>(stream_call::step::stop)));
+  }
+  template <class T>
+  void get(std::vector<T>& list) {
+    const auto count = get_number(std::min(in_.left(), elements_left_));
+    elements_left_ -= count;
+    list.clear();
+    list.reserve(count);
+    while (ok() && list.size() < count)
+      get(list.emplace_back());
+  }
+  template <class T>
+  void get(std::optional<T>& x) {
+    x.reset();
+    if (get_number(1) == 1)
+      get(x.emplace());
+  }
+  template <class T>
+  void get(T& x) {
+    if constexpr (std::is_enum_v<T>)
+      x = static_cast<T>(get_number(std::numeric_limits<std::underlying_type_t<T>>::max()));
+    else if constexpr (std::is_scalar_v<T>)
+      x = static_cast<T>(get_number(std::numeric_limits<T>::max()));
+    else
+      routing_fields(x, *this);
+  }
+
+  const payload& bytes_;
+  byte_reader in_;
+  std::size_t elements_left_ = routing_elements_max;
+  bool valid_ = true;
+};
+
+template <class Message>
+std::string encode_fields(const Message& message) {
+  routing_writer write{wire_size(message)};
+  write(message);
+  return write.take();
+}
+
+template <class Message>
+bool decode_fields(const payload& bytes, Message& message) {
+  routing_reader read{bytes};
+  read(message);
+  return read.ok();
+}
+
+}  // namespace
+
+std::string encode_routing(const shard_calls& message) {
+  return encode_fields(message);
+}
+std::string encode_routing(const shard_replies& message) {
+  return encode_fields(message);
+}
+std::string encode_routing(const routes_reply& message) {
+  return encode_fields(message);
+}
+
+bool decode_routing(const payload& bytes, shard_calls& message) {
+  return decode_fields(bytes, message);
+}
+bool decode_routing(const payload& bytes, shard_replies& message) {
+  return decode_fields(bytes, message);
+}
+bool decode_routing(const payload& bytes, routes_reply& message) {
+  return decode_fields(bytes, message);
+}
+
+}  // namespace quorate

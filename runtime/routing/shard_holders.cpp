@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/routing/shard_holders.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr duration holder_pause_max = std::chrono::milliseconds{50};
+/// Between probes of a holder that is passed over while another one serves.
+constexpr duration holder_probe_every = std::chrono::milliseconds{250};
+constexpr duration holder_avoided_for = std::chrono::milliseconds{250};
+/// Requests are refused only on reports younger than this, so a shard that has recovered is soon used again.
+constexpr duration report_lifetime = std::chrono::milliseconds{100};
+/// Nodes are also unreachable for a moment after they have started or learned of each other.
+constexpr duration holder_lost_after = std::chrono::seconds{1};
+
+}  // namespace
+
+shard_holders::shard_holders(routing_context& context, const shard_route& route) : context_(context) {
+  update(route);
+}
+
+void shard_holders::update(const shard_route& route) {
+  std::vector<holder> next;
+  next.reserve(route.nodes.size());
+  for (const auto node : route.nodes) {
+    const auto known = std::ranges::find(holders_, node, &holder::node);
+    // A holder that did not serve may do so under the new row.
+    const auto keep = known != holders_.end() && known->status.serving;
+    next.push_back(keep ? *known : holder{node, &context_.nodes[node]});
+    next.back().member = next.size() <= route.members;
+  }
+  holders_ = std::move(next);
+  route_ = route;
+}
+
+bool shard_holders::in_doubt() const {
+  const auto able = std::ranges::count_if(
+      holders_, [](const holder& h) { return h.member && h.seen->responsive() && !h.seen->hint.disk_full; });
+  return static_cast<std::size_t>(able) * 2 <= route_.members;
+}
+
+shard_holders::choice shard_holders::choose(call_kind kind, time_point now, node_id after) {
+  const auto is_write = kind == call_kind::growing_write || kind == call_kind::freeing_write;
+  // Once a write has left, its refusal no longer proves that it is never executed. So in doubt, ask first.
+  const auto needs_report = is_write && in_doubt();
+  const auto usable = [&](const holder& h) {
+    return h.seen->responsive() && h.status.verdict(kind) == errc::ok &&
+           (!needs_report || now - h.reported < report_lifetime);
+  };
+  const auto position = [&](node_id node) {
+    return static_cast<std::size_t>(std::ranges::find(holders_, node, &holder::node) - holders_.begin());
+  };
+  std::size_t start = 0;
+  if (const auto previous = position(after); previous < holders_.size())
+    start = previous + 1;
+  else if (const auto own = position(context_.setup.self); !is_write && own < route_.members)
+    start = own;
+
+  const holder* avoided = nullptr;
+  for (std::size_t i = 0; i < holders_.size(); ++i) {
+    auto& h = holders_[(start + i) % holders_.size()];
+    if (!usable(h))
+      probe(h, holder_probe_every, now);
+    else if (h.avoided_until <= now)
+      return {h.node};
+    else if (avoided == nullptr)
+      avoided = &h;
+  }
+  if (avoided != nullptr)
+    return {avoided->node};
+
+  blocked_ = true;
+  auto probed = false;
+  for (auto& h : holders_)
+    probed = probe(h, pause_, now) || probed;
+  if (probed)
+    pause_ = std::min(2 * pause_, holder_pause_max);
+  return {{}, refusal(kind, now)};
+}
+
+bool shard_holders::probe(holder& h, duration interval, time_point now) {
+  if (now - h.probed < interval)
+    return false;
+  // After a time without traffic, an old probe says nothing about the node.
+  if (h.awaited_since == distant_future || now - h.probed > 2 * holder_probe_every)
+    h.awaited_since = now;
+  h.probed = now;
+  static_cast<void>(context_.calls.entry(h.node, route_.group));
+  return true;
+}
+
+errc shard_holders::refusal(call_kind kind, time_point now) const {
+  auto reported = errc::ok;
+  auto members_lost = true;
+  for (const auto& h : holders_) {
+    if (now - h.reported < report_lifetime) {
+      const auto code = h.status.verdict(kind);
+      if (code == errc::disk_full || (code == errc::no_quorum && reported == errc::ok))
+        reported = code;
+    } else if (h.seen->hint.reachable && now - h.awaited_since < h.seen->timeout()) {
+      return errc::ok;  // it may be on the majority's side of a partition
+    }
+    if (h.member && (h.seen->hint.reachable || now - h.seen->lost_at < holder_lost_after))
+      members_lost = false;
+  }
+  return reported == errc::ok && members_lost ? errc::no_quorum : reported;
+}
+
+void shard_holders::report(node_id node, const shard_status& status, time_point now) {
+  const auto found = std::ranges::find(holders_, node, &holder::node);
+  if (found == holders_.end())
+    return;
+  found->status = status;
+  found->reported = now;
+  found->awaited_since = distant_future;
+}
+
+void shard_holders::avoid(node_id node, time_point now) {
+  if (const auto found = std::ranges::find(holders_, node, &holder::node); found != holders_.end())
+    found->avoided_until = now + holder_avoided_for;
+}
+
+}  // namespace quorate

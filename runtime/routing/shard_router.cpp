@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/routing/shard_router.hpp"
+
+#include "actors/wording.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// A channel looks through all its calls when one is due, so it does that no more often than this.
+constexpr duration channel_resolution = std::chrono::milliseconds{2};
+
+}  // namespace
+
+shard_router::shard_router(shard_router_setup setup) : context_(std::move(setup)) {
+  ENSURE(context_.setup.next_nonce, "a router needs nonces for its sessions");
+}
+
+// --- routes --------------------------------------------------------------------------------------
+
+const keyspace_routes* shard_router::find(std::string_view keyspace) const {
+  const auto found = keyspaces_.find(keyspace);
+  return found == keyspaces_.end() ? nullptr : &found->second;
+}
+
+void shard_router::update(keyspace_routes routes) {
+  if (routes.shards.empty())
+    return;
+  const auto [found, added] = keyspaces_.try_emplace(routes.name);
+  auto& known = found->second;
+  if (!added && known.history == routes.history && known.version > routes.version)
+    return;
+  for (std::size_t i = 0; i < known.shards.size(); ++i) {
+    const auto used = channels_.find(known.shards[i].group);
+    if (used == channels_.end())
+      continue;
+    auto& c = used->second;
+    if (i >= routes.shards.size() || routes.shards[i].group != used->first ||
+        routes.history != known.history) {
+      retire(used->first, {errc::compacted, "Keyspace " + quoted(routes.name) +
+                                                " was restored or created anew. Read the current state and "
+                                                "watch from there."});
+      continue;
+    }
+    if (routes.dropping)
+      c.streams.retire({errc::no_such_keyspace, "keyspace " + quoted(routes.name) + " was dropped"});
+    else if (routes.shards[i] == c.holders.route())
+      continue;
+    c.holders.update(routes.shards[i]);
+    c.retry_waiting();
+    touch(c);
+  }
+  known = std::move(routes);
+}
+
+void shard_router::remove(std::string_view keyspace) {
+  const auto found = keyspaces_.find(keyspace);
+  if (found == keyspaces_.end())
+    return;
+  const failure dropped{errc::no_such_keyspace, "keyspace " + quoted(keyspace) + " was dropped"};
+  for (const auto& route : found->second.shards)
+    retire(route.group, dropped);
+  keyspaces_.erase(found);
+}
+
+void shard_router::retire(group_id group, const failure& why) {
+  const auto found = channels_.find(group);
+  if (found == channels_.end())
+    return;
+  auto& c = found->second;
+  c.writes.retire();
+  c.reads.retire();
+  c.streams.retire(why);
+  schedule_.erase({c.scheduled, group});
+  channels_.erase(found);
+}
+
+shard_router::channel& shard_router::channel_of(const keyspace_routes& routes, std::uint32_t shard) {
+  const auto& route = routes.shards[shard];
+  auto& c = channels_.try_emplace(route.group, context_, routes.name, route).first->second;
+  touch(c);
+  return c;
+}
+
+void shard_router::touch(channel& c) {
+  if (!std::exchange(c.touched, true))
+    touched_.push_back(c.holders.route().group);
+}
+
+// --- nodes ---------------------------------------------------------------------------------------
+
+void shard_router::set_hint(node_id node, node_hint hint, time_point now) {
+  auto& seen = context_.nodes[node];
+  const auto before = std::exchange(seen.hint, hint);
+  if (hint.reachable == before.reachable)
+    return;
+  seen.silent = false;
+  if (!hint.reachable)
+    seen.lost_at = now;
+  for (auto& [group, c] : channels_) {
+    if (std::ranges::count(c.holders.route().nodes, node) == 0)
+      continue;
+    if (!hint.reachable) {
+      c.writes.lost(node);
+      c.reads.lost(node);
+      c.streams.lost(node, now);
+    }
+    c.retry_waiting();
+    touch(c);
+  }
+}
+
+void shard_router::on(node_id from, const shard_replies& replies, time_point now) {
+  const auto seen = context_.nodes.find(from);
+  if (replies.caller != context_.setup.caller || seen == context_.nodes.end())
+    return;
+  seen->second.heard = now;
+  seen->second.silent = false;
+  seen->second.hint.reachable = true;
+  for (const auto& one : replies.list) {
+    const auto used = channels_.find(one.group);
+    if (used == channels_.end())
+      continue;
+    auto& c = used->second;
+    if (one.status) {
+      c.holders.report(from, *one.status, now);
+      c.retry_waiting();
+      if (!one.status->serving || one.status->version > c.holders.route().version)
+        context_.stale.insert(c.keyspace);
+    }
+    for (const auto& result : one.outcomes)
+      c.writes.on_outcome(from, result, now);
+    for (const auto& refusal : one.refusals)
+      c.writes.on_refusal(from, refusal, now);
+    for (const auto& answer : one.answers)
+      c.reads.on(from, answer, now);
+    for (const auto& part : one.parts)
+      c.streams.on(from, part, now);
+    touch(c);
+  }
+}
+
+// --- the end of a turn ---------------------------------------------------------------------------
+
+void shard_router::check_streams(time_point now) {
+  for (auto& [group, c] : channels_) {
+    const auto* routes = find(c.keyspace);
+    if (c.streams.size() == 0 || routes == nullptr)
+      continue;
+    c.streams.end_if([&](const feed_subscribe& request) -> status {
+      auto verdict = context_.setup.policy->admit_stream(request, *routes, now);
+      return verdict.code == errc::ok ? status{} : failure{verdict.code, std::move(verdict.why)};
+    });
+    touch(c);
+  }
+}
+
+void shard_router::close(errc code, const payload& why) {
+  while (!channels_.empty())
+    retire(channels_.begin()->first, {code, std::string{why.view()}});
+  for (auto& r : std::exchange(context_.rerouted, {}))
+    context_.fail(r, code, why, false);
+  for (const auto& request : std::exchange(context_.rerouted_streams, {}))
+    if (streams_.erase(request.id) > 0)
+      context_.parts.push_back({request.id, {}, code, why});
+  reject_held(time_point::max(), std::pair{code, why});
+}
+
+void shard_router::flush(channel& c, time_point now) {
+  c.touched = false;
+  c.writes.flush(now);
+  c.reads.flush(now);
+  if (const auto sent = c.writes.take_counts(); sent.commands > 0) {
+    auto& counts = stats_.keyspaces[c.keyspace];
+    counts.commands += sent.commands;
+    counts.forwarded += sent.forwarded;
+  }
+  if (c.holders.take_blocked())
+    context_.stale.insert(c.keyspace);
+  // A channel that has become idle keeps its entry: moving it for each request would cost more than one
+  // needless visit.
+  const auto due =
+      std::max(std::min({c.writes.due(), c.reads.due(), c.streams.due()}), now + channel_resolution);
+  if (due >= c.scheduled)
+    return;
+  const auto group = c.holders.route().group;
+  schedule_.erase({c.scheduled, group});
+  schedule_.emplace(c.scheduled = due, group);
+}
+
+bool shard_router::continue_requests(time_point now) {
+  for (const auto id : std::exchange(context_.ended_streams, {}))
+    streams_.erase(id);
+  for (auto& request : std::exchange(context_.rerouted_streams, {}))
+    if (streams_.contains(request.id))
+      route_stream(std::move(request), now);
+  for (auto& r : std::exchange(context_.rerouted, {}))
+    route(std::move(r), knowledge::cached, now);
+  for (const auto number : std::exchange(context_.finished_lines, {})) {
+    auto& behind = lines_.at(number);
+    if (behind.empty()) {
+      lines_.erase(number);
+      continue;
+    }
+    auto next = std::move(behind.front());
+    behind.pop_front();
+    route(std::move(next), knowledge::cached, now);
+  }
+  for (const auto group : std::exchange(touched_, {}))
+    if (const auto used = channels_.find(group); used != channels_.end())
+      flush(used->second, now);
+  return !context_.finished_lines.empty() || !context_.rerouted.empty() || !context_.ended_streams.empty();
+}
+
+shard_router::effects shard_router::take(time_point now) {
+  if (held_due_ <= now)
+    reject_held(now, std::nullopt);
+  while (!schedule_.empty() && schedule_.begin()->first <= now) {
+    auto& c = channels_.at(schedule_.extract(schedule_.begin()).value().second);
+    c.scheduled = distant_future;
+    c.writes.tick(now);
+    c.reads.tick(now);
+    c.streams.tick(now);
+    touch(c);
+  }
+  while (continue_requests(now)) {
+  }
+  effects all{context_.calls.take(), std::exchange(context_.replies, {}), std::exchange(context_.parts, {}),
+              begin_lookups(),       std::exchange(context_.stale, {}),   std::exchange(context_.stalls, {})};
+  for (auto& [node, message] : all.calls)
+    message.caller = context_.setup.caller;
+  return all;
+}
+
+std::optional<time_point> shard_router::due() const {
+  if (unanswered() == 0 && streams_.empty())
+    return std::nullopt;
+  const auto due = std::min(held_due_, schedule_.empty() ? distant_future : schedule_.begin()->first);
+  return due < distant_future ? std::optional{due} : std::nullopt;
+}
+
+}  // namespace quorate

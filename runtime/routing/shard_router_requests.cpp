@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A request's way to its shard's channel: limits, lines, admission and lookups.
+#include "actors/wording.hpp"
+#include "runtime/routing/shard_router.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+using selector_scope = shard_selector::scope;
+
+constexpr duration request_timeout_max = std::chrono::hours{24 * 365};
+constexpr duration stream_lookup_timeout = std::chrono::seconds{5};
+
+payload routed_request_too_large() {
+  return payload{"a request is limited to " + std::to_string(limits::command_bytes_max) +
+                 " bytes, in which its routing key counts twice, its key to " +
+                 std::to_string(limits::key_bytes_max) + ", and its idempotency key to " +
+                 std::to_string(limits::idempotency_bytes_max) + " including the user name"};
+}
+
+std::string why_no_lookup(std::string_view keyspace) {
+  return "this node could not confirm keyspace " + quoted(keyspace) +
+         " and its access rules with a majority of the cluster's voting members; the request was not and "
+         "will "
+         "not be executed";
+}
+
+}  // namespace
+
+// --- requests ------------------------------------------------------------------------------------
+
+void shard_router::submit(client_request request, time_point now) {
+  const auto& setup = context_.setup;
+  const auto is_write = request.kind == request_kind::write;
+  if ((is_write ? context_.writes >= setup.writes_max : context_.reads >= setup.reads_max) ||
+      context_.bytes + request.body.size() > setup.bytes_max) {
+    static const payload full{"too many keyspace requests are pending; the request was not executed"};
+    context_.replies.push_back({request.id, errc::overloaded, full});
+    return;
+  }
+  if (!is_write)
+    request.line = 0;
+  const auto deadline = now + std::min(request.timeout, request_timeout_max);
+  routed_request r{std::move(request), deadline};
+  context_.count(r);
+  if (r.request.line != 0)
+    if (const auto [line, first] = lines_.try_emplace(r.request.line); !first) {
+      held_due_ = std::min(held_due_, deadline);
+      line->second.push_back(std::move(r));
+      return;
+    }
+  route(std::move(r), knowledge::cached, now);
+}
+
+void shard_router::subscribe(feed_subscribe request, time_point now) {
+  if (!streams_.contains(request.id))
+    route_stream(std::move(request), now);
+}
+
+void shard_router::route_stream(feed_subscribe request, time_point now) {
+  routed_request r{{}, now + stream_lookup_timeout, true};
+  r.request.id = request.id;
+  r.request.kind = request_kind::read;
+  r.request.key = request.key;
+  r.request.shards = request.shards;
+  if (!context_.setup.stream_timeout) {
+    r.deadline = now + request_timeout_max;
+    r.request.wait = true;
+  }
+  streams_[r.request.id] = {{}, std::move(request)};
+  route(std::move(r), knowledge::cached, now);
+}
+
+void shard_router::credit(const feed_credit& credit) {
+  const auto found = streams_.find(credit.id);
+  if (found == streams_.end())
+    return;
+  if (const auto used = channels_.find(found->second.group); used != channels_.end()) {
+    used->second.streams.credit(credit);
+    touch(used->second);
+  }
+  if (credit.stop)
+    streams_.erase(found);
+}
+
+void shard_router::route(routed_request&& r, knowledge known, time_point now) {
+  if (r.is_stream && !waiting_stream(r.request.id))
+    return;  // its owner has stopped it
+  const auto* routes = find(r.request.shards.keyspace);
+  auto verdict = admit(r, routes, now);
+  if (verdict.code == errc::ok)
+    dispatch(std::move(r), *routes, now);
+  else if (verdict.look_again && known == knowledge::cached)
+    hold(std::move(r));
+  else if (verdict.code == errc::no_such_keyspace && known == knowledge::unavailable)
+    reject(r, errc::no_quorum, payload{why_no_lookup(r.request.shards.keyspace)});
+  else
+    reject(r, verdict.code, payload{std::move(verdict.why)});
+}
+
+feed_subscribe* shard_router::waiting_stream(token id) {
+  const auto found = streams_.find(id);
+  if (found == streams_.end())
+    return nullptr;
+  auto& request = found->second.request;
+  return request ? &*request : nullptr;
+}
+
+routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_routes* routes,
+                                            time_point now) {
+  auto& policy = *context_.setup.policy;
+  auto& where = r.request.shards;
+  if (routes == nullptr || routes->dropping ||
+      (r.ended != group_id{} && std::ranges::count(routes->shards, r.ended, &shard_route::group) > 0))
+    return {errc::no_such_keyspace, policy.why_unknown(where.keyspace), true};
+  if (!where.machine.empty() && where.machine != routes->machine)
+    return {errc::moved,
+            "keyspace " + quoted(where.keyspace) + " was created anew with the machine " +
+                quoted(routes->machine) + "; the request was not executed, send it again",
+            true};
+  const auto shards = static_cast<std::uint32_t>(routes->shards.size());
+  if (where.part == selector_scope::key)
+    where.shard = shard_of(r.request.key, shards);
+  else if (where.part == selector_scope::every)
+    where.shard = 0;
+  if (where.shard >= shards)
+    return {errc::invalid_command,
+            "keyspace " + quoted(where.keyspace) + " has no shard " + std::to_string(where.shard) +
+                "; its shards are 0 to " + std::to_string(shards - 1),
+            true};
+  if (where.part == selector_scope::every && (r.is_stream || r.request.kind == request_kind::write))
+    return {errc::cross_shard,
+            "only a read can span shards; use a key, a prefix with a whole tag, or shard=N"};
+  auto* stream = r.is_stream ? waiting_stream(r.request.id) : nullptr;
+  if (stream == nullptr)
+    return policy.admit(r.request, *routes, now);
+  stream->shards = where;
+  return policy.admit_stream(*stream, *routes, now);
+}
+
+void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, time_point now) {
+  auto& request = r.request;
+  const auto shard = request.shards.shard;
+  if (auto* stream = r.is_stream ? waiting_stream(request.id) : nullptr) {
+    auto wanted = std::move(*stream);
+    streams_[request.id] = {routes.shards[shard].group};
+    channel_of(routes, shard).streams.begin(std::move(wanted), now);
+    return;
+  }
+  const auto by_key = request.shards.part == selector_scope::key;
+  auto body = with_scope(by_key ? shard_scope{request.key} : shard_scope{}, request.body.view());
+  if (!fits_in_batch(request.key, body, request.idempotency)) {
+    context_.fail(r, errc::too_large, routed_request_too_large());
+    return;
+  }
+  // The request may have to be routed again, but need not keep a second copy of its body for that.
+  request.body = body.slice(body.view().substr(body.size() - request.body.size()));
+  if (request.kind == request_kind::write)
+    channel_of(routes, shard).writes.add(std::move(r), std::move(body));
+  else if (request.shards.part == selector_scope::every)
+    read_every_shard(std::move(r), routes, body, now);
+  else
+    channel_of(routes, shard).reads.add(std::move(r), std::move(body), now);
+}
+
+void shard_router::read_every_shard(routed_request&& r, const keyspace_routes& routes, const payload& body,
+                                    time_point now) {
+  if (context_.reads > context_.setup.reads_max) {
+    context_.fail(r, errc::overloaded, why_refused(errc::overloaded, r.request.shards), false);
+    return;
+  }
+  auto part = r;
+  part.request.body = {};
+  part.of = std::make_shared<merged_read>();
+  part.of->responses.resize(routes.shards.size());
+  part.of->missing = routes.shards.size();
+  part.of->whole = std::move(r);
+  for (std::uint32_t shard = 0; shard < routes.shards.size() && part.of->whole; ++shard) {
+    part.request.shards.shard = shard;
+    context_.count(part);
+    channel_of(routes, shard).reads.add(routed_request{part}, body, now);
+  }
+}
+
+void shard_router::reject(routed_request& r, errc code, payload why) {
+  if (!r.is_stream) {
+    const auto* routes = find(r.request.shards.keyspace);
+    const auto& where = r.request.shards;
+    // Only these verdicts come after the shard was chosen.
+    const auto routed =
+        routes != nullptr && where.part != selector_scope::every && where.shard < routes->shards.size() &&
+        (code == errc::cross_shard || code == errc::forbidden || code == errc::invalid_command);
+    context_.fail(r, code, std::move(why), routed);
+  } else if (waiting_stream(r.request.id) != nullptr) {
+    streams_.erase(r.request.id);
+    context_.parts.push_back({r.request.id, {}, code, std::move(why)});
+  }
+}
+
+// --- lookups -------------------------------------------------------------------------------------
+
+void shard_router::hold(routed_request&& r) {
+  held_due_ = std::min(held_due_, r.deadline);
+  auto& held = held_[r.request.shards.keyspace];
+  held.later.push_back(std::move(r));
+}
+
+void shard_router::looked_up(std::string_view keyspace, lookup result, time_point now) {
+  const auto found = held_.find(keyspace);
+  if (found == held_.end() || !std::exchange(found->second.in_progress, false))
+    return;
+  auto& held = found->second;
+  std::list<routed_request> again;
+  for (auto& r : std::exchange(held.covered, {}))
+    if (result == lookup::done)
+      route(std::move(r), knowledge::current, now);
+    else if (result == lookup::unavailable && !r.request.wait)
+      route(std::move(r), knowledge::unavailable, now);
+    else
+      again.push_back(std::move(r));
+  held.later.splice(held.later.begin(), again);
+}
+
+std::vector<std::string> shard_router::begin_lookups() {
+  std::vector<std::string> names;
+  for (auto one = held_.begin(); one != held_.end();) {
+    auto& held = one->second;
+    if (!held.in_progress && !held.later.empty()) {
+      held.in_progress = true;
+      held.covered.swap(held.later);
+      names.push_back(one->first);
+    }
+    one = held.in_progress ? std::next(one) : held_.erase(one);
+  }
+  return names;
+}
+
+void shard_router::reject_held(time_point due_by, const std::optional<std::pair<errc, payload>>& refusal) {
+  held_due_ = distant_future;
+  const auto sweep = [&](std::list<routed_request>& requests, bool in_line) {
+    for (auto r = requests.begin(); r != requests.end();) {
+      if (r->deadline > due_by && (!r->is_stream || waiting_stream(r->request.id) != nullptr)) {
+        held_due_ = std::min(held_due_, (r++)->deadline);
+        continue;
+      }
+      if (in_line)
+        r->request.line = 0;  // the line stays busy with an earlier write
+      if (refusal)
+        reject(*r, refusal->first, refusal->second);
+      else
+        reject(*r, errc::no_quorum,
+               payload{in_line
+                           ? "an earlier write on this connection was not answered by the deadline; this one "
+                             "was not and will not be executed"
+                           : why_no_lookup(r->request.shards.keyspace)});
+      r = requests.erase(r);
+    }
+  };
+  for (auto& [line, requests] : lines_)
+    sweep(requests, true);
+  for (auto& [name, held] : held_) {
+    sweep(held.covered, false);
+    sweep(held.later, false);
+  }
+}
+
+}  // namespace quorate

@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/routing/shard_writes.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// How long a holder keeps an opening. The router repeats it for as long as writes wait.
+constexpr duration opening_lifetime = std::chrono::seconds{5};
+
+payload write_in_doubt() {
+  static const payload why{"the shard did not confirm the command; it may or may not have been executed, and "
+                           "may still be (an idempotency key makes a retry safe)"};
+  return why;
+}
+
+/// Whether a refusal with this code is about the node, so that another node or a later attempt may succeed.
+bool is_refusal_of_node(errc code) {
+  return code == errc::moved || code == errc::no_quorum || code == errc::disk_full ||
+         code == errc::overloaded || code == errc::not_founded || code == errc::shutting_down ||
+         code == errc::state_differs;
+}
+
+/// Removes the elements for which `f`, which may change them, returns true.
+template <class Queue, class F>
+void drop_queued_if(Queue& queue, F f) {
+  auto kept = queue.begin();
+  for (auto one = queue.begin(); one != queue.end(); ++one) {
+    if (f(*one))
+      continue;
+    if (kept != one)
+      *kept = std::move(*one);
+    ++kept;
+  }
+  queue.erase(kept, queue.end());
+}
+
+}  // namespace
+
+void shard_writes::add(routed_request&& request, payload body) {
+  wake(request.deadline);
+  auto& e = queue_.emplace_back();
+  e.routed = std::move(request);
+  e.what.body = std::move(body);
+}
+
+bool shard_writes::trusts(node_id node) const {
+  return context_.setup.at_most_once || node == context_.setup.self;
+}
+
+void shard_writes::give_up(entry& e, errc code, const payload& why) {
+  if (e.copies > 0)
+    context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
+  else
+    context_.fail(e.routed, code, why.empty() ? why_refused(code, e.routed.request.shards) : why);
+}
+
+// --- sending -------------------------------------------------------------------------------------
+
+shard_writes::choices shard_writes::choose(time_point now, node_id after) {
+  const auto growing = holders_.choose(call_kind::growing_write, now, after);
+  return {growing, growing.found() ? growing : holders_.choose(call_kind::freeing_write, now, after)};
+}
+
+shard_holders::choice shard_writes::choice_for(entry& e, const choices& among) {
+  auto& request = e.routed.request;
+  if (!among.growing.found() && among.freeing.found() && !std::exchange(e.classified, true))
+    request.frees_space = request.frees_space || context_.setup.policy->frees_space(request);
+  return request.frees_space ? among.freeing : among.growing;
+}
+
+void shard_writes::flush(time_point now) {
+  if (resend_at_ <= now)
+    resend(now);
+  if (expired_ && window_.empty()) {
+    window_.close();
+    expired_ = false;
+  }
+  if (!queue_.empty())
+    send_queued(now);
+}
+
+void shard_writes::send(entry& e, node_id node, time_point now) {
+  const auto& request = e.routed.request;
+  if (e.attempts.last() == node_id{}) {
+    ++counts_.commands;
+    counts_.forwarded += node != context_.setup.self ? 1 : 0;
+  }
+  ++e.copies;
+  wake(e.attempts.send(context_, node, now));
+  auto& calls = context_.calls.entry(node, holders_.route().group, request.key.size() + e.what.body.size());
+  calls.timeout = std::max(calls.timeout, e.routed.deadline - now);
+  calls.commands.push_back({{e.what.id, window_.done_below(), command_kind::machine, request.key, e.what.body,
+                             request.idempotency, request.who},
+                            request.frees_space});
+}
+
+void shard_writes::send_queued(time_point now) {
+  const auto among = choose(now);
+  if (among.growing.refusal != errc::ok)
+    drop_queued_if(queue_, [&](entry& e) {
+      const auto code = choice_for(e, among).refusal;
+      const auto refused = code == errc::disk_full || (code != errc::ok && !e.routed.request.wait);
+      if (refused)
+        give_up(e, code, {});
+      return refused;
+    });
+  if (queue_.empty())
+    return;
+  if (!among.growing.found())
+    wake(now + holders_.pause());
+  if (!window_.is_open()) {
+    open_session(now);
+    return;
+  }
+  while (!queue_.empty() && !expired_ && window_.has_room() && window_.size() < context_.setup.window) {
+    const auto to = choice_for(queue_.front(), among);
+    if (!to.found())
+      return;
+    send(window_.add(std::move(queue_.front())), to.node, now);
+    queue_.pop_front();
+  }
+}
+
+void shard_writes::resend(time_point now) {
+  resend_at_ = distant_future;
+  std::map<node_id, choices> by_previous;
+  window_.each([&](entry& e) {
+    if (!e.attempts.waiting())
+      return;
+    if (e.attempts.not_before() > now) {
+      resend_from(e.attempts.not_before());
+      return;
+    }
+    const auto [among, fresh] = by_previous.try_emplace(e.attempts.last());
+    if (fresh)
+      among->second = choose(now, among->first);
+    const auto to = choice_for(e, among->second);
+    if (to.found()) {
+      send(e, to.node, now);
+    } else if (to.refusal == errc::disk_full || (to.refusal != errc::ok && !e.routed.request.wait)) {
+      give_up(e, to.refusal, {});
+      window_.complete(e.what.id.number);
+    } else {
+      resend_from(now + holders_.pause());
+    }
+  });
+}
+
+void shard_writes::open_session(time_point now) {
+  if (!opening_.waiting())
+    return;
+  if (opening_.not_before() > now) {
+    wake(opening_.not_before());
+    return;
+  }
+  const auto to = holders_.choose(call_kind::freeing_write, now, opening_.last());
+  if (!to.found())
+    return;
+  if (!nonce_)
+    nonce_ = context_.setup.next_nonce();
+  wake(opening_.send(context_, to.node, now));
+  auto& calls = context_.calls.entry(to.node, holders_.route().group);
+  calls.timeout = std::max(calls.timeout, opening_lifetime);
+  calls.commands.push_back({session_window<entry>::opening(*nonce_), true});
+}
+
+// --- responses -----------------------------------------------------------------------------------
+
+void shard_writes::on_opening(node_id from, const outcome& result, bool refused, time_point now) {
+  if (result.id.number.value != nonce_)
+    return;
+  if (!refused && window_.opened_by(result, nonce_)) {
+    opening_.answered(context_, from, now);
+    holders_.progress();
+  } else if (result.code == errc::ok || result.code == errc::unknown_outcome ||
+             is_refusal_of_node(result.code)) {
+    if (opening_.is_at(from))
+      opening_.refused(now);
+    return;
+  } else {
+    for (auto& e : std::exchange(queue_, {}))
+      if (result.code == errc::no_such_keyspace)
+        context_.reroute(std::move(e.routed), holders_.route().group);
+      else
+        give_up(e, result.code, result.body);
+  }
+  nonce_.reset();
+  opening_ = {};
+}
+
+void shard_writes::on_outcome(node_id from, const outcome& result, time_point now) {
+  if (result.id.session == session_id{0}) {
+    on_opening(from, result, false, now);
+    return;
+  }
+  auto* e = window_.find(result.id);
+  if (e == nullptr)
+    return;
+  if (result.code == errc::unknown_outcome) {
+    // Another member finds it in the session, or orders it.
+    if (e->attempts.is_at(from)) {
+      e->attempts.refused(now);
+      resend_from(now);
+    }
+    return;
+  }
+  e->attempts.answered(context_, from, now);
+  holders_.progress();
+  if (result.code == errc::session_expired) {
+    on_expired(*e, from);
+  } else if (result.code == errc::no_such_keyspace) {
+    // An ended shard answers from its sessions first, so no copy was executed before the end either.
+    context_.reroute(std::move(e->routed), holders_.route().group);
+  } else {
+    context_.finish(
+        e->routed,
+        {{}, result.code, result.body, result.shown, result.shown_before, e->attempts.first_sent()});
+  }
+  window_.complete(result.id.number);
+}
+
+void shard_writes::on_expired(entry& e, node_id from) {
+  expired_ = true;
+  if (e.copies > 1 || !trusts(from)) {
+    // Another copy may have been executed before the session was evicted.
+    context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
+    return;
+  }
+  auto& again = queue_.emplace_front();
+  again.routed = std::move(e.routed);
+  again.what.body = e.what.body;
+}
+
+void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point now) {
+  if (refusal.id.session == session_id{0}) {
+    on_opening(from, refusal, true, now);
+    return;
+  }
+  auto* e = window_.find(refusal.id);
+  if (e == nullptr || refusal.code == errc::ok)
+    return;
+  if (trusts(from) && e->copies > 0)
+    --e->copies;
+  if (!e->attempts.is_at(from))
+    return;
+  auto& request = e->routed.request;
+  const auto code = refusal.code;
+  if (code == errc::no_such_keyspace && e->copies == 0) {
+    context_.reroute(std::move(e->routed), holders_.route().group);
+  } else if (!is_refusal_of_node(code) || (code == errc::overloaded && e->copies == 0 && !request.wait)) {
+    give_up(*e, code, refusal.body);
+  } else {
+    if (code == errc::disk_full && request.frees_space) {
+      request.frees_space = false;  // the member disagrees
+      e->classified = true;
+    }
+    if (code != errc::moved) {
+      e->refusal = code;
+      e->why = refusal.body;
+    }
+    e->attempts.refused(now);
+    resend_from(now);
+    return;
+  }
+  window_.complete(refusal.id.number);
+}
+
+// --- failures and time ---------------------------------------------------------------------------
+
+void shard_writes::lost(node_id node) {
+  if (opening_.is_at(node))
+    opening_.abandon();
+  window_.each([&](entry& e) {
+    if (!e.attempts.is_at(node))
+      return;
+    e.attempts.abandon();
+    resend_from(distant_past);
+  });
+}
+
+void shard_writes::retire() {
+  const auto group = holders_.route().group;
+  window_.each([&](entry& e) {
+    if (e.copies == 0)
+      context_.reroute(std::move(e.routed), group);
+    else
+      context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
+    window_.complete(e.what.id.number);
+  });
+  for (auto& e : std::exchange(queue_, {}))
+    context_.reroute(std::move(e.routed), group);
+}
+
+void shard_writes::tick(time_point now) {
+  if (due_ > now)
+    return;
+  due_ = opening_.check(context_, holders_, 0, now);
+  const auto expire = [&](entry& e) {
+    if (e.routed.deadline > now) {
+      wake(e.routed.deadline);
+      return false;
+    }
+    give_up(e, e.refusal, e.why);
+    return true;
+  };
+  drop_queued_if(queue_, expire);
+  window_.each([&](entry& e) {
+    if (expire(e)) {
+      window_.complete(e.what.id.number);
+    } else if (!e.attempts.waiting()) {
+      wake(e.attempts.check(context_, holders_, e.what.body.size(), now));
+      if (e.attempts.waiting())
+        resend_from(now);
+    }
+  });
+}
+
+void shard_writes::verify() const {
+  const auto whose = "router, group " + std::to_string(holders_.route().group.value) + ": ";
+  window_.verify(whose);
+  for (const auto& e : queue_)
+    ENSURE(e.copies == 0 && e.attempts.waiting(), whose + "a command without an ID was sent");
+  window_.each([&](const entry& e) {
+    ENSURE(due() <= e.routed.deadline, whose + "the deadline of " + text(e.what.id) + " would be missed");
+    ENSURE(!e.attempts.waiting() || resend_at_ < distant_future,
+           whose + text(e.what.id) + " is never sent again");
+  });
+  ENSURE(!window_.is_open() || !nonce_, whose + "a second session is being opened");
+}
+
+}  // namespace quorate
