@@ -58,8 +58,10 @@ class Terminal(contextlib.ExitStack):
         self.screen = b""
         self.keyboard, device = pty.openpty()
         self.callback(os.close, self.keyboard)
-        self.process = subprocess.Popen(["setsid", "--ctty", QUORATE, *arguments], stdin=device,
-                                        stdout=device, stderr=device, env=environment(**settings))
+        # A test run that was started in the background inherits an ignored SIGINT.
+        command = ["env", "--default-signal=INT,QUIT", "setsid", "--ctty", QUORATE, *arguments]
+        self.process = subprocess.Popen(command, stdin=device, stdout=device, stderr=device,
+                                        env=environment(**settings))
         os.close(device)
         self.callback(self.process.wait)
         self.callback(self.process.kill)
