@@ -2,6 +2,7 @@
 #include "runtime/access/roles.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/access/keyspace_needs.hpp"
 
 #include <algorithm>
 
@@ -16,6 +17,16 @@ constexpr std::array built_in{
     built_in_role{"observer", {false, false, true, false}},
 };
 
+std::string described_keys(const access_need& need) {
+  if (is_for_any(need))
+    return "any key";
+  if (need.to.size() == need.from.size() + 1 && need.to.starts_with(need.from) && need.to.back() == '\0')
+    return "the key " + quoted(need.from);
+  if (need.from.empty() && need.to.empty())
+    return "all keys";
+  return "the keys from " + quoted(need.from) + (need.to.empty() ? " on" : " to " + quoted(need.to));
+}
+
 }  // namespace
 
 const built_in_role* find_built_in(std::string_view name) {
@@ -25,6 +36,10 @@ const built_in_role* find_built_in(std::string_view name) {
 
 bool has_verb(const access::Grant& grant, access_verb verb) {
   return std::ranges::find(grant.verbs(), static_cast<std::uint32_t>(verb)) != grant.verbs().end();
+}
+
+bool is_for_keyspace(const access::Grant& grant, std::string_view keyspace) {
+  return grant.keyspace() == keyspace || (!keyspace.empty() && grant.keyspace() == any_keyspace);
 }
 
 bool is_for_any(const access_need& need) {
@@ -41,14 +56,10 @@ std::string described(const access_need& need) {
   case access_verb::write:
     break;
   }
-  const std::string verb = need.what == access_verb::read ? "read" : "write";
-  if (is_for_any(need))
-    return verb + " any key";
-  if (need.to.size() == need.from.size() + 1 && need.to.starts_with(need.from) && need.to.back() == '\0')
-    return verb + " the key " + quoted(need.from);
-  if (need.from.empty() && need.to.empty())
-    return verb + " all keys";
-  return verb + " the keys from " + quoted(need.from) + (need.to.empty() ? " on" : " to " + quoted(need.to));
+  auto out = (need.what == access_verb::read ? "read " : "write ") + described_keys(need);
+  if (!need.keyspace.empty())
+    out += need.keyspace == any_keyspace ? " in all keyspaces" : " in the keyspace " + quoted(need.keyspace);
+  return out;
 }
 
 }  // namespace quorate

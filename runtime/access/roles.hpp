@@ -24,6 +24,9 @@ struct built_in_role {
 
 [[nodiscard]] bool has_verb(const access::Grant& grant, access_verb verb);
 
+/// Whether the grant is for the data of this keyspace; an empty name stands for group 0.
+[[nodiscard]] bool is_for_keyspace(const access::Grant& grant, std::string_view keyspace);
+
 /// An empty range asks whether there is any key of the service that he may have so.
 [[nodiscard]] bool is_for_any(const access_need& need);
 

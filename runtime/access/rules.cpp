@@ -148,9 +148,10 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
       for (const auto& g : role->second.grants()) {
         if (!has_verb(g, need.what))
           continue;
-        if (!keys)
+        if (!keys && g.keyspace().empty())
           return true;
-        if (g.service() != 0 && g.service() != need.service + 1U)
+        if (!keys || !is_for_keyspace(g, need.keyspace) ||
+            (g.service() != 0 && g.service() != need.service + 1U))
           continue;
         if (is_for_any(need))
           return true;
@@ -191,8 +192,9 @@ std::optional<std::string> access_rules::refuse_in_state(const principal_view& w
          " lacks permission for data that this command affects, such as the keys attached to a lease.";
 }
 
-std::vector<access_need> access_rules::readable_ranges(const principal_view& who, service_id service) const {
-  std::vector<access_need> ranges{{access_verb::read, service}};
+std::vector<access_need> access_rules::readable_ranges(const principal_view& who, service_id service,
+                                                       std::string_view keyspace) const {
+  std::vector<access_need> ranges{{access_verb::read, service, {}, {}, std::string{keyspace}}};
   if (!refuse(who, ranges))
     return ranges;
   if (!who.name.starts_with(user_prefix) || !still(who))
@@ -201,8 +203,9 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
   for (const auto& name : find_user(who.name.substr(user_prefix.size()))->roles())
     if (const auto role = roles_.find(name); role != roles_.end())
       for (const auto& grant : role->second.grants())
-        if (has_verb(grant, access_verb::read) && (grant.service() == 0 || grant.service() == service + 1U))
-          ranges.push_back({access_verb::read, service, grant.from(), grant.to()});
+        if (has_verb(grant, access_verb::read) && is_for_keyspace(grant, keyspace) &&
+            (grant.service() == 0 || grant.service() == service + 1U))
+          ranges.push_back({access_verb::read, service, grant.from(), grant.to(), std::string{keyspace}});
   std::ranges::sort(ranges, {}, &access_need::from);
   std::vector<access_need> merged;
   for (auto& range : ranges)

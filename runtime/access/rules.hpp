@@ -35,6 +35,8 @@ inline constexpr std::size_t access_text_bytes_max = 256;  ///< a password's has
 /// The feature level from which replicas enforce the rules of access_rules::refuse_escalation,
 /// state-dependent permissions and the idempotency keys of access changes.
 inline constexpr std::uint32_t strict_access_level = 4;
+/// The feature level from which a grant may name a keyspace.
+inline constexpr std::uint32_t keyspace_grants_level = 5;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -76,8 +78,10 @@ public:
   /// Like `refuse`, for the result of state_machine::needs_in_state. The sentence does not reveal the keys.
   [[nodiscard]] std::optional<std::string> refuse_in_state(const principal_view& who,
                                                            std::span<const access_need> needs) const;
-  /// The key ranges of a service that `who` may read, sorted and free of overlaps.
-  [[nodiscard]] std::vector<access_need> readable_ranges(const principal_view& who, service_id service) const;
+  /// The key ranges of a service that `who` may read, sorted and free of overlaps. In a keyspace, `service` is the
+  /// result of `granted_service`.
+  [[nodiscard]] std::vector<access_need> readable_ranges(const principal_view& who, service_id service,
+                                                         std::string_view keyspace = {}) const;
   /// The latest expiry time, in milliseconds since 1970, of a token that `who` may create. There is a limit
   /// only if `who` authenticated with a token and is not an administrator.
   [[nodiscard]] std::optional<std::uint64_t> token_expiry_limit(const principal_view& who) const;
@@ -90,11 +94,11 @@ public:
   };
   /// Why he may not change this; nothing: he may.
   [[nodiscard]] std::optional<result> refuse_change(const principal_view& by, std::string_view change,
-                                                    std::uint32_t level = strict_access_level) const;
+                                                    std::uint32_t level = keyspace_grants_level) const;
   /// Executes a serialized access::Change. `place` is the command's in the log, which no other one has.
   [[nodiscard]] result change(const principal_view& by, std::string_view change, log_index index,
                               std::uint64_t place, store_batch& writes,
-                              std::uint32_t level = strict_access_level);
+                              std::uint32_t level = keyspace_grants_level);
   /// Turns judging on or off where a cluster begins, and writes it down.
   void begin(store_batch& writes) const;
 
@@ -122,6 +126,9 @@ private:
 /// Returns a warning if the role grants `admin` for a key range or a service. Such a grant applies to the
 /// whole cluster, and only older versions accepted it.
 [[nodiscard]] std::optional<std::string> warning_about(std::string_view name, const access::Role& role);
+
+/// Whether one of the role's grants names a keyspace.
+[[nodiscard]] bool has_keyspace_grant(const access::Role& role);
 
 /// The end of all keys that begin so; empty where that is the end of all.
 [[nodiscard]] std::string end_of_prefix(std::string prefix);

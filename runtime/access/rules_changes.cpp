@@ -37,7 +37,7 @@ std::string rights_of(const access::Role& role) {
   std::vector<std::string> rights;
   for (const auto& g : role.grants())
     for (const auto verb : g.verbs())
-      rights.push_back(described({static_cast<access_verb>(verb), 0, g.from(), g.to()}) +
+      rights.push_back(described({static_cast<access_verb>(verb), 0, g.from(), g.to(), g.keyspace()}) +
                        (g.service() == 0 ? "" : " of service " + std::to_string(g.service() - 1)));
   if (rights.empty())
     return ", which may do nothing";
@@ -299,6 +299,8 @@ access_rules::refuse_change(const principal_view& by, std::string_view change, s
   if (!own)
     if (auto why = refuse(by, needs))
       return result{errc::forbidden, std::move(*why)};
+  if (level < keyspace_grants_level && has_keyspace_grant(asked.set_role().role()))
+    return result{errc::not_spoken, "A grant for a keyspace needs feature level 5."};
   return level >= strict_access_level ? refuse_escalation(by, asked) : std::nullopt;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules that keep a grant or a token from giving more than it states.
 #include "actors/wording.hpp"
+#include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/access/rules.hpp"
 
@@ -18,7 +19,26 @@ bool has_scoped_admin_grant(const access::Role& role) {
   });
 }
 
+/// Returns what is wrong with the keyspace of a grant, or an empty string.
+std::string keyspace_fault_of(const access::Grant& grant) {
+  const auto& name = grant.keyspace();
+  if (name.empty())
+    return {};
+  if (name != any_keyspace && !is_access_name(name))
+    return "The keyspace of a grant must be \"*\" or a name of 1 to 32 characters from a-z, 0-9, - and _.";
+  if (has_verb(grant, access_verb::admin) || has_verb(grant, access_verb::observe))
+    return "The verbs admin and observe apply to the whole cluster, so their grant cannot have a keyspace. "
+           "Use "
+           "read and write for the keyspace.";
+  return {};
+}
+
 }  // namespace
+
+bool has_keyspace_grant(const access::Role& role) {
+  return std::ranges::any_of(role.grants(),
+                             [](const access::Grant& grant) { return !grant.keyspace().empty(); });
+}
 
 std::optional<std::string> warning_about(std::string_view name, const access::Role& role) {
   if (!has_scoped_admin_grant(role))
@@ -53,6 +73,9 @@ std::optional<access_rules::result> access_rules::refuse_escalation(const princi
         errc::invalid_command,
         "The verb admin applies to the whole cluster, so its grant cannot have a service, key, prefix or "
         "range. Use read and write for those keys."};
+  for (const auto& grant : change.set_role().role().grants())
+    if (auto fault = keyspace_fault_of(grant); !fault.empty())
+      return result{errc::invalid_command, std::move(fault)};
   const auto* user = find_user(change.set_user().name());
   for (const auto& name : change.set_user().roles()) {
     const auto role = roles_.find(name);

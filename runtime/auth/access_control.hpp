@@ -16,7 +16,8 @@ namespace quorate {
 struct access_control_setup {
   /// The node's newest rules. Without them everything is allowed.
   std::function<shared_rules()> rules = {};
-  /// See state_machine::needs and needs_to_ask.
+  /// See state_machine::needs and needs_to_ask. For a request in a keyspace they name the keyspace, and are empty
+  /// if the node does not know the keyspace or its machine.
   std::function<std::vector<access_need>(const client_request&)> needs = {};
   /// Writes a line of the audit log, and returns false if that failed.
   std::function<bool(const audit_entry&)> audit = {};

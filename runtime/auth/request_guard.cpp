@@ -103,7 +103,8 @@ bool request_guard::authorize(const client_request& request) {
     return true;
   const auto why = rules_->refuse(who(), needs_);
   if (!why)
-    return request.kind != request_kind::write || authorize_in_state(request.key, request.body.view());
+    return request.kind != request_kind::write || !request.shards.keyspace.empty() ||
+           authorize_in_state(request.key, request.body.view());
   if (const auto& alternative_of = control_.setup().alternative_needs;
       alternative_of && request.kind != request_kind::write)
     if (const auto alternative = alternative_of(request, who());

@@ -27,7 +27,7 @@ enum class audit_class : std::uint8_t { never, read, write, always };
 ///
 /// This is the first of two checks. Replicas authorize each command again at its position in the log, and
 /// each query against the state that it reads. A port may therefore omit `authorize`, and report such a
-/// rejection with access_control::record_outcome.
+/// rejection with access_control::record_outcome. For a keyspace, the node's router makes the second check.
 class request_guard {
 public:
   enum class step : std::uint8_t {
