@@ -47,6 +47,18 @@ machine_answer refused(const failure& why) {
   return {why.code, why.message};
 }
 
+bool attaches_lease(const msg::Txn& txn) {
+  const auto attaches = [](const msg::Op& op) {
+    return op.put().lease() != 0 || (op.has_txn() && attaches_lease(op.txn()));
+  };
+  return std::ranges::any_of(txn.success(), attaches) || std::ranges::any_of(txn.failure(), attaches);
+}
+
+bool uses_leases(const msg::Command& command) {
+  return command.has_grant() || command.has_revoke() || command.has_keep_alive() ||
+         command.put().lease() != 0 || (command.has_txn() && attaches_lease(command.txn()));
+}
+
 machine_answer answered(const google::protobuf::MessageLite& answer) {
   return {errc::ok, answer.SerializeAsString()};
 }
@@ -311,12 +323,23 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
         keys_of(*read[i], keys);
     }
     state.prefetch(std::move(keys));
-    for (std::size_t i = 0; i < some.size(); ++i)
-      answers.push_back(
-          read[i] ? all.execute(*read[i], some[i].kind == command_kind::node, some[i].who)
-                  : machine_answer{errc::invalid_command, "The key-value store cannot read this command."});
+    for (std::size_t i = 0; i < some.size(); ++i) {
+      const auto& command = read[i];
+      if (!command)
+        answers.push_back({errc::invalid_command, "The key-value store cannot read this command."});
+      else if (in_shard_ && uses_leases(*command))
+        answers.push_back({errc::cross_shard, std::string{no_leases_in_keyspaces}});
+      else
+        answers.push_back(all.execute(*command, some[i].kind == command_kind::node, some[i].who));
+    }
   }
   all.finish();
+}
+
+void key_value::run_in_shard(std::uint32_t shards) {
+  in_shard_ = true;
+  history_.revisions = std::max<std::uint64_t>(history_.revisions / shards, 1);
+  history_.bytes = std::max(history_.bytes / shards, history_bytes_min);
 }
 
 void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
@@ -416,6 +439,8 @@ machine_answer key_value::query(std::string_view request, const store_view& view
   msg::Query asked;
   if (!parse(asked, request))
     return {errc::invalid_command, "The key-value store cannot parse this query."};
+  if (in_shard_ && asked.has_lease())
+    return {errc::cross_shard, std::string{no_leases_in_keyspaces}};
   try {
     return answer(asked, view);
   } catch (const damaged& d) {

@@ -4,6 +4,7 @@
 
 #include "actors/machine_extensions.hpp"
 #include "actors/partial_access.hpp"
+#include "actors/shard_aware.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/limits.hpp"
@@ -16,7 +17,7 @@ namespace quorate {
 /// kvs::msg::Query, answered with what belongs to it (RangeAnswer, TxnAnswer, LeaseAnswers, Answer, Status).
 /// Invariants: docs/storage.md.
 /// Source: the data model, its revisions and its transactions are etcd's (https://etcd.io/docs/v3.5/learning/data_model/).
-class key_value : public state_machine, public partial_access, public machine_extensions {
+class key_value : public state_machine, public partial_access, public machine_extensions, public shard_aware {
 public:
   explicit key_value(const kvs::history_limits& history = {}) : history_(history) {}
 
@@ -48,8 +49,12 @@ public:
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
                                                    std::uint64_t lead_ms, node_id by) const override;
 
+  /// Divides the default limits of the history among the shards, and rejects leases.
+  void run_in_shard(std::uint32_t shards) override;
+
 private:
   kvs::history_limits history_;
+  bool in_shard_ = false;
 };
 
 }  // namespace quorate

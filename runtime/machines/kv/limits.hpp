@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace quorate::kvs {
 
@@ -39,6 +40,11 @@ inline constexpr std::size_t swept_bytes_max = 4u << 20;  ///< read by a batch t
 inline constexpr std::size_t read_bytes_max = 64u << 20;  ///< of entries in the answer to one query
 /// Revisions that may have been given out and lost, when a cluster goes on from an earlier moment.
 inline constexpr std::uint64_t lost_revisions = 1'000'000'000;
+
+/// Shards store this text with a command's result, so changing it needs a new feature level.
+inline constexpr std::string_view no_leases_in_keyspaces =
+    "A lease may span shards, so keyspaces have no leases or locks. Use ttl_ms for keys that expire, or use "
+    "leases and locks outside the keyspace.";
 
 /// How much of the past is kept, until a command says otherwise.
 struct history_limits {
