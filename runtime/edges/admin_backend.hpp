@@ -4,6 +4,7 @@
 
 #include "balancers/contract.hpp"
 #include "runtime/edges/reconfiguration.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
 
 #include <functional>
 #include <optional>
@@ -24,8 +25,11 @@ public:
   virtual ~admin_backend() = default;
 
   /// Calls `done` once, on any thread, unless the node stops first. `done` must not block.
+  /// A removal first moves the node's shard replicas away, and is in the state "draining" meanwhile.
   virtual void reconfigure(reconfiguration_request request,
                            std::function<void(reconfiguration_reply)> done) = 0;
+  /// Creates, changes or drops a keyspace. Sets `request.id`, and calls `done` as `reconfigure` does.
+  virtual void administer(keyspace_admin request, std::function<void(const client_reply&)> done) = 0;
   /// Returns the serialized wire::Hello that a joining node starts from; nothing if no node has this disk.
   [[nodiscard]] virtual std::optional<std::string> welcome(disk_id newcomer) const = 0;
   /// Returns a generator of a snapshot file of the current state (see http_answer::pieces), or null before the

@@ -7,6 +7,7 @@
 #include "actors/traffic.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 #include <memory>
 #include <vector>
@@ -23,14 +24,19 @@ public:
   virtual ~data_backend() = default;
 
   /// Each request gets exactly one reply. Pass all requests that are ready: they share a batch.
+  /// Requests and streams whose `shards` names a keyspace go to that keyspace.
   virtual void submit(std::vector<client_request> requests) = 0;
   /// Opens an event stream. A credit with `stop` ends it.
   virtual void subscribe(feed_subscribe request) = 0;
   virtual void credit(feed_credit credit) = 0;
   /// Returns a view of the service's local state, which may be stale; null while the node is unhealthy.
   [[nodiscard]] virtual std::shared_ptr<const store_view> state(service_id service) const = 0;
+  /// Returns this node's copy of the shard map, which may be stale; null before the node has a cluster.
+  [[nodiscard]] virtual shared_view shards() const = 0;
 
   [[nodiscard]] virtual health_state health() const = 0;
+  /// Returns the cluster's feature level as far as this node knows; 0 before it has a cluster.
+  [[nodiscard]] virtual std::uint32_t level() const = 0;
   /// Whether commands and queries begin with a service ID (actors/service.hpp).
   [[nodiscard]] virtual bool has_services() const = 0;
   /// An instance of the node's state machine, for its functions that any thread may call. May be null.

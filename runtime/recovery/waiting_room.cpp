@@ -39,6 +39,10 @@ void waiting_room::reconfigure(reconfiguration_request, std::function<void(recon
   done({errc::not_founded, "this node has no cluster yet: " + board().reason});
 }
 
+void waiting_room::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {
+  done({request.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
+}
+
 status waiting_room::set_balancer(balancers::chosen_policy) {
   return failure{errc::not_founded, "This node does not belong to a cluster yet."};
 }

@@ -28,6 +28,7 @@ public:
 
 private:
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
+  void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] std::optional<std::string> welcome(disk_id) const override { return std::nullopt; }
   [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead&) const override { return {}; }

@@ -3,6 +3,7 @@
 
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/server/request_needs.hpp"
 #include "runtime/sockets/refusals.hpp"
 
 #include <algorithm>
@@ -11,7 +12,8 @@ namespace quorate {
 
 node_access::node_access(const cluster_spec& spec, const node_storage& storage,
                          const std::shared_ptr<const state_machine>& machine,
-                         std::function<std::uint32_t()> level, console_board& console, node_logger& log)
+                         std::function<std::uint32_t()> level, console_board& console, node_logger& log,
+                         std::function<shared_view()> shards)
     : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()) {
   const auto record = storage.epoch();
   auto stored = access_rules::load(*storage.state->view(),
@@ -21,23 +23,15 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
 
   access_control_setup setup;
   setup.rules = [this] { return rules_.get(); };
-  setup.needs = [machine](const client_request& request) {
-    if (request.kind != request_kind::write)
-      return needs_of_query(*machine, request.body.view());
-    command_view command;
-    command.key = request.key;
-    command.body = request.body.view();
-    return needs_of_command(*machine, command);
-  };
+  const auto needs = std::make_shared<request_needs>(spec.machine, machine, std::move(shards));
+  setup.needs = std::bind_front(&request_needs::of, needs);
   setup.needs_in_state = [machine, level = std::move(level), &storage](const command_view& command) {
     std::optional<machine_view> view;
     return needs_in_state(*machine, command, [&]() -> const store_view* {
       return level() >= strict_access_level ? nullptr : &view.emplace(storage.state->view());
     });
   };
-  setup.alternative_needs = [machine](const client_request& request, const principal& who) {
-    return alternative_needs_of_query(*machine, request.body.view(), who, nullptr);
-  };
+  setup.alternative_needs = std::bind_front(&request_needs::alternative_of, needs);
   setup.redactor = [machine](service_id service) {
     const auto* hooks = dynamic_cast<const partial_access*>(machine.get());
     return hooks == nullptr ? nullptr : hooks->redactor_of(service);

@@ -8,6 +8,7 @@
 #include "runtime/observe/console_board.hpp"
 #include "runtime/observe/rules_board.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 namespace quorate {
 
@@ -15,10 +16,11 @@ namespace quorate {
 class node_access {
 public:
   /// Starts with the rules in the stored state, since clients may connect before the replica has published any.
-  /// `level` returns the cluster's feature level, or 0 while it is unknown. The references must outlive the object.
+  /// `level` returns the cluster's feature level, or 0 while it is unknown. `shards` returns the node's view of the
+  /// keyspaces, or null. The references must outlive the object.
   node_access(const cluster_spec& spec, const node_storage& storage,
               const std::shared_ptr<const state_machine>& machine, std::function<std::uint32_t()> level,
-              console_board& console, node_logger& log);
+              console_board& console, node_logger& log, std::function<shared_view()> shards = {});
 
   [[nodiscard]] const std::shared_ptr<access_control>& control() const { return control_; }
   [[nodiscard]] audit_log& audit() { return audit_; }

@@ -15,11 +15,29 @@ namespace {
 /// The words that log lines begin with.
 std::vector<std::string> log_areas() {
   std::vector<std::string> out{"transport"};
-  for (auto role = role_kind::node; role <= role_kind::timekeeper;
+  for (auto role = role_kind::node; role <= role_kind::reconciler;
        role = static_cast<role_kind>(static_cast<std::uint8_t>(role) + 1))
     out.emplace_back(to_string(role));
   std::ranges::sort(out);
   return out;
+}
+
+/// Returns how many shards list the named node as a holder; nothing if the cluster has no such node.
+std::optional<std::size_t> replicas_on(std::string_view name, const shard_view& view) {
+  std::optional<std::size_t> count;
+  for (const auto& [id, node] : nodes_in(*view.record))
+    if (node->name() == name)
+      count = count.value_or(0) + view.map->held_by(id).size();
+  return count;
+}
+
+reconfiguration_reply draining_reply(const std::string& name, const shard_view& view) {
+  const auto left = replicas_on(name, view).value_or(0);
+  return {.state = "draining",
+          .detail = name + " still holds " + std::to_string(left) +
+                    (left == 1 ? " shard replica" : " shard replicas") +
+                    ", and is removed once all have moved; GET /keyspaces shows the moves",
+          .epoch = *view.record};
 }
 
 }  // namespace
@@ -28,13 +46,67 @@ void node_admin::reconfigure(reconfiguration_request request,
                              std::function<void(reconfiguration_reply)> done) {
   if (auto fence = parts_.history.fence(); !fence.empty())
     return done({errc::not_founded, std::move(fence)});
-  token id;
-  {
-    const std::lock_guard lock{mutex_};
-    id = request_token(edge, ++last_number_);
-    pending_.emplace(id, pending{request.change.what, std::move(done)});
-  }
+  if (needs_drain(request.change))
+    return drain_and_remove(std::move(request), std::move(done));
+  change(std::move(request), std::move(done));
+}
+
+void node_admin::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {
+  if (auto fence = parts_.history.fence(); !fence.empty())
+    return done({request.id, errc::not_founded, payload{std::move(fence)}});
+  request.id = expect_reply(std::move(done));
+  parts_.host.administer(std::move(request));
+}
+
+token node_admin::expect_reply(reply_handler done) {
+  const std::lock_guard lock{mutex_};
+  const auto id = request_token(edge, ++last_number_);
+  pending_.emplace(id, std::move(done));
+  return id;
+}
+
+void node_admin::change(reconfiguration_request request, reconfiguration_handler done) {
+  const auto id =
+      expect_reply([kind = request.change.what, done = std::move(done)](const client_reply& reply) {
+        done(reconfiguration_reply::decode(kind, reply.code, reply.body.view()));
+      });
   parts_.host.change({{id, std::move(request.change), request.timeout, std::move(request.who)}});
+}
+
+bool node_admin::needs_drain(const cluster_wish& change) const {
+  const auto view = change.what == cluster_wish::kind::remove ? parts_.host.shard_view() : nullptr;
+  // A request for an epoch that has ended is about to be refused, and must not move anything.
+  return view && !view->map->keyspaces().empty() &&
+         (!change.expect || change.expect->value == view->record->number());
+}
+
+void node_admin::drain_and_remove(reconfiguration_request request, reconfiguration_handler done) {
+  keyspace_admin drain{.id = {},
+                       .what = keyspace_admin::action::drain,
+                       .node = request.change.node.name,
+                       .force = request.change.force,
+                       .who = request.who,
+                       .timeout = request.timeout};
+  const auto deadline = std::chrono::steady_clock::now() + request.timeout;
+  const auto replicas = replicas_on(drain.node, *parts_.host.shard_view());
+  // Once the drain has begun, the node is removed in whichever epoch it ends.
+  if (replicas > 0U)
+    request.change.expect.reset();
+  administer(std::move(drain), [this, request = std::move(request), done = std::move(done), deadline,
+                                was_known = replicas.has_value()](const client_reply& reply) mutable {
+    if (reply.code != errc::ok)
+      return done({reply.code, std::string{reply.body.view()}});
+    if (reply.body.view() == keyspace_change_continues)
+      return done(draining_reply(request.change.node.name, *parts_.host.shard_view()));
+    request.timeout =
+        std::max<duration>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds{1});
+    change(std::move(request), [this, done = std::move(done), was_known](reconfiguration_reply result) {
+      // A planner removes a drained node by itself, and may have been faster.
+      if (result.code == errc::no_such_node && was_known)
+        result = {.state = "closed", .epoch = *parts_.host.shard_view()->record};
+      done(std::move(result));
+    });
+  });
 }
 
 void node_admin::deliver(const std::vector<client_reply>& replies) {
@@ -43,7 +115,7 @@ void node_admin::deliver(const std::vector<client_reply>& replies) {
     const auto entry = pending_.extract(reply.id);
     lock.unlock();
     if (entry)
-      entry.mapped().done(reconfiguration_reply::decode(entry.mapped().kind, reply.code, reply.body.view()));
+      entry.mapped()(reply);
   }
 }
 

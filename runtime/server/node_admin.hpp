@@ -14,8 +14,9 @@ namespace quorate {
 
 class node_admin final : public admin_backend {
 public:
-  /// The edge ID in the tokens of reconfigurations.
-  static constexpr edge_id edge{254};
+  /// The edge ID in the tokens of reconfigurations and of changes to keyspaces.
+  static constexpr edge_id edge{252};
+  static_assert(edge != router_edge && edge != planner_edge);
 
   /// The references must outlive the object.
   struct parts {
@@ -29,24 +30,29 @@ public:
   explicit node_admin(parts given) : parts_(given) {}
 
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
+  void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
   [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const override;
   [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const override;
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] status set_log(const log_request& request) override;
   [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
 
-  /// Takes the replica's replies for `edge`.
+  /// Takes the replies for `edge`.
   void deliver(const std::vector<client_reply>& replies);
 
 private:
-  struct pending {
-    cluster_wish::kind kind;
-    std::function<void(reconfiguration_reply)> done;
-  };
+  using reply_handler = std::function<void(const client_reply&)>;
+  using reconfiguration_handler = std::function<void(reconfiguration_reply)>;
+
+  /// Returns the token whose reply goes to `done`.
+  [[nodiscard]] token expect_reply(reply_handler done);
+  void change(reconfiguration_request request, reconfiguration_handler done);
+  [[nodiscard]] bool needs_drain(const cluster_wish& change) const;
+  void drain_and_remove(reconfiguration_request request, reconfiguration_handler done);
 
   parts parts_;
   std::mutex mutex_;
-  std::map<token, pending> pending_;
+  std::map<token, reply_handler> pending_;
   std::uint64_t last_number_ = 0;
 };
 

@@ -32,10 +32,15 @@ health_state node_data::health() const {
   return health_of(parts_.host.figures(), parts_.self);
 }
 
+std::uint32_t node_data::level() const {
+  const auto record = parts_.host.figures().replica.epoch;
+  return record ? record->level() : 0;
+}
+
 status node_data::check_route(std::string_view path) const {
   return check_route_support(path, parts_.machine, [this] {
-    const auto record = parts_.host.figures().replica.epoch;
-    return record ? record->level() : level_newest;
+    const auto known = level();
+    return known != 0 ? known : level_newest;
   });
 }
 

@@ -28,7 +28,9 @@ public:
   void subscribe(feed_subscribe request) override { parts_.host.subscribe(std::move(request)); }
   void credit(feed_credit credit) override { parts_.host.give_credit(credit); }
   [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const override;
+  [[nodiscard]] shared_view shards() const override { return parts_.host.shard_view(); }
   [[nodiscard]] health_state health() const override;
+  [[nodiscard]] std::uint32_t level() const override;
   [[nodiscard]] bool has_services() const override { return parts_.machine.starts_with("services"); }
   [[nodiscard]] const state_machine* hosted_machine() const override { return parts_.instance.get(); }
   [[nodiscard]] status check_route(std::string_view path) const override;

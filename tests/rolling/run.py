@@ -71,6 +71,20 @@ def states_agree(cluster):
     return len(states) == 1
 
 
+def add_keyspace(cluster):
+    with cluster.connect("n1") as request:
+        assert "level 5" in request("PUT", "/keyspaces/users", "{}", rejected=True)
+        request("PUT", "/cluster/level?timeout_ms=60000", '{"level":5}')
+        request("PUT", "/keyspaces/users?timeout_ms=60000", '{"shards":4}')
+    for node in cluster.nodes:
+        with cluster.connect(node) as request:
+            request("PUT", f"/keyspaces/users/kv/{node}?timeout_ms=60000", node)
+    with cluster.connect("n2") as request:
+        entries = json.loads(request("GET", "/keyspaces/users/kv?timeout_ms=60000"))["entries"]
+        assert [entry["value"] for entry in entries] == sorted(cluster.nodes)
+        request("GET", "/kv/n1", rejected=True)
+
+
 def check(cluster, old, new):
     for node in MEMBERS:
         cluster.start(node, old)
@@ -102,6 +116,9 @@ def check(cluster, old, new):
         request("PUT", "/cluster/level?timeout_ms=60000", '{"level":4}')
         assert json.loads(request("GET", "/cluster"))["level"] == 4
     wait_until("equal states at the new level", lambda: states_agree(cluster))
+    with load(cluster, MEMBERS, acknowledged):
+        add_keyspace(cluster)
+    wait_until("equal states with a keyspace", lambda: states_agree(cluster))
     assert set(acknowledged) <= set(cluster.cli(old, "n4", "scan", "load-").split())
     for name in watchers:
         wait_until("all events", lambda: set(acknowledged) <= set(cluster.log(name).split()))

@@ -9,14 +9,16 @@ from cluster import Cluster, wait_until
 
 PASSWORD = "correct horse"
 SHOP = {"grants": [{"verbs": ["read", "write"], "prefix": "shop/"}]}
+DATA = "/keyspaces/data"
 ROLES = {
     "shop": SHOP,
     "hr": {"grants": [{"verbs": ["read", "write"], "prefix": "hr/"}]},
+    "tenant": {"grants": [{"verbs": ["read", "write"], "keyspace": "data", "prefix": "shop/"}]},
     "operate": {"grants": [{"verbs": ["admin"]}]},
 }
 # The requests of the table use keys under shop/.
 USERS = {"idle": [], "observer": ["observer"], "reader": ["reader"], "writer": ["writer"], "shop": ["shop"],
-         "hr": ["hr"], "operator": ["operate"]}
+         "hr": ["hr"], "tenant": ["tenant"], "operator": ["operate"]}
 
 UNAUTHENTICATED = {"anonymous", "invalid token"}
 ADMINS = {"admin", "operator"}
@@ -72,6 +74,10 @@ EXPECTED = {
     "PUT /cluster/protocol": (ADMINS,),
     "PUT /cluster/level": (ADMINS,),
     "GET /snapshot": (ADMINS,),
+    "GET /keyspaces": (OBSERVERS,),
+    "GET /keyspaces/{keyspace}": (OBSERVERS, DATA),
+    "PUT /keyspaces/{keyspace}": (ADMINS, DATA, {"shards": 0}),
+    "DELETE /keyspaces/{keyspace}": (ADMINS, "/keyspaces/missing"),
     "POST /append_log": (WRITE_SHOP, None, {"key": "shop/a", "value": 1}),
     "GET /log": (READ_ALL,),
     "GET /log/watch": (READ_SHOP, "/log/watch?key=shop/a"),
@@ -98,6 +104,22 @@ EXPECTED = {
 }
 
 
+def in_keyspace(route, allowed, target=None, body=None):
+    """In the keyspace, `tenant` has the rights that `shop` has outside; `shop` and `hr` have none."""
+    method, path = route.split()
+    target = target or path
+    allowed = allowed - {"shop", "hr"} | ({"tenant"} if "shop" in allowed else set())
+    row = (KNOWN if path.startswith("/leases") else allowed,
+           DATA + target + ("&" if "?" in target else "?") + "shard=0", body)
+    return f"{method} /keyspaces/{{keyspace}}{path}", row
+
+
+DATA_ROUTES = ("/append_log", "/log", "/command", "/query", "/actors", "/kv", "/txn", "/watch", "/compact",
+               "/history", "/leases")
+EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
+                 if "/" + route.split("/")[1] in DATA_ROUTES)
+
+
 def bearer(token):
     return {"Authorization": "Bearer " + token}
 
@@ -114,6 +136,7 @@ class AccessTest(unittest.TestCase):
         for name, role in ROLES.items():
             cls.node.ok("PUT", "/access/roles/" + name, role)
         cls.node.ok("PUT", "/access/users/visitor", {"password": PASSWORD})
+        cls.node.ok("PUT", DATA + "?timeout_ms=60000", {"shards": 1, "replicas": 1, "machine": "services"})
 
     def add_user(self, name, roles, expires_in_s=3600, **settings):
         """Returns the headers with a token of the new user."""
@@ -181,7 +204,8 @@ class AccessTest(unittest.TestCase):
         self.assertEqual(response.headers.get_all("WWW-Authenticate"), ['Bearer realm="quorate"'])
 
     def test_admin_cannot_be_granted_for_a_part_of_the_data(self):
-        for scope in ({"prefix": "a/"}, {"key": "a"}, {"from": "a"}, {"to": "a"}, {"service": "key_value"}):
+        for scope in ({"prefix": "a/"}, {"key": "a"}, {"from": "a"}, {"to": "a"}, {"service": "key_value"},
+                      {"keyspace": "data"}, {"keyspace": "*"}):
             role = {"grants": [{"verbs": ["read", "admin"], **scope}]}
             self.assertEqual(self.node.request("PUT", "/access/roles/partial", role).status, 400, scope)
         self.assertEqual(self.node.ok("GET", "/access").json()["warnings"], [])

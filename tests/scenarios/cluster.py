@@ -49,7 +49,9 @@ class Response:
 class Node:
     """A node's ports and directory, which outlive its processes."""
 
-    def __init__(self, cluster, name):
+    def __init__(self, cluster, name, **settings):
+        """`settings` are further fields of the node's row in the config file, such as `zone`."""
+        self.settings = settings
         self.cluster = cluster
         self.name = name
         self.directory = cluster.path / name
@@ -59,8 +61,10 @@ class Node:
         self.process = None
 
     def row(self):
+        more = "".join(f", {name} = {json.dumps(value)}" for name, value in self.settings.items()
+                       if value is not None)
         return (f'{{ name = "{self.name}", host = "127.0.0.1", port = {self.peer_port}, '
-                f'http = "{self.address}" }}')
+                f'http = "{self.address}"{more} }}')
 
     def start(self, *options, build=BUILD, program=None, **environment):
         config = self.cluster.path / f"{self.name}.conf"
@@ -111,6 +115,13 @@ class Node:
         wait_until(f"{self.name} to be ready", lambda: self.request("GET", "/readyz").status == 200)
         return self
 
+    def wait_until_stable(self, keyspace, reached=lambda shards: True):
+        """Returns the keyspace's shards once none is moving and `reached` accepts them."""
+        def shards():
+            state = self.request("GET", "/keyspaces/" + keyspace).json()
+            return state.get("stable") and reached(state["shards"]) and state["shards"]
+        return wait_until(f"the keyspace {keyspace} to be stable", shards)
+
 
 class Cluster(contextlib.ExitStack):
     """Use in a `with` block: it ends all processes, and prints their logs if the block fails."""
@@ -147,13 +158,18 @@ class Cluster(contextlib.ExitStack):
             node.start(*options, **settings)
         return [node.wait_until_ready() for node in self.nodes]
 
-    def add_node(self):
+    def add_node(self, **settings):
         """Returns a new node, not yet started, which config files list from now on."""
-        node = Node(self, f"n{len(self.nodes) + 1}")
+        node = Node(self, f"n{len(self.nodes) + 1}", **settings)
         self.nodes.append(node)
         if self.tls:
             self.run_cert("node", "demo", node.name)
         return node
+
+    def join(self, **settings):
+        """Starts a new node without a vote, which adds capacity, and returns it once it is ready."""
+        node = self.add_node(votes=False, **settings)
+        return node.start(f"--join={self.nodes[0].address}").wait_until_ready()
 
     def client_environment(self):
         settings = {"QUORATE_ENDPOINTS": ",".join(node.address for node in self.nodes)}

@@ -208,14 +208,17 @@ void http_connection::take_request(duration read) {
   // From here on the body is counted as a request in flight.
   loop_.count_request_bytes(body_charge_, 0);
   body_charge_ = 0;
+  keyspace_lookup_.reset();
   ask(false);
 }
 
 /// What the last request wants. `sure`: see http_access::recognize.
 void http_connection::ask(bool sure) {
-  auto parsed = loop_.parse(shared_from_this(),
-                            {parser_.method(), parser_.target(), parser_.body(), {}, parser_.fields()},
-                            stream_->principal(), sure);
+  sure_ = sure;
+  auto parsed = loop_.parse(
+      shared_from_this(),
+      {parser_.method(), parser_.target(), parser_.body(), {}, parser_.fields(), keyspace_lookup_},
+      stream_->principal(), sure);
   slots_.back().page = loop_.parsed_page();
   slots_.back().who = loop_.parsed_who();
   held_ = std::holds_alternative<http_loop::held_request>(parsed);
@@ -252,6 +255,15 @@ void http_connection::go_on() {
   if (closed_ || !held_)
     return;
   ask(true);
+  if (!held_)
+    parser_.next();
+}
+
+void http_connection::go_on_after_lookup(errc result) {
+  if (closed_ || !held_)
+    return;
+  keyspace_lookup_ = result;
+  ask(sure_);
   if (!held_)
     parser_.next();
 }

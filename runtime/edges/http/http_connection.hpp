@@ -45,6 +45,8 @@ public:
   void resume();
   /// The request that had to wait until it is known who asks: this node is up to date now, or his password was right.
   void go_on();
+  /// Resumes the request that waited for a lookup of keyspaces, which had this result.
+  void go_on_after_lookup(errc result);
   /// It is not for him.
   void refuse_held(http_answer answer);
   /// The other end's address.
@@ -119,17 +121,19 @@ private:
   std::uint64_t chunk_from_ = 0;    // acknowledged_ at chunk_began_
   std::size_t body_charge_ = 0;     // counted in the loop for the body that is coming in
 
-  bool reads_on_ = false;     // the loop waits for the socket to become readable
-  bool writes_on_ = false;    // and for room in it
-  bool holds_input_ = false;  // the stream does, and the socket will not say so
-  bool comes_back_ = false;   // for what the stream holds
-  bool sending_ = false;      // the socket has not taken all that is due yet
-  bool held_ = false;         // the parser has a whole request, and nobody knows yet who asks
-  bool streams_ = false;      // the last request is for an event stream, which has no end
-  bool last_ = false;         // no request is taken any more; close when all is answered
-  bool half_closed_ = false;  // the client will send no more
-  bool lingering_ = false;    // everything is said; waiting for the client to close
-  bool unframed_ = false;     // a body has begun that only the end of the connection delimits
+  bool reads_on_ = false;                // the loop waits for the socket to become readable
+  bool writes_on_ = false;               // and for room in it
+  bool holds_input_ = false;             // the stream does, and the socket will not say so
+  bool comes_back_ = false;              // for what the stream holds
+  bool sending_ = false;                 // the socket has not taken all that is due yet
+  bool held_ = false;                    // the parser has a whole request, and nobody knows yet who asks
+  bool sure_ = false;                    // the argument of the last `ask`
+  std::optional<errc> keyspace_lookup_;  // of the last request; see page_request
+  bool streams_ = false;                 // the last request is for an event stream, which has no end
+  bool last_ = false;                    // no request is taken any more; close when all is answered
+  bool half_closed_ = false;             // the client will send no more
+  bool lingering_ = false;               // everything is said; waiting for the client to close
+  bool unframed_ = false;                // a body has begun that only the end of the connection delimits
   bool closed_ = false;
 
   clock::time_point idle_since_;

@@ -24,6 +24,7 @@ constexpr std::array rows{
     http_error_row{http_error::bad_members, 400, "bad_members"},
     http_error_row{http_error::unknown_protocol, 400, "unknown_protocol"},
     http_error_row{http_error::not_spoken, 400, "not_spoken"},
+    http_error_row{http_error::cross_shard, 400, "cross_shard"},
     http_error_row{http_error::unauthenticated, 401, "unauthenticated"},
     http_error_row{http_error::wrong_credentials, 401, "wrong_credentials"},
     http_error_row{http_error::forbidden, 403, "forbidden"},
@@ -34,6 +35,7 @@ constexpr std::array rows{
     http_error_row{http_error::no_such_user, 404, "no_such_user"},
     http_error_row{http_error::no_such_role, 404, "no_such_role"},
     http_error_row{http_error::no_such_token, 404, "no_such_token"},
+    http_error_row{http_error::no_such_keyspace, 404, "no_such_keyspace"},
     http_error_row{http_error::method_not_allowed, 405, "method_not_allowed"},
     http_error_row{http_error::request_timeout, 408, "request_timeout"},
     http_error_row{http_error::epoch_changed, 409, "epoch_changed"},
@@ -44,6 +46,8 @@ constexpr std::array rows{
     http_error_row{http_error::address_in_use, 409, "address_in_use"},
     http_error_row{http_error::lease_exists, 409, "lease_exists"},
     http_error_row{http_error::last_admin, 409, "last_admin"},
+    http_error_row{http_error::keyspace_exists, 409, "keyspace_exists"},
+    http_error_row{http_error::too_few_nodes, 409, "too_few_nodes"},
     http_error_row{http_error::compacted, 410, "compacted"},
     http_error_row{http_error::precondition_failed, 412, "precondition_failed"},
     http_error_row{http_error::too_large, 413, "too_large"},
@@ -164,6 +168,14 @@ http_error http_error_of(errc code) {
     return http_error::no_such_role;
   case errc::no_such_token:
     return http_error::no_such_token;
+  case errc::cross_shard:
+    return http_error::cross_shard;
+  case errc::no_such_keyspace:
+    return http_error::no_such_keyspace;
+  case errc::keyspace_exists:
+    return http_error::keyspace_exists;
+  case errc::too_few_nodes:
+    return http_error::too_few_nodes;
   case errc::ok:
   case errc::bad_config:
   case errc::io_failed:

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/http_guarded_routes.hpp"
 
+#include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -58,7 +60,15 @@ bool authorize_call(request_guard& guard, http_call& call) {
   if (call.page->right != page_right::content)
     return true;
   call.stream->needs.push_back(need_of(*call.stream));
+  if (const auto& part = call.stream->shards; !part.keyspace.empty())
+    place_in_keyspace(call.stream->needs, part.keyspace, part.machine);
   return guard.authorize(call.stream->needs);
+}
+
+guarded_routes::update_keyspaces update_for(look_up_keyspaces lookup, const client_request& request) {
+  if (lookup.briefly)
+    return {std::min<duration>(request.timeout, std::chrono::seconds{1})};
+  return {request.timeout, request.wait};
 }
 
 }  // namespace
@@ -76,8 +86,9 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
   const auto site = request.fields.fetch_site;
   if ((site == "cross-site" || site == "same-site") && request.method != "GET" && request.method != "HEAD")
     return guard.forbid("Cross-site request rejected; not executed.");
+  // A request that has waited for a lookup of keyspaces was charged before that.
   if (!guard.admit(right_of(page.right), audit_class_of(page, request.method)) ||
-      !guard.charge(request.body.size()))
+      (!request.keyspace_lookup && !guard.charge(request.body.size())))
     return false;
   // These handlers may act at once. For the others the audit waits until the request is authorized and its
   // keys are known.
@@ -100,6 +111,8 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
     };
     auto routed = routes_.find(request, backend_, options_.answer_timeout, std::cref(check_page));
     if (auto* call = std::get_if<http_call>(&routed)) {
+      if (call->lookup)
+        return {update_for(*call->lookup, call->request), page};
       if (authorize_call(guard, *call) && guard.begin_audit()) {
         call->audited = guard.begun();
         return {std::move(*call), page};

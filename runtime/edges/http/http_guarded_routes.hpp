@@ -24,8 +24,13 @@ public:
     bool is_confirmation =
         false;  ///< the client is authenticated already, and confirms a change with the password
   };
+  /// The node has to update its view of the keyspaces before the request is resolved again.
+  struct update_keyspaces {
+    duration timeout{};
+    bool wait = false;  ///< see client_request
+  };
   struct resolution {
-    std::variant<http_call, http_answer, catch_up, verify_password> next;
+    std::variant<http_call, http_answer, catch_up, verify_password, update_keyspaces> next;
     const http_page* page = nullptr;  ///< null if no route matched
   };
 

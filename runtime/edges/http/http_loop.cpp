@@ -326,15 +326,20 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
   if (call.slow)
     return do_beside(from, slot, std::move(call));
   asker to{std::move(from), slot, call.page};
-  if (call.page->again != nullptr)
+  if (call.page->again != nullptr) {
     to.command = call.request.body;
+    if (!call.request.shards.keyspace.empty())
+      to.route =
+          std::make_shared<const keyspace_route>(keyspace_route{call.request.shards, call.request.key});
+  }
   to.who = call.request.who;
   to.answer = std::move(call.answer);
   const auto begun = to.audited = call.audited;
-  if (call.reconfiguration && backend_.admin == nullptr)
+  if ((call.reconfiguration || call.keyspace) && backend_.admin == nullptr)
     return audited(begun,
                    error_answer(http_error::not_implemented, "This node does not support reconfiguration."));
   const auto verdict = call.reconfiguration ? reconfigure(std::move(call), std::move(to))
+                       : call.keyspace      ? administer(std::move(call), to)
                                             : admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)
@@ -360,6 +365,10 @@ void http_loop::deliver(std::vector<client_reply> replies) {
     auto to = admission_.answered(reply.id);
     if (!to)
       continue;
+    if (to->next_step) {
+      to->next_step(reply);
+      continue;
+    }
     if (to->is_write) {
       ++commands_[reply.code];
       writes_.add(now - to->handed);
@@ -375,7 +384,8 @@ void http_loop::deliver(std::vector<client_reply> replies) {
       continue;
     }
     if (reply.code == errc::ok && reply.shown_before && to->page->again != nullptr) {
-      if (auto query = to->page->again(to->command, reply.body, backend_); !query.view().empty()) {
+      const auto& machine = to->route ? backend_of_keyspace(to->route->shards.machine) : backend_;
+      if (auto query = to->page->again(to->command, reply.body, machine); !query.view().empty()) {
         if (ask_again(std::move(query), *to))
           continue;
         reply = {reply.id, errc::overloaded, {}};
@@ -400,6 +410,10 @@ bool http_loop::ask_again(payload body, const asker& to) {
   query.body = std::move(body);
   query.timeout = options_.answer_timeout;
   query.who = to.who;
+  if (to.route) {
+    query.shards = to.route->shards;
+    query.key = to.route->key;
+  }
   return admit(std::move(query), {to.connection, to.slot, to.page, {}, true, to.who, {}, to.audited}) ==
          admission_verdict::admitted;
 }
@@ -418,6 +432,8 @@ void http_loop::deliver_one(client_reply reply, const asker& to) {
   if (to.again && reply.code != errc::ok &&
       (reply.code != errc::unknown_outcome || reply.body.view().empty()))
     answer = not_shown({});
+  if (reply.shard)
+    answer.fields.add(shard_header, std::to_string(*reply.shard));
   if (to.page->kind != page_class::read && !to.reads) {
     to.connection->answer(to.slot, std::move(answer), {}, times);
     return;
@@ -447,20 +463,26 @@ std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_con
     return error_answer(http_error::too_many_connections,
                         "The node has reached streams_max (" + std::to_string(options_.streams_max) + ").");
   const auto id = request_token(options_.edge, ++last_stream_);
-  const auto begin = call.stream->from;
-  const auto service = call.stream->service;
-  const auto only_new = call.stream->only_new;
-  const auto needs = call.stream->needs;
-  const auto resumed = call.stream->resumed;
+  const auto& wanted = *call.stream;
+  feed_subscribe request{.id = id,
+                         .from = wanted.from,
+                         .credits = event_stream::credits_max,
+                         .service = wanted.service,
+                         .only_new = wanted.only_new,
+                         .who = call.request.who,
+                         .needs = wanted.needs,
+                         .resumed = wanted.resumed,
+                         .shards = wanted.shards,
+                         .key = wanted.routing_key};
+  const auto shard = wanted.shards.keyspace.empty() ? std::nullopt : std::optional{wanted.shards.shard};
   auto stream =
       std::make_shared<event_stream>(id, *call.page, std::move(*call.stream), [this](feed_credit credit) {
         if (credit.stop)
           streams_.erase(credit.id);
         backend_.credit(credit);
       });
-  streams_[id] = {from, slot, std::move(stream), {}, call.request.who};
-  backend_.subscribe(
-      {id, begin, event_stream::credits_max, service, only_new, call.request.who, needs, resumed});
+  streams_[id] = {from, slot, std::move(stream), {}, call.request.who, shard};
+  backend_.subscribe(std::move(request));
   return std::nullopt;
 }
 
@@ -505,6 +527,8 @@ void http_loop::pass(feed_part part) {
       stream->add(std::move(part));
       http_answer answer;
       answer.type = "text/event-stream";
+      if (s.shard)
+        answer.fields.add(shard_header, std::to_string(*s.shard));
       answer.pieces = [stream](std::string& out) { return stream->next(out); };
       connection->answer(s.slot, std::move(answer));
     }

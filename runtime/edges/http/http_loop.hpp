@@ -104,6 +104,11 @@ public:
   [[nodiscard]] std::string_view date() const { return date_.text(); }
 
 private:
+  /// Where in a keyspace a write went.
+  struct keyspace_route {
+    shard_selector shards;
+    std::string key;
+  };
   /// Where an answer goes.
   struct asker {
     std::shared_ptr<http_connection> connection;
@@ -118,6 +123,9 @@ private:
     time_point handed{};      ///< to the node
     bool is_write = false;    ///< of the state machine's, for the first time: a client waits for it
     bool reads = false;       ///< the request is a query, whatever its endpoint's class
+    std::shared_ptr<const keyspace_route> route = {};  ///< of `command`, if that is for a keyspace
+    /// If set, the reply is one step of a longer operation. It goes here, and nothing else is done with it.
+    std::function<void(const client_reply&)> next_step = {};
   };
 
   /// A client's event stream. Until the feed has said that there is one, its connection waits for an answer.
@@ -127,6 +135,7 @@ private:
     std::shared_ptr<event_stream> opening;
     std::weak_ptr<event_stream> open;
     principal who = {};
+    std::optional<std::uint32_t> shard = std::nullopt;  ///< of a stream in a keyspace
   };
 
   [[nodiscard]] parsed_request verify_password(const std::shared_ptr<http_connection>& from,
@@ -142,6 +151,14 @@ private:
   [[nodiscard]] admission_verdict admit(client_request request, asker from);
   /// Passes the call's reconfiguration to the node. \pre the backend has an `admin`
   [[nodiscard]] admission_verdict reconfigure(http_call call, asker from);
+
+  /// Passes the call's change of a keyspace to the node. \pre the backend has an `admin`
+  [[nodiscard]] admission_verdict administer(http_call call, const asker& from);
+  /// Calls `done` in a later turn: with errc::ok once the node's view of the keyspaces includes every change that is
+  /// acknowledged by now, or with the reason why that is unknown. Returns the error instead if it cannot begin.
+  [[nodiscard]] std::optional<errc> update_keyspaces(guarded_routes::update_keyspaces how,
+                                                     std::function<void(errc)> done);
+  void await_shard_map(std::uint64_t version, time_point deadline, std::function<void(errc)> done);
 
   void take_parts(std::vector<feed_part> parts);
   void pass_parts();

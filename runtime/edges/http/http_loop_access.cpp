@@ -17,6 +17,14 @@ http_loop::parsed_request http_loop::parse(const std::shared_ptr<http_connection
     return std::move(*answer);
   if (auto* pending = std::get_if<guarded_routes::verify_password>(&resolved.next))
     return verify_password(from, std::move(*pending));
+  if (const auto* update = std::get_if<guarded_routes::update_keyspaces>(&resolved.next)) {
+    request.keyspace_lookup = update_keyspaces(*update, [from](errc result) {
+      from->go_on_after_lookup(result);
+      if (!from->closed())
+        from->resume();
+    });
+    return request.keyspace_lookup ? parse(from, std::move(request), certificate, sure) : held_request{};
+  }
   const auto verdict =
       admit(request_guard::catch_up_query(options_.answer_timeout), {.connection = from, .makes_sure = true});
   if (verdict == admission_verdict::admitted)

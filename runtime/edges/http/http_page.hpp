@@ -9,6 +9,7 @@
 #include "runtime/edges/reconfiguration.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/secrets/secret_text.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
 
 #include <functional>
 #include <optional>
@@ -45,6 +46,9 @@ struct page_request {
   principal who = {};          ///< as the edge has recognized him
   std::string_view name = {};  ///< what stands in the path where the page's has {name}
   request_fields fields = {};
+  std::string_view keyspace = {};  ///< the text for {keyspace} in the path
+  /// The result of the `look_up_keyspaces` that the handler returned for this request; unset on its first call.
+  std::optional<errc> keyspace_lookup = std::nullopt;
 };
 
 /// What a client wants of an event stream.
@@ -63,12 +67,26 @@ struct stream_wish {
   std::vector<access_need> needs = {};  ///< what one has to be allowed for it
   bool resumed = false;                 ///< `from` follows a Last-Event-ID
   stream_progress progress = {};
+  shard_selector shards = {};    ///< of a stream in a keyspace; `shard` is set for both scopes
+  std::string routing_key = {};  ///< see feed_subscribe::key
 };
 
 /// A request for the node, and what is made of its answer: for pages whose answer has more in it than the node says.
 struct own_request {
   client_request request;
   std::function<http_answer(std::string_view body)> answer;
+};
+
+/// Makes the gateway update the node's view of the keyspaces behind a barrier, and call the handler again.
+struct look_up_keyspaces {
+  bool briefly = false;  ///< the handler can do without the barrier, so wait for at most a second
+};
+
+/// An operator's request about a keyspace. The gateway sets its ID, user and timeout.
+struct keyspace_change {
+  keyspace_admin request;
+  /// Makes the response, also to an error. After a success, the node's view of the keyspaces includes the change.
+  std::function<http_answer(const client_reply& reply)> answer;
 };
 
 /// Work that takes so long that it is done beside the event loop.
@@ -84,14 +102,15 @@ struct slow_page {
 };
 
 /// A request for the node, or the answer where that can be given at once; or what a stream is to have;
-/// or a reconfiguration.
-using page_result =
-    std::variant<client_request, http_answer, stream_wish, own_request, slow_page, cluster_wish>;
+/// or a reconfiguration, or a step that concerns keyspaces.
+using page_result = std::variant<client_request, http_answer, stream_wish, own_request, slow_page,
+                                 cluster_wish, look_up_keyspaces, keyspace_change>;
 
 /// One page, or some of the methods of one: a row of the table of all pages.
 struct http_page {
-  method_set methods;     ///< that this row is for; HEAD and OPTIONS follow from them
-  std::string_view path;  ///< "/log"; further segments behind further slashes; "{name}" stands for any one
+  method_set methods;  ///< that this row is for; HEAD and OPTIONS follow from them
+  std::string_view
+      path;  ///< "/log"; further segments behind further slashes; "{name}" and "{keyspace}" stand for any one
   page_class kind = page_class::at_once;
   std::span<const std::string_view> parameters;  ///< that its query may have
   /// Reads the request. Where it is one for the node, it is complete but for id, timeout, wait and principal.
@@ -107,6 +126,12 @@ struct http_page {
   /// Makes the response to a successful reconfiguration. If null, `answer` gets the encoded reply.
   http_answer (*reconfigured)(const reconfiguration_reply& reply) = nullptr;
 };
+
+/// The response header that names the shard of a keyspace request.
+inline constexpr std::string_view shard_header = "X-Quorate-Shard";
+
+/// Returns the backend that handlers of data routes get in a keyspace that runs this machine. Only `services` is set.
+[[nodiscard]] const edge_backend& backend_of_keyspace(std::string_view machine);
 
 /// The answer to a request for a page that is not answered at once.
 [[nodiscard]] http_answer answer_of(const http_page& page, const client_reply& reply, std::string_view node);

@@ -2,6 +2,7 @@
 #include "runtime/edges/http/http_routes.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/json_text.hpp"
 
 #include <algorithm>
@@ -35,7 +36,11 @@ http_answer target_answer(target_fault fault) {
 }
 
 constexpr std::string_view any_segment = "{name}";
-constexpr std::string_view key_path = "/kv/{name}";
+constexpr std::string_view keyspace_segment = "{keyspace}";
+
+bool has_key_segment(std::string_view path) {
+  return path.starts_with("/kv/{name}") || path.starts_with("/keyspaces/{keyspace}/kv/{name}");
+}
 
 /// Whether a segment of a route, such as "{name}", matches any text.
 bool is_placeholder(std::string_view segment) {
@@ -114,6 +119,10 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     out.slow = std::move(*slow);
   } else if (auto* change = std::get_if<cluster_wish>(&result)) {
     out.reconfiguration = std::make_shared<const cluster_wish>(std::move(*change));
+  } else if (auto* admin = std::get_if<keyspace_change>(&result)) {
+    out.keyspace = std::make_shared<const keyspace_change>(std::move(*admin));
+  } else if (const auto* lookup = std::get_if<look_up_keyspaces>(&result)) {
+    out.lookup = *lookup;
   } else {
     ENSURE(page.kind != page_class::at_once, "a page that is answered at once has no answer");
     out.request = std::get<client_request>(std::move(result));
@@ -140,7 +149,12 @@ http_routes::http_routes(std::span<const http_page> pages) : pages_(pages) {
                (page.answer || page.events || page.reconfigured || page.kind == page_class::at_once),
            "a page without a handler");
     allowed_somewhere_ |= page.methods;
-    routes_.push_back({&page, split_path(page.path), page.path.starts_with(key_path)});
+    auto& row = routes_.emplace_back(route{&page, split_path(page.path), has_key_segment(page.path)});
+    const auto index_of = [&](std::string_view segment) {
+      return static_cast<std::size_t>(std::ranges::find(row.segments, segment) - row.segments.begin());
+    };
+    row.name_at = index_of(any_segment);
+    row.keyspace_at = index_of(keyspace_segment);
   }
   allowed_somewhere_ = with_implied(allowed_somewhere_);
 }
@@ -150,23 +164,24 @@ bool http_routes::route::matches(std::span<const std::string> target) const {
     return false;
   const auto extra = target.size() - segments.size();
   for (std::size_t i = 0; i < segments.size(); ++i) {
-    // The key is the second segment, and absorbs the extra ones.
-    const auto& text = target[i > 1 ? i + extra : i];
-    if (is_placeholder(segments[i]) ? text.empty() && extra == 0 : segments[i] != text)
+    // A key absorbs the extra segments.
+    const auto& text = target[i > name_at ? i + extra : i];
+    if (i == keyspace_at              ? text.empty()
+        : is_placeholder(segments[i]) ? text.empty() && extra == 0
+                                      : segments[i] != text)
       return false;
   }
   return true;
 }
 
 std::string http_routes::route::name_in(std::span<const std::string> target) const {
-  const auto at = static_cast<std::size_t>(std::ranges::find(segments, any_segment) - segments.begin());
-  if (at == segments.size())
+  if (name_at == segments.size())
     return {};
-  auto name = target[at];
-  for (const auto& more : target.subspan(at + 1, target.size() - segments.size()))
+  auto name = target[name_at];
+  for (const auto& more : target.subspan(name_at + 1, target.size() - segments.size()))
     name.append("/").append(more);
-  if (at + 1 < segments.size() && is_placeholder(segments[at + 1]))
-    name.append("/").append(target[at + 1]);
+  if (name_at + 1 < segments.size() && is_placeholder(segments[name_at + 1]))
+    name.append("/").append(target[name_at + 1]);
   return name;
 }
 
@@ -247,8 +262,17 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
   if (const auto* fault = std::get_if<std::string>(&query))
     return error_answer(http_error::bad_parameter, *fault);
   const auto name = found.row->name_in(wanted.segments);
-  return call(page, {method, std::get<http_query>(query), request.body, request.who, name, request.fields},
-              backend, timeout);
+  page_request parsed{method, std::get<http_query>(query), request.body, request.who, name, request.fields};
+  if (found.row->keyspace_at < found.row->segments.size())
+    parsed.keyspace = wanted.segments[found.row->keyspace_at];
+  parsed.keyspace_lookup = request.keyspace_lookup;
+  return call(page, parsed, backend, timeout);
+}
+
+const edge_backend& backend_of_keyspace(std::string_view machine) {
+  static const edge_backend single{};
+  static const edge_backend several{.submit = {}, .health = {}, .cluster = {}, .warn = {}, .services = true};
+  return machine.starts_with("services") ? several : single;
 }
 
 http_answer answer_of(const http_page& page, const client_reply& reply, std::string_view node) {

@@ -17,6 +17,7 @@ struct http_request {
   std::string_view body;
   principal who = {};  ///< see page_request
   request_fields fields = {};
+  std::optional<errc> keyspace_lookup = std::nullopt;  ///< see page_request
 };
 
 /// A request for the node, complete but for its id.
@@ -30,14 +31,16 @@ struct http_call {
   std::optional<slow_page> slow = {};                             ///< comes first, and says what is asked
   /// If set, this goes to the node, and `request` supplies only the timeout and the user.
   std::shared_ptr<const cluster_wish> reconfiguration = {};
+  std::shared_ptr<const keyspace_change> keyspace = {};  ///< likewise
+  std::optional<look_up_keyspaces> lookup = {};          ///< if set, `request` supplies only the timeout
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.
 using page_guard = std::function<std::optional<http_answer>(const http_page& page)>;
 
 /// Finds what a request asks for among some pages. HEAD, OPTIONS, the methods in Allow and what is not there
-/// follow from the rows. In paths that begin with "/kv/{name}" the name may contain slashes; other paths may
-/// have a trailing slash.
+/// follow from the rows. In paths that begin with "/kv/{name}", also behind "/keyspaces/{keyspace}", the name may
+/// contain slashes; other paths may have a trailing slash.
 class http_routes {
 public:
   /// The pages must outlive the routes.
@@ -56,7 +59,9 @@ private:
   struct route {
     const http_page* page = nullptr;
     std::vector<std::string_view> segments = {};
-    bool has_key = false;  ///< its {name} is a key, and covers one or more segments
+    bool has_key = false;         ///< its {name} is a key, and covers one or more segments
+    std::size_t name_at = 0;      ///< the index of {name}; the number of segments if there is none
+    std::size_t keyspace_at = 0;  ///< the same for {keyspace}
 
     [[nodiscard]] bool matches(std::span<const std::string> target) const;
     /// Returns the decoded text for {name}; empty if the path has none. \pre matches(target)

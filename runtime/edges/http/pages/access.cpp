@@ -7,6 +7,7 @@
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/members/feature_level.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replicated/actor_request.hpp"
 #include "runtime/secrets/passwords.hpp"
@@ -151,7 +152,11 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
                     "\"append_log\", \"key_value\", \"actors\" or the ID of a custom service, as a string");
       // Where there is one machine alone, whatever it is called, it has the number 0.
       else
-        out.set_service(several_services ? *id + 1U : 1U);
+        out.set_service(several_services || value.contains("keyspace") ? *id + 1U : 1U);
+    } else if (name == "keyspace") {
+      if (text.empty())
+        found = must_be(name, R"(the name of a keyspace, or "*"; omit it for the data outside keyspaces)");
+      out.set_keyspace(text);
     } else if (name == "prefix" || name == "from" || name == "to" || name == "key") {
       if (!v.is_string() || (name != "prefix" && text.empty()))
         found = must_be(name, "a string (only a prefix may be empty)");
@@ -164,8 +169,9 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
       else
         out.set_to(text);
     } else {
-      return error_answer(http_error::unknown_field, "Unknown grant field " + in_quotes(name) +
-                                                         "; known: verbs, service, key, prefix, from, to.");
+      return error_answer(http_error::unknown_field,
+                          "Unknown grant field " + in_quotes(name) +
+                              "; known: verbs, keyspace, service, key, prefix, from, to.");
     }
     if (found)
       return found;
@@ -207,6 +213,8 @@ ordered_json role_json(const access::Page::NamedRole& one) {
     ordered_json grant;
     for (const auto verb : g.verbs())
       grant["verbs"].push_back(verb_names[verb]);
+    if (!g.keyspace().empty())
+      grant["keyspace"] = g.keyspace();
     if (g.service() > 0)
       grant["service"] = name_of_service(g.service() - 1);
     if (g.from().empty() != g.to().empty() || !g.from().empty()) {
@@ -427,6 +435,11 @@ page_result put_role(const page_request& asked, const edge_backend& node) {
             return true;
           }))
     return std::move(*found);
+  // This must not reach the log earlier: older replicas would take it for a grant outside keyspaces.
+  if (has_keyspace_grant(role.role()) && node.data != nullptr && node.data->level() < keyspace_grants_level)
+    return error_answer(
+        node.data->level() == 0 ? errc::not_founded : errc::not_spoken,
+        node.data->level() == 0 ? "" : level_required("A grant for a keyspace", keyspace_grants_level));
   return request_for(change);
 }
 

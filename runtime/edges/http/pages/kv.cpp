@@ -87,21 +87,22 @@ std::variant<msg::OpAnswer, http_answer> response_in(std::string_view body, std:
   return std::move(*guarded);
 }
 
-/// "<revision>.<key in hexadecimal digits>": the last key of a page of entries.
+/// "<revision>.<key in hexadecimal digits>": the last key of a page of entries. A scan of several shards has revision 0.
 std::string place_of(std::int64_t revision, std::string_view key) {
   return std::to_string(revision) + "." + encoding::to_hex(key);
 }
 
-bool read_place(std::string_view text, msg::Range& out) {
+bool read_place(std::string_view text, bool in_keyspace, msg::Range& out) {
   const auto* const end = text.data() + text.size();
   std::int64_t revision = 0;
   const auto [dot, failed] = std::from_chars(text.data(), end, revision);
-  if (failed != std::errc{} || dot == end || *dot != '.' || revision <= 0)
+  if (failed != std::errc{} || dot == end || *dot != '.' || revision < (in_keyspace ? 0 : 1))
     return false;
   const auto key = encoding::from_hex({dot + 1, end});
   if (!key)
     return false;
-  out.set_revision(revision);
+  if (revision > 0)
+    out.set_revision(revision);
   // Right behind it.
   out.set_key(*key + '\0');
   return true;
@@ -233,7 +234,8 @@ page_result list_keys(const page_request& asked, const edge_backend& node) {
   if (auto fault = asked.query.read("revision", 1, INT64_MAX, revision))
     return bad_parameter(*fault);
   range.set_revision(static_cast<std::int64_t>(revision));
-  if (const auto* after = asked.query.find("after"); after != nullptr && !read_place(*after, range))
+  if (const auto* after = asked.query.find("after");
+      after != nullptr && !read_place(*after, !asked.keyspace.empty(), range))
     return bad_parameter("The parameter \"after\" must be the \"next\" value of a previous response.");
   auto keys_only = false;
   auto count_only = false;

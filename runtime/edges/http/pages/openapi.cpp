@@ -81,6 +81,11 @@ constexpr sentence sentences[] = {
     {http_method::del, "/access/tokens/{name}", "Revoke a token."},
     {http_method::post, "/access/login", "Exchange a user name and password for a token."},
     {http_method::get, "/access/changes", "List changes to users, roles and tokens, with their log indexes."},
+    {http_method::get, "/keyspaces", "List the keyspaces and the placement of their shards."},
+    {http_method::get, "/keyspaces/{keyspace}",
+     "Get a keyspace and the placement of its shards, or of one key's shard."},
+    {http_method::put, "/keyspaces/{keyspace}", "Create a keyspace, or change its replicas or protocol."},
+    {http_method::del, "/keyspaces/{keyspace}", "Drop a keyspace and delete its data."},
     {http_method::get, "/openapi.json", "Get this OpenAPI description."},
 };
 
@@ -97,19 +102,33 @@ void append_parameter(std::string& out, std::string_view name, std::string_view 
   out += R"(,"schema":{"type":"string"}})";
 }
 
-void append_operation(std::string& out, const http_page& page, http_method method) {
+std::string summary_of(http_method method, std::string_view path) {
   const auto known = std::ranges::find_if(
-      sentences, [&](const sentence& s) { return s.method == method && s.path == page.path; });
+      sentences, [&](const sentence& s) { return s.method == method && s.path == path; });
+  if (known != std::end(sentences))
+    return std::string{known->what};
+  constexpr std::string_view prefix = "/keyspaces/{keyspace}";
+  if (!path.starts_with(prefix))
+    return {};
+  path.remove_prefix(prefix.size());
+  if (path.starts_with("/leases"))
+    return "Always 400 cross_shard: keyspaces have no leases.";
+  auto plain = summary_of(method, path);
+  return plain.empty() ? plain : plain.insert(plain.size() - 1, ", in a keyspace");
+}
+
+void append_operation(std::string& out, const http_page& page, http_method method) {
   out += R"({"summary":)";
-  append_json_string(out, known == std::end(sentences) ? "" : known->what);
+  append_json_string(out, summary_of(method, page.path));
   out += R"(,"parameters":[)";
   auto more = false;
-  if (page.path.find("{name}") != std::string_view::npos) {
-    append_parameter(out, "name", "path");
+  for (const std::string name : {"keyspace", "name", "message"}) {
+    if (page.path.find("{" + name + "}") == std::string_view::npos)
+      continue;
+    out += more ? "," : "";
+    append_parameter(out, name, "path");
     more = true;
   }
-  if (page.path.ends_with("{name}/{message}"))
-    append_parameter(out += ",", "message", "path");
   for (const auto& name : page.parameters) {
     out += more ? "," : "";
     append_parameter(out, name, "query");

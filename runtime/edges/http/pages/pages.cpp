@@ -41,6 +41,8 @@ constexpr std::array<std::string_view, 2> access_parameters{"timeout_ms", "wait"
 constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
 constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> keyspace_parameters{"key", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> drop_parameters{"force", "timeout_ms", "wait"};
 
 constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
@@ -310,11 +312,51 @@ constexpr auto table = std::to_array<http_page>({
      nullptr,
      nullptr,
      page_right::admin},
+    {{get},
+     "/keyspaces",
+     at_once,
+     lease_parameters,
+     get_keyspaces,
+     nullptr,
+     nullptr,
+     nullptr,
+     page_right::observe},
+    {{get},
+     "/keyspaces/{keyspace}",
+     at_once,
+     keyspace_parameters,
+     get_keyspace,
+     nullptr,
+     nullptr,
+     nullptr,
+     page_right::observe},
+    {{put},
+     "/keyspaces/{keyspace}",
+     write,
+     access_parameters,
+     put_keyspace,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::admin},
+    {{del},
+     "/keyspaces/{keyspace}",
+     write,
+     drop_parameters,
+     delete_keyspace,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::admin},
     {{get}, "/openapi.json", at_once, {}, get_openapi, nullptr, nullptr, nullptr, page_right::known},
 });
 
 std::vector<http_page>& all_pages() {
-  static std::vector<http_page> pages{table.begin(), table.end()};
+  static std::vector<http_page> pages = [] {
+    auto rows = keyspace_data_pages(table);
+    rows.insert(rows.begin(), table.begin(), table.end());
+    return rows;
+  }();
   return pages;
 }
 

@@ -6,6 +6,8 @@
 #include "actors/service.hpp"
 #include "runtime/edges/http/http_page.hpp"
 
+#include <vector>
+
 namespace quorate {
 
 /// The table. A new page is a file that defines its functions, and a row.
@@ -110,6 +112,12 @@ answerer changes_answer;
 /// To what needs no more words.
 answerer access_done;
 handler get_snapshot;
+handler get_keyspaces;
+handler get_keyspace;
+handler put_keyspace;
+handler delete_keyspace;
+/// Returns the rows under /keyspaces/{keyspace}/ that correspond to the data routes among `rows`.
+[[nodiscard]] std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows);
 
 [[nodiscard]] http_answer bad_parameter(std::string_view message);
 /// To what nobody but this node's own state machine can have said.

@@ -24,7 +24,7 @@ method_set taken_at(std::string_view path) {
   method_set out;
   for (const auto& page : http_pages())
     // The path of an increment is also the path of a key.
-    if (page.path == path || (page.path == "/kv/{name}" && path.starts_with("/kv/")))
+    if (page.path == path || (page.path.ends_with("/kv/{name}") && path.starts_with(page.path)))
       out |= with_implied(page.methods);
   return out;
 }

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The data routes under /keyspaces/{keyspace}/. Each runs the handler of the route without that prefix, and then chooses
+// the shards. The node's router checks that the request stays within them.
+#include "actors/ensure.hpp"
+#include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/keyspace_lookup.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/machines/kv/limits.hpp"
+#include "runtime/machines/kv/needs.hpp"
+#include "runtime/machines/kv/range_merge.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+
+namespace quorate::pages {
+
+namespace {
+
+/// How a route finds its shard if the request has no `shard` parameter.
+enum class shard_choice : std::uint8_t {
+  by_key,            ///< the key that the handler has set
+  by_key_parameter,  ///< the parameter `key`, which must be present
+  by_transaction,    ///< the first key of the transaction
+  by_range,          ///< the tag of the range, or else all shards
+  by_watched_keys,   ///< the key, or the tag of the prefix
+  none,              ///< `shard` is required
+  refused,           ///< leases
+};
+
+struct keyspace_row {
+  handler* plain;
+  shard_choice choice;
+  std::string_view machine = {};  ///< that understands its commands; empty: any
+};
+
+constexpr auto keyspace_rows = std::to_array<keyspace_row>({
+    {put_key, shard_choice::by_key, "key_value"},
+    {get_key, shard_choice::by_key, "key_value"},
+    {delete_key, shard_choice::by_key, "key_value"},
+    {increment_key, shard_choice::by_key, "key_value"},
+    {list_keys, shard_choice::by_range, "key_value"},
+    {post_txn, shard_choice::by_transaction, "key_value"},
+    {watch_keys, shard_choice::by_watched_keys, "key_value"},
+    {post_compact, shard_choice::none, "key_value"},
+    {get_history, shard_choice::none, "key_value"},
+    {put_history, shard_choice::none, "key_value"},
+    {post_append, shard_choice::by_key, "append_log"},
+    {get_log, shard_choice::by_key_parameter, "append_log"},
+    {watch_log, shard_choice::by_key_parameter, "append_log"},
+    {post_trim, shard_choice::none, "append_log"},
+    {post_command, shard_choice::by_key_parameter},
+    {post_query, shard_choice::by_key_parameter},
+    {post_actor_message, shard_choice::by_key, "services"},
+    {post_lease, shard_choice::refused},
+    {get_leases, shard_choice::refused},
+    {renew_lease, shard_choice::refused},
+    {delete_lease, shard_choice::refused},
+});
+
+/// A user's machine may wrap a built-in one, so only built-in machines rule out routes.
+std::optional<http_answer> refuse_machine(const keyspace_row& row, const shards::Keyspace& keyspace) {
+  const auto& machine = keyspace.machine();
+  if (row.machine.empty() || row.machine == machine || (machine != "key_value" && machine != "append_log"))
+    return std::nullopt;
+  return error_answer(http_error::not_spoken,
+                      "The keyspace " + in_quotes(keyspace.name()) + " runs the state machine " +
+                          in_quotes(machine) + ". This endpoint needs a keyspace created with the machine " +
+                          in_quotes(row.machine) + (row.machine == "services" ? "." : R"( or "services".)"));
+}
+
+/// `other` names the alternatives to the parameter `shard`.
+http_answer spans_shards(const shards::Keyspace& keyspace, std::string_view other) {
+  return error_answer(http_error::cross_shard,
+                      "The request spans the shards of the keyspace " + in_quotes(keyspace.name()) +
+                          ", and was not executed. Add " + std::string{other} + "shard=N with N from 0 to " +
+                          std::to_string(keyspace.shards() - 1) + ".");
+}
+
+/// Parses the key-value command or query that a handler has made.
+template <class Message>
+Message message_in(const client_request& request, const edge_backend& machine) {
+  const auto bytes = request.body.view().substr(machine.services ? 1 : 0);
+  Message message;
+  ENSURE(message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())),
+         "a handler made an unreadable request");
+  return message;
+}
+
+/// Returns the routing key of the first key or non-empty range.
+std::string first_routing_key(std::span<const access_need> needs) {
+  const auto first = std::ranges::find_if(
+      needs, [](const access_need& need) { return need.to.empty() || need.from < need.to; });
+  return std::string{first == needs.end() ? std::string_view{} : routing_key(first->from)};
+}
+
+http_answer merged_scan_answer(const kvs::msg::Range& whole, std::string_view body) {
+  const auto responses = split_responses(body);
+  const auto merged = responses ? kvs::merge_ranges(whole, *responses) : std::nullopt;
+  return merged ? list_keys_answer(merged->SerializeAsString(), {}) : unreadable_answer();
+}
+
+page_result route_scan(client_request request, const shards::Keyspace& keyspace,
+                       const edge_backend& machine) {
+  auto query = message_in<kvs::msg::Query>(request, machine);
+  const auto needs = kvs::needs_of(query);
+  if (auto key = first_routing_key(needs);
+      !check_scope({key}, needs, shard_of(key, keyspace.shards()), keyspace.shards())) {
+    request.key = std::move(key);
+    return request;
+  }
+  auto whole = query.range();
+  if (const auto wrong = kvs::check_mergeable(whole))
+    return error_answer(wrong->code, wrong->message);
+  *query.mutable_range() = kvs::range_for_each_shard(whole, keyspace.shards());
+  request.body = bytes_for(key_value_service, query.SerializeAsString(), machine);
+  request.shards.part = shard_selector::scope::every;
+  return own_request{std::move(request), std::bind_front(merged_scan_answer, std::move(whole))};
+}
+
+page_result route_stream(stream_wish stream, shard_selector part, const keyspace_row& row,
+                         const shards::Keyspace& keyspace) {
+  if (part.part == shard_selector::scope::key) {
+    const auto key = stream.key ? routing_key(*stream.key) : tag_of_prefix(stream.prefix);
+    if (!key)
+      return spans_shards(keyspace, row.choice == shard_choice::by_watched_keys
+                                        ? "key=KEY, a prefix with a whole tag such as {alice}/, or "
+                                        : "key=KEY, or ");
+    stream.routing_key = *key;
+    part.shard = shard_of(*key, keyspace.shards());
+  }
+  stream.shards = std::move(part);
+  return stream;
+}
+
+page_result route_in_keyspace(const keyspace_row& row, const page_request& asked, const keyspace_entry& entry,
+                              const edge_backend& node) {
+  const auto& keyspace = entry.settings;
+  std::optional<std::uint32_t> shard;
+  auto wrong = refuse_machine(row, keyspace);
+  if (!wrong)
+    wrong = read_shard(asked, entry, shard);
+  // The keyspace may have just been created again, with other settings.
+  if (wrong)
+    return asked.keyspace_lookup ? page_result{std::move(*wrong)} : look_up_keyspaces{true};
+  if (row.choice == shard_choice::refused)
+    return error_answer(http_error::cross_shard, kvs::no_leases_in_keyspaces);
+
+  const auto& machine = backend_of_keyspace(keyspace.machine());
+  // Actors are the program's, and the same in a keyspace as outside.
+  auto result = row.plain(asked, row.plain == post_actor_message ? node : machine);
+  shard_selector part{keyspace.name(), shard ? shard_selector::scope::shard : shard_selector::scope::key,
+                      shard.value_or(0), keyspace.machine()};
+  if (auto* stream = std::get_if<stream_wish>(&result))
+    return route_stream(std::move(*stream), std::move(part), row, keyspace);
+  auto* own = std::get_if<own_request>(&result);
+  auto* request = own != nullptr ? &own->request : std::get_if<client_request>(&result);
+  if (request == nullptr)
+    return result;
+  request->shards = std::move(part);
+  if (shard || row.choice == shard_choice::by_key)
+    return result;
+  if (row.choice == shard_choice::by_range)
+    return route_scan(std::move(*request), keyspace, machine);
+  if (row.choice == shard_choice::by_transaction) {
+    request->key = first_routing_key(request->kind == request_kind::write
+                                         ? kvs::needs_of(message_in<kvs::msg::Command>(*request, machine))
+                                         : kvs::needs_of(message_in<kvs::msg::Query>(*request, machine)));
+    return result;
+  }
+  const auto* key = asked.query.find("key");
+  if (key == nullptr)
+    return spans_shards(keyspace, row.choice == shard_choice::none ? "" : "key=KEY, or ");
+  request->key = *key;
+  return result;
+}
+
+page_result handle_in_keyspace(const keyspace_row& row, const page_request& asked, const edge_backend& node) {
+  auto found = find_keyspace(asked, node);
+  if (const auto* known = std::get_if<found_keyspace>(&found))
+    return route_in_keyspace(row, asked, *known->entry, node);
+  return std::get<page_result>(std::move(found));
+}
+
+/// A handler has no context, so each row gets a function of its own.
+template <std::size_t... Index>
+constexpr std::array<handler*, sizeof...(Index)> handlers_of_rows(std::index_sequence<Index...>) {
+  return {[](const page_request& asked, const edge_backend& node) {
+    return handle_in_keyspace(keyspace_rows[Index], asked, node);
+  }...};
+}
+
+}  // namespace
+
+std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows) {
+  constexpr auto handlers = handlers_of_rows(std::make_index_sequence<keyspace_rows.size()>{});
+  // The rows point into these.
+  static std::deque<std::string> paths;
+  static std::deque<std::vector<std::string_view>> parameter_lists;
+  std::vector<http_page> out;
+  for (auto page : rows) {
+    const auto row = std::ranges::find(keyspace_rows, page.handle, &keyspace_row::plain);
+    if (row == keyspace_rows.end())
+      continue;
+    auto& parameters = parameter_lists.emplace_back(page.parameters.begin(), page.parameters.end());
+    if (row->choice == shard_choice::by_key_parameter &&
+        std::ranges::find(parameters, "key") == parameters.end())
+      parameters.emplace_back("key");
+    parameters.emplace_back("shard");
+    page.parameters = parameters;
+    page.path = paths.emplace_back(std::string{"/keyspaces/{keyspace}"}.append(page.path));
+    page.handle = handlers[static_cast<std::size_t>(row - keyspace_rows.begin())];
+    out.push_back(page);
+  }
+  return out;
+}
+
+}  // namespace quorate::pages

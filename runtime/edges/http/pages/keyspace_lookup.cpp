@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/http/pages/keyspace_lookup.hpp"
+
+#include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/members/feature_level.hpp"
+
+namespace quorate::pages {
+
+namespace {
+
+http_answer missing_keyspace(std::string_view name, const shard_view* view) {
+  auto message = "The keyspace " + in_quotes(name) + " does not exist. ";
+  if (!is_access_name(name))
+    message += "A name has 1 to 32 characters from a-z, 0-9, - and _.";
+  else if (view != nullptr && view->record->level() < shards_level)
+    message += level_required("A keyspace", shards_level);
+  else
+    message.append("Create it with PUT /keyspaces/").append(name).append(", or see GET /keyspaces.");
+  return error_answer(http_error::no_such_keyspace, message);
+}
+
+}  // namespace
+
+std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked, const edge_backend& node) {
+  auto view = node.data != nullptr ? node.data->shards() : nullptr;
+  const auto* entry = view ? view->map->find(asked.keyspace) : nullptr;
+  if (entry != nullptr && (!entry->settings.dropping() || asked.keyspace_lookup))
+    return found_keyspace{std::move(view), entry};
+  if (asked.keyspace_lookup == errc::ok || !is_access_name(asked.keyspace))
+    return page_result{missing_keyspace(asked.keyspace, view.get())};
+  if (!asked.keyspace_lookup)
+    return page_result{look_up_keyspaces{}};
+  return page_result{error_answer(*asked.keyspace_lookup,
+                                  "This node does not know the keyspace " + in_quotes(asked.keyspace) +
+                                      ", and cannot check whether it exists. " +
+                                      std::string{sentence_of(*asked.keyspace_lookup)})};
+}
+
+std::optional<http_answer> read_shard(const page_request& asked, const keyspace_entry& keyspace,
+                                      std::optional<std::uint32_t>& shard) {
+  if (asked.query.find("shard") == nullptr)
+    return std::nullopt;
+  std::uint64_t number = 0;
+  if (const auto fault = asked.query.read("shard", 0, keyspace.settings.shards() - 1, number))
+    return bad_parameter(*fault);
+  shard = static_cast<std::uint32_t>(number);
+  return std::nullopt;
+}
+
+}  // namespace quorate::pages

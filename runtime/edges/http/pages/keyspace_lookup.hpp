@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the keyspace and the shard that a request names.
+#pragma once
+
+#include "runtime/edges/edge_backend.hpp"
+#include "runtime/edges/http/http_page.hpp"
+
+namespace quorate::pages {
+
+struct found_keyspace {
+  shared_view view;
+  const keyspace_entry* entry = nullptr;  ///< points into `view`; not null
+};
+
+/// Returns `asked.keyspace` as this node knows it. If the node does not know it, or it is being dropped, another node may have
+/// just created it: the result is then `look_up_keyspaces` at first, and an error only afterwards.
+[[nodiscard]] std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked,
+                                                                      const edge_backend& node);
+
+/// Stores the parameter "shard" in `shard` if it is present. Returns the response if it names no shard of the keyspace.
+[[nodiscard]] std::optional<http_answer> read_shard(const page_request& asked, const keyspace_entry& keyspace,
+                                                    std::optional<std::uint32_t>& shard);
+
+}  // namespace quorate::pages
