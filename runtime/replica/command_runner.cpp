@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
+#include "actors/probe_view.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/wording.hpp"
 
@@ -69,26 +70,6 @@ std::optional<std::string> try_commands(state_machine& machine, log_index index,
   auto wrong = thrown_by(machine, [&] { machine.apply(index, commands, state, answers); });
   return wrong ? wrong : fault_of(answers, commands.size());
 }
-
-/// An empty state that records whether it was read.
-class probe_view final : public store_view {
-public:
-  [[nodiscard]] std::optional<std::string> get(std::string_view) const override {
-    was_read = true;
-    return std::nullopt;
-  }
-  void scan(std::string_view, std::string_view,
-            const std::function<bool(std::string_view, std::string_view)>&) const override {
-    was_read = true;
-  }
-  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view,
-                                                                        std::string_view) const override {
-    was_read = true;
-    return std::nullopt;
-  }
-
-  mutable bool was_read = false;
-};
 
 }  // namespace
 
