@@ -168,9 +168,11 @@ bool shard_streams::take(stream& s, feed_part part, time_point now) {
   s.refusal = {};
   for (const auto& row : part.rows)
     s.at->received += signed_credits(credit_cost(row));
-  if (std::erase_if(part.rows, [&](const feed_row& row) { return s.last && row.key <= *s.last; }) > 0)
-    send(s, stream_call::step::credit);
+  const auto repeated =
+      std::erase_if(part.rows, [&](const feed_row& row) { return s.last && row.key <= *s.last; });
   deliver(s, std::move(part));
+  if (repeated > 0)
+    send(s, stream_call::step::credit);
   return true;
 }
 

@@ -86,7 +86,7 @@ TEST_CASE("a stream continues behind its last row at another member, with the cr
   }
   SUBCASE("a part is lost") {
     r.send(2, {6});
-    r.pass(2'300ms);
+    r.pass(1'900ms);
   }
   REQUIRE(r.subscribed() == "n2");
   CHECK(r.begin.from == 4);

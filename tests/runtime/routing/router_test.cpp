@@ -172,6 +172,7 @@ TEST_CASE("only a write that never left the node is reported as not executed") {
     for (const auto node : {n1, n2, n3}) {
       REQUIRE(r.called() == text(node));
       refuse(r, node, no_majority);
+      r.pass(10ms);
     }
     CHECK(r.answers() == "1 unknown_outcome");
     r.submit(request_for(2, "a"));
