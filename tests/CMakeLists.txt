@@ -62,6 +62,11 @@ if(TARGET process_test AND TARGET node_runtime)
   target_compile_definitions(process_test PRIVATE QUORATE_OWN_NODE="$<TARGET_FILE:own_node>")
 endif()
 
+# The public API, in a program of its own: it registers CAF's types before main.
+quorate_test(api quorate::testing)
+add_dependencies(api_test node_runtime quorate_command)
+target_compile_definitions(api_test PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>")
+
 # The samples that talk to real nodes.
 quorate_test(samples quorate::testing quorate::runtime)
 if(TARGET samples_test)

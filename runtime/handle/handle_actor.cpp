@@ -26,6 +26,9 @@ public:
 
   caf::behavior make_behavior() override {
     set_default_handler([this](caf::scheduled_actor*, caf::message& request) { return accept(request); });
+    // Many actors share a handle. One that cannot handle a response, or a linked one that fails, must not end it.
+    set_error_handler([](caf::error&) {});
+    set_exit_handler([](caf::exit_msg&) {});
     return {[this](caf::tick_atom) { flush(); }};
   }
 

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/api/journal.hpp"
+#include "tests/harness/process/certificates.hpp"
+
+#include <doctest/doctest.h>
+#include <nlohmann/json.hpp>
+
+#include <fstream>
+
+namespace api_test::remote {
+
+using namespace quorate;
+using namespace std::chrono_literals;
+
+TEST_CASE("remote handles use TLS and tokens, and keep order and subscriptions when a node dies") {
+  const testing::certificates certs{QUORATE_COMMAND};
+  REQUIRE(certs.made());
+  testing::process_cluster nodes{{.more_spec = certs.spec(true)}};
+  REQUIRE_MESSAGE(certs.start(nodes), nodes.report());
+  const auto post = [&](const std::string& method, const std::string& path, const std::string& body) {
+    return nlohmann::json::parse(certs.curl(nodes, 1, path, {"-X", method, "-d", body}));
+  };
+  post("PUT", "/access/roles/jobs", R"({"grants":[{"verbs":["read","write"],"prefix":"jobs/"}]})");
+  post("PUT", "/access/users/alice", R"({"roles":["jobs"]})");
+  std::ofstream{certs.file("alice.token")}
+      << post("POST", "/access/tokens", R"({"user":"alice"})").at("token").get<std::string>();
+
+  caf::actor_system_config config;
+  config.set("caf.scheduler.policy", "sharing");
+  caf::actor_system system{config};
+  remote_options options{
+      .cluster = "processes", .identity = certs.file("alice"), .handles = {.timeout = 30s}};
+  for (std::size_t n = 1; n <= 3; ++n)
+    options.nodes += (n == 1 ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(nodes.peer_port(n));
+  remote_cluster alice{system, options};
+  options.identity = certs.file("admin");
+  remote_cluster admin{system, options};
+
+  const auto store = alice.kv();
+  const caf::scoped_actor subscriber{system};
+  REQUIRE(static_cast<bool>(
+      alice.call(store, kv_subscribe{"jobs/", true, 0, caf::actor_cast<caf::actor>(subscriber)})));
+  CHECK(error_cause(error_of(alice.call(store, kv_subscribe{"", true}))) == "forbidden");
+
+  // The responses to plain sends arrive as ordinary messages, in order.
+  const caf::scoped_actor sender{system};
+  int written = 0;
+  int notified = 0;
+  // In round 0 no node dies, and one command in the middle is forbidden.
+  for (std::size_t victim = 0; victim <= 3; ++victim) {
+    constexpr int burst = 100;
+    const auto forbidden = victim == 0 ? burst / 2 : -1;
+    for (int i = 0; i < burst; ++i)
+      sender->send(store,
+                   i == forbidden ? kv_put{"secret", ""} : kv_put{"jobs/1", std::to_string(written++)});
+    if (victim > 0)
+      nodes.kill9(victim);
+    for (int i = 0; i < burst; ++i) {
+      std::string cause;
+      sender->receive([](const kv_written&) {}, [&](const caf::error& error) { cause = error_cause(error); });
+      REQUIRE(cause == (i == forbidden ? "forbidden" : ""));
+    }
+    for (auto waiting = true; waiting && notified < written;)
+      subscriber->receive(
+          [&](const kv_changes& message) {
+            for (const auto& change : message.changes)
+              CHECK(change.item.value == std::to_string(notified++));
+          },
+          caf::after(30s) >> [&] { waiting = false; });
+    REQUIRE(notified == written);
+    REQUIRE_MESSAGE(certs.start(nodes), nodes.report());
+  }
+  CHECK(value_of(admin.call(admin.kv(), kv_get{"jobs/1"})).item.value_or(kv_item{}).version == written);
+  CHECK(!value_of(admin.call(admin.kv(), kv_get{"secret"})).item);
+}
+
+}  // namespace api_test::remote
