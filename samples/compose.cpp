@@ -1,83 +1,71 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Three nodes inside one program, with two state machines beside each other: the log that comes with Quorate, and one of our own,
-// a counter per key.
-#include "runtime/embed/local_cluster.hpp"
-#include "runtime/machines/append_log.hpp"
-#include "runtime/machines/append_log_format.hpp"
-#include "runtime/machines/services.hpp"
+// Composes a cluster in one program: a replicated counter, the built-in log, and an actor that uses both.
+#include <quorate/quorate.hpp>
 
-#include <caf/actor_system.hpp>
-#include <caf/actor_system_config.hpp>
-
-#include <charconv>
 #include <iostream>
 
-using namespace quorate;
+struct Add {
+  std::int64_t amount = 0;
+  QUORATE_FIELDS(Add, amount)
+};
+struct Get {
+  QUORATE_FIELDS(Get)
+};
+QUORATE_MESSAGES(Add, Get)
 
-/// Adds the number in each command to the counter of its key; answers with the sum. What is no number is refused.
-struct counter : state_machine {
-  std::string_view name() const override { return "counter"; }
-
-  void apply(log_index, std::span<const command_view> commands, machine_state& state,
-             std::vector<machine_answer>& answers) override {
-    for (const auto& c : commands) {
-      std::int32_t more = 0;
-      const auto [end, error] = std::from_chars(c.body.data(), c.body.data() + c.body.size(), more);
-      if (error != std::errc{} || end != c.body.data() + c.body.size()) {
-        answers.push_back({errc::invalid_command, "a command must be a number"});
-        continue;
-      }
-      const auto sum = std::stoll(state.get(c.key).value_or("0")) + more;
-      state.put(std::string{c.key}, std::to_string(sum));
-      answers.push_back({errc::ok, std::to_string(sum)});
-    }
+struct counter {
+  std::int64_t on(const Add& add, quorate::state& state) const {
+    if (add.amount < 0)
+      throw quorate::rejection{"the amount must not be negative"};
+    auto total = state.value<std::int64_t>("total");
+    total.put(total.get_or(0) + add.amount);
+    return total.get_or(0);
   }
-
-  machine_answer query(std::string_view key, const store_view& view) const override {
-    return {errc::ok, view.get(key).value_or("0")};
+  std::int64_t on(const Get&, const quorate::state& state) const {
+    return state.value<std::int64_t>("total").get_or(0);
   }
 };
 
-constexpr service_id counters = own_services_from;
+namespace {
 
-/// What is for one of them begins with its number.
-std::string for_counters(std::string_view text) {
-  return std::string{to_service(counters, text).view()};
+/// Sends 30 commands and a query without waiting in between, and appends the total to the log.
+void visitor(caf::event_based_actor* self, const quorate::actor_handle<counter>& visits,
+             const quorate::log_actor& log) {
+  for (int i = 0; i < 30; ++i)
+    self->request(visits, caf::infinite, Add{1}).then([](std::int64_t) {});
+  self->request(visits, caf::infinite, Get{}).then([self, log](std::int64_t total) {
+    self->request(log, caf::infinite, quorate::log_append{"report", std::to_string(total) + " visits"})
+        .then([](quorate::log_position) {});
+  });
 }
 
+std::string text_of(const caf::expected<std::int64_t>& total) {
+  return total ? std::to_string(*total) : quorate::error_message(total.error());
+}
+
+}  // namespace
+
 int main() {
-  initialize();
   caf::actor_system_config config;
   caf::actor_system system{config};
+  quorate::cluster cluster{system, {.nodes = 3}, quorate::replicate<counter, Add, Get>("visits")};
+  const auto visits = cluster.actor<counter>("visits");
 
-  local_options options;
-  options.make_machine = [] {
-    services::list both;
-    both.emplace(append_log_service, std::make_unique<append_log>());
-    both.emplace(counters, std::make_unique<counter>());
-    return std::make_unique<services>(std::move(both));
-  };
-  local_cluster cluster{system, local_spec("services", 3), options};
+  const caf::scoped_actor self{system};
+  self->request(cluster.log(), caf::infinite, quorate::log_subscribe{})
+      .receive([](const quorate::subscription&) {},
+               [](const caf::error& error) { std::cerr << to_string(error) << "\n"; });
+  system.spawn(visitor, visits, cluster.log());
+  self->receive(
+      [](const quorate::log_changes& log) {
+        std::cout << "log entry " << log.records[0].index << ": " << log.records[0].value << "\n";
+      },
+      caf::after(std::chrono::seconds{30}) >> [] { std::cerr << "no report arrived\n"; });
 
-  // Any node takes any command; a linearizable read at any node sees all of them.
-  for (std::uint32_t i = 0; i < 30; ++i)
-    if (const auto reply = cluster.write(node_id{1 + i % 3}, "visits", for_counters("1")).get();
-        reply.code != errc::ok)
-      std::cerr << "increment failed: " << reply.body.view() << "\n";
-  std::cout << "n2 counts " << cluster.read(node_id{2}, for_counters("visits")).get().body.view()
-            << " visits\n";
-
-  std::cout << "\"abc\" is refused: "
-            << cluster.write(node_id{1}, "visits", for_counters("abc")).get().body.view() << "\n";
-
-  const auto entry =
-      cluster.write(node_id{3}, "k", std::string{to_service(append_log_service, "30 visits").view()}).get();
-  std::cout << "the log has it at index " << decode_index(entry.body.view()).value_or(99) << "\n";
-
-  cluster.crash(node_id{1});
-  std::cout << "n1 is down; n3 adds one: "
-            << cluster.write(node_id{3}, "visits", for_counters("1")).get().body.view() << "\n";
-  cluster.restart(node_id{1});
-  std::cout << "n1 is back and counts " << cluster.read(node_id{1}, for_counters("visits")).get().body.view()
-            << "\n";
+  std::cout << "-1 is rejected: " << text_of(cluster.call(visits, Add{-1})) << "\n";
+  cluster.crash(1);
+  std::cout << "n1 is down; one more makes " << text_of(cluster.call(visits, Add{1})) << "\n";
+  cluster.restart(1);
+  cluster.crash(2);
+  std::cout << "n1 is back and counts " << text_of(cluster.call(visits, Get{})) << " with n3\n";
 }

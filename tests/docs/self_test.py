@@ -52,10 +52,10 @@ class CommandTest(unittest.TestCase):
 
 class SnippetTest(unittest.TestCase):
     def test_a_snippet_must_quote_its_source_in_order(self) -> None:
-        page = "<!-- from: samples/compose.cpp -->\n```cpp\nint main() {\n// ...\ninitialize();\n```\n"
+        page = "<!-- from: samples/compose.cpp -->\n```cpp\nint main() {\n// ...\ncluster.crash(1);\n```\n"
         self.assertEqual(snippets.check_snippet(pages.parse(page)[0]), [])
-        mistakes = [("initialize", "init"), ("compose", "missing"), ("from:", ""),
-                    ("initialize();", "using namespace quorate;")]
+        mistakes = [("crash", "stop"), ("compose", "missing"), ("from:", ""),
+                    ("cluster.crash(1);", "struct counter {")]
         for old, new in mistakes:
             with self.subTest(old):
                 self.assertTrue(snippets.check_snippet(pages.parse(page.replace(old, new))[0]))

@@ -8,6 +8,6 @@ FetchContent_Declare(quorate GIT_REPOSITORY "${URL}" GIT_TAG "${COMMIT}")
 FetchContent_MakeAvailable(quorate)
 
 add_executable(compose "${quorate_SOURCE_DIR}/samples/compose.cpp")
-target_link_libraries(compose PRIVATE quorate::runtime_embed)
+target_link_libraries(compose PRIVATE quorate::quorate)
 add_executable(cluster "${quorate_SOURCE_DIR}/tests/package/first_release/cluster.cpp")
 target_link_libraries(cluster PRIVATE quorate::runtime_embed)
