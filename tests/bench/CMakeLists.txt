@@ -26,9 +26,10 @@ endforeach()
 quorate_fast_allocation(client_load)
 quorate_fast_allocation(length_load)
 quorate_fast_allocation(steady_load)
+quorate_fast_allocation(typed_load)
 
-set(whats compare failover client kv sync length steady)
-set(programs compare failover client_load kv_load sync_load length_load steady_load)
+set(whats compare failover client kv sync length steady typed)
+set(programs compare failover client_load kv_load sync_load length_load steady_load typed_load)
 # The programs that start whole clusters, through the script that people call.
 add_dependencies(sync_load sync_costs)
 foreach(what program IN ZIP_LISTS whats programs)

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|growth|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|growth|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
@@ -17,6 +17,7 @@ Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|growth|m
   sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
+  typed      a typed handle compared with the byte API, at 256 outstanding commands
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
   micro      microbenchmarks of the actor shell, journal and batches (Google Benchmark)
   versus     check for a regression against REV by running compare and client on both builds in alternating pairs
@@ -50,7 +51,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    compare | failover | client | kv | sync | length | steady | growth | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    compare | failover | client | kv | sync | length | steady | typed | growth | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -172,6 +173,7 @@ case "$what" in
   kv) programs=(kv_load); find_etcd ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
+  typed) programs=(typed_load) ;;
   growth) programs=(quorate_command) ;;
   sync) programs=(sync_load sync_costs) ;;
   versus) programs=(compare client_load) ;;
@@ -190,6 +192,8 @@ if [[ $what == micro ]]; then
   for program in "${programs[@]}"; do
     "$built/tests/bench/$program" ${smoke:+--benchmark_min_time=0.01} "$@" | tee "$output/$program.txt"
   done
+elif [[ $what == typed ]]; then
+  "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built tests/bench/growth.py $smoke "$@" | tee "$output/growth.md"
 else

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares the throughput of a typed handle with that of the byte API. Both send the same command to the same three
+// durable nodes, with 256 requests outstanding, in alternating rounds. The nodes are copies of this program.
+//
+// Usage: typed_load [--smoke] [--protocol NAME]
+#include "quorate/quorate.hpp"
+#include "runtime/client/client.hpp"
+#include "runtime/process.hpp"
+#include "runtime/process_start.hpp"
+#include "tests/harness/process/process_cluster.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <cmath>
+#include <deque>
+#include <future>
+#include <iostream>
+
+struct Increment {
+  std::string page;
+  QUORATE_FIELDS(Increment, page)
+};
+QUORATE_MESSAGES(Increment)
+
+namespace {
+
+using namespace std::chrono_literals;
+using steady = std::chrono::steady_clock;
+
+constexpr int outstanding = 256;
+
+struct page_counter {
+  std::int64_t on(const Increment& message, quorate::state& state) const {
+    auto counts = state.map<std::string, std::int64_t>("counts");
+    const auto total = counts.get_or(message.page, 0) + 1;
+    counts.put(message.page, total);
+    return total;
+  }
+};
+
+/// A closed loop: each response causes a new request until the time is up.
+class load {
+public:
+  explicit load(steady::duration length) : end_(begin_ + length) {}
+
+  [[nodiscard]] Increment next() { return {"page " + std::to_string(sent_++ % 1000)}; }
+  /// Counts a response. \returns whether to send another request
+  [[nodiscard]] bool complete(bool ok) {
+    ++(ok ? succeeded_ : failed_);
+    if (steady::now() < end_)
+      return true;
+    if (--open_ == 0)
+      done_.set_value();
+    return false;
+  }
+  /// Waits for the end, and returns commands per second.
+  [[nodiscard]] double rate() {
+    done_.get_future().wait();
+    if (failed_ > 0)
+      throw std::runtime_error{std::to_string(failed_) + " requests failed"};
+    return static_cast<double>(succeeded_) / std::chrono::duration<double>{steady::now() - begin_}.count();
+  }
+
+private:
+  steady::time_point begin_ = steady::now();
+  steady::time_point end_;
+  std::atomic<std::uint64_t> sent_ = 0;
+  std::atomic<std::uint64_t> succeeded_ = 0;
+  std::atomic<std::uint64_t> failed_ = 0;
+  std::atomic<int> open_ = outstanding;
+  std::promise<void> done_;
+};
+
+void send_bytes(quorate::client& client, load& work) {
+  auto request = quorate::encode_request<page_counter>("visits", work.next());
+  client.submit(std::move(request.key), std::move(request.body), [&](const quorate::client::answer& answer) {
+    if (work.complete(answer.code == quorate::errc::ok &&
+                      quorate::decode_value<std::int64_t>(answer.body.view())))
+      send_bytes(client, work);
+  });
+}
+
+void send_typed(caf::event_based_actor* self, const quorate::actor_handle<page_counter>& visits, load& work) {
+  const auto complete = [self, &visits, &work](bool ok) {
+    if (work.complete(ok))
+      send_typed(self, visits, work);
+  };
+  self->request(visits, caf::infinite, work.next())
+      .then([complete](std::int64_t) { complete(true); }, [complete](const caf::error&) { complete(false); });
+}
+
+void compare(bool smoke, const std::string& protocol) {
+  quorate::testing::process_cluster nodes{
+      {.protocol = protocol, .program = std::filesystem::read_symlink("/proc/self/exe")}};
+  if (!nodes.start())
+    throw std::runtime_error{nodes.report()};
+  // Both clients start at the same node.
+  const auto peer = "127.0.0.1:" + std::to_string(nodes.peer_port(1));
+  quorate::client client{quorate::client_options::to("processes", peer)};
+  caf::actor_system_config config;
+  config.set("caf.scheduler.policy", "sharing");
+  config.set("caf.scheduler.max-threads", 1);
+  caf::actor_system system{config};
+  quorate::remote_cluster remote{system, {.nodes = peer, .cluster = "processes"}};
+  const auto visits = remote.actor<page_counter>("visits");
+
+  const auto length = smoke ? 300ms : 3000ms;
+  // A load must outlive the last call of `complete`, which may still be returning when `rate` does.
+  std::deque<load> loads;
+  std::vector<double> ratios;
+  for (int round = 0; round < (smoke ? 1 : 5); ++round) {
+    auto& bytes = loads.emplace_back(length);
+    for (int i = 0; i < outstanding; ++i)
+      send_bytes(client, bytes);
+    const auto byte_rate = bytes.rate();
+    auto& typed = loads.emplace_back(length);
+    system.spawn([&](caf::event_based_actor* self) {
+      for (int i = 0; i < outstanding; ++i)
+        send_typed(self, visits, typed);
+    });
+    const auto typed_rate = typed.rate();
+    ratios.push_back(typed_rate / byte_rate);
+    std::cout << "byte API " << std::lround(byte_rate) << "/s, typed handle " << std::lround(typed_rate)
+              << "/s\n";
+  }
+  std::ranges::sort(ratios);
+  std::cout << "median ratio: " << std::lround(100 * ratios[ratios.size() / 2]) << " % (goal: 80 %)\n";
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  if (std::ranges::any_of(arguments, [](const auto& word) { return word.starts_with("--config-file"); })) {
+    quorate::begin_process();
+    return quorate::run_process(argc, argv,
+                                {.actors = {quorate::replicate<page_counter, Increment>("visits")}});
+  }
+  auto smoke = false;
+  std::string protocol = "mencius";
+  for (std::size_t i = 0; i < arguments.size(); ++i)
+    if (arguments[i] == "--smoke")
+      smoke = true;
+    else if (arguments[i] == "--protocol" && i + 1 < arguments.size())
+      protocol = arguments[++i];
+    else
+      throw std::invalid_argument{"usage: typed_load [--smoke] [--protocol NAME]"};
+  compare(smoke, protocol);
+  return 0;
+} catch (const std::exception& e) {
+  std::cerr << "typed_load: " << e.what() << "\n";
+  return 1;
+}
