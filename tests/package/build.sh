@@ -58,13 +58,11 @@ install_and_move() {
   mv -T "$work/prefix" "$work/moved"
 }
 
-# The tutorial's code blocks are files. Its client gets free ports from the environment instead of the fixed ones.
+# The tutorial's code blocks are files.
 build_tutorial() {
   local blocks=$work/blocks
   rm -rf "$blocks"
   "$here/blocks.py" "$root/docs/tutorial.md" "$blocks"
-  sed -i -E -e '1i #include <cstdlib>' \
-    -e 's/730([123])/static_cast<unsigned short>(std::atoi(std::getenv("PORT\1")))/g' "$blocks/client.cpp"
   project tutorial "$blocks"
 }
 

@@ -63,8 +63,7 @@ for i in 0 1 2; do
   sed -i "s/730$((i + 1))/${ports[2 * i]}/; s/830$((i + 1))/${ports[2 * i + 1]}/" "$place/hall.conf"
 done
 for n in n1 n2 n3; do
-  "$work/tutorial/hall_node" --config-file="$place/hall.conf" --node=$n --data-dir="$place/data-$n" \
-    2>"$place/$n.log" &
+  "$work/tutorial/hall_node" "$place/hall.conf" $n "$place/data-$n" 2>"$place/$n.log" &
   nodes+=($!)
 done
 for i in 1 3 5; do
@@ -73,8 +72,15 @@ for i in 1 3 5; do
     sleep 0.1
   done
 done
-PORT1=${ports[0]} PORT2=${ports[2]} PORT3=${ports[4]} "$work/tutorial/hall_client" | tee "$place/sold"
-grep -qx "seat 7 belongs to bob" "$place/sold"
+buy() {
+  env -i QUORATE_ENDPOINTS="http://127.0.0.1:${ports[1]},http://127.0.0.1:${ports[3]}" "$work/tutorial/hall_client" "$1"
+}
+[[ $(buy bob) == "seat 7 belongs to bob" ]]
+kill -9 "${nodes[0]}"
+[[ $(buy carol) == $'seat 7 is sold\nseat 7 belongs to bob' ]]
+
+"$here/wrong_message.sh" -isystem "$work/moved/include/quorate" \
+  -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
 
 # What is missing of a message type is one sentence, which names the type.
 nameless() {
