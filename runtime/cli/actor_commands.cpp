@@ -39,13 +39,13 @@ int run_actor_call(const invocation& args) {
 void add_actor_commands(command& root) {
   auto& actor = root.add("actor", "List and call replicated actors", "quorate actor list");
   actor.add("list", "List the actors, one line per message type", "quorate actor list", {}, run_actor_list);
-  actor.add("call", "Send a message to an actor and print the response as JSON",
-            R"(quorate actor call visits Add '{"page":"home","count":1}')",
-            {text_value("actor", "Name of the actor").required(),
-             text_value("message", "Name of the message type, with or without its package").required(),
-             text_value("body", "The message as JSON, or - for standard input (default: {})"),
-             flag("--local", "Answer a query from the node's own state, which may be stale")},
-            run_actor_call);
+  actor.add_data("call", "Send a message to an actor and print the response as JSON",
+                 R"(quorate actor call visits Add '{"page":"home","count":1}')",
+                 {text_value("actor", "Name of the actor").required(),
+                  text_value("message", "Name of the message type, with or without its package").required(),
+                  text_value("body", "The message as JSON, or - for standard input (default: {})"),
+                  flag("--local", "Answer a query from the node's own state, which may be stale")},
+                 run_actor_call);
 }
 
 }  // namespace quorate::cli

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/asking.hpp"
 
+#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/encoding/base64.hpp"
 
@@ -23,8 +24,10 @@ std::string sentence_of(const reply& r) {
   const auto body = json::parse(r.body, nullptr, false);
   if (!body.is_object() || !body.contains("message"))
     return "the server returned HTTP status " + std::to_string(r.status);
-  return text_of(body, "message") +
-         (r.status == 401 ? " Check the credentials of -K, --identity or --token-file." : "");
+  const auto message = text_of(body, "message");
+  if (text_of(body, "error") == "cross_shard" && message.find("shard=") != std::string::npos)
+    return message + " (on the command line: --shard=N)";
+  return message + (r.status == 401 ? " Check the credentials of -K, --identity or --token-file." : "");
 }
 
 }  // namespace
@@ -32,7 +35,15 @@ std::string sentence_of(const reply& r) {
 refused::refused(const reply& r)
     : runtime_error(sentence_of(r)), code(r.status == 404   ? not_found
                                           : r.status == 504 ? unknown
-                                                            : failed) {}
+                                                            : failed),
+      error(error_code_of(r)) {}
+
+std::string common::scoped(const std::string& target) const {
+  if (keyspace.empty())
+    return target;
+  const auto* separator = target.find('?') == std::string::npos ? "?" : "&";
+  return keyspace_path(keyspace) + target + (shard.empty() ? "" : separator + ("shard=" + shard));
+}
 
 refused refusal(unsigned status, const std::string& message) {
   const json body{{"message", message}};

@@ -19,7 +19,11 @@ struct common {
   std::uint64_t timeout_ms = 5'000;
   bool raw = false;  ///< answers as the node has sent them
   credentials who = {};
+  std::string keyspace = {};  ///< that data requests go to; empty: none
+  std::string shard = {};     ///< its number; empty: chosen by the key
 
+  /// Returns the target of a data request, such as "/kv?limit=1", within `keyspace` and `shard`.
+  [[nodiscard]] std::string scoped(const std::string& target) const;
   [[nodiscard]] endpoints cluster() const { return {nodes, std::chrono::milliseconds{timeout_ms}, who}; }
 };
 
@@ -27,7 +31,8 @@ struct common {
 class refused : public std::runtime_error {
 public:
   explicit refused(const reply& r);
-  int code;  ///< an exit_code
+  int code;           ///< an exit_code
+  std::string error;  ///< the response's error code, if it has one
 };
 
 /// Returns the error that a node would give with this HTTP status.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate bench: a closed-loop load generator.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 
@@ -21,13 +22,15 @@ struct bench_client {
   std::uint64_t failures = 0;
   std::string last_failure = {};
 
-  void run(const std::string& operation, const std::string& prefix, const std::string& value,
-           steady_clock::time_point until) {
+  void run(const common& settings, const std::string& operation, const std::string& prefix,
+           const std::string& value, steady_clock::time_point until) {
     for (std::uint64_t i = 0; steady_clock::now() < until; ++i) {
       const auto key = prefix + std::to_string(i % 1'000);
       const auto began = steady_clock::now();
       try {
-        const auto response = cluster.ask(next_request(operation, key, value));
+        auto next = next_request(operation, key, value);
+        next.target = settings.scoped(next.target);
+        const auto response = cluster.ask(next);
         if (response.status != 200 && error_code_of(response) != "no_such_key")
           throw refused{response};
         latencies_ms.push_back(
@@ -47,8 +50,27 @@ struct bench_client {
   }
 };
 
+/// Returns the start of all keys. With --shard, it has a tag that belongs to that shard.
+std::string bench_prefix(const common& settings) {
+  if (settings.shard.empty())
+    return "bench/";
+  auto cluster = settings.cluster();
+  const auto shards_of = [&](const std::string& key) {
+    const request get{"GET", keyspace_path(settings.keyspace) + parameters({{"key", key}})};
+    return parse_keyspace(parse_object(ask(cluster, get).body)).shards;
+  };
+  const auto wanted = std::stoul(settings.shard);
+  if (const auto count = shards_of("").size(); wanted >= count)
+    throw std::runtime_error{"the keyspace " + settings.keyspace + " has " + count_text(count, "shard") +
+                             ", numbered from 0"};
+  for (std::uint64_t tag = 0;; ++tag)
+    if (auto prefix = "bench/{" + std::to_string(tag) + "}/"; shards_of(prefix).at(0).shard == wanted)
+      return prefix;
+}
+
 int run_bench(const invocation& args) {
   const auto settings = args.settings();
+  const auto prefix = bench_prefix(settings);
   const auto operation = args.text("operation");
   const std::string value(args.number("--bytes"), 'x');
   std::vector<bench_client> clients;
@@ -61,7 +83,7 @@ int run_bench(const invocation& args) {
     threads.reserve(clients.size());
     for (std::size_t n = 0; n < clients.size(); ++n)
       threads.emplace_back(
-          [&, n] { clients[n].run(operation, "bench/" + std::to_string(n) + "/", value, until); });
+          [&, n] { clients[n].run(settings, operation, prefix + std::to_string(n) + "/", value, until); });
     for (progress_line progress; steady_clock::now() < until;
          std::this_thread::sleep_for(std::chrono::milliseconds{50}))
       progress.show(std::to_string((until - steady_clock::now()) / std::chrono::seconds{1} + 1) + " s left");
@@ -98,12 +120,13 @@ int run_bench(const invocation& args) {
 }  // namespace
 
 void add_bench_command(command& root) {
-  root.add("bench", "Measure throughput and latency", "quorate bench put --clients=64 --seconds=10",
-           {text_value("operation", "Operation").one_of("put get append").by_default("put"),
-            number_value("--clients", "Run this many concurrent clients").by_default("16").between(1, 1'024),
-            number_value("--seconds", "Run for this many seconds").by_default("5").between(1, 3'600),
-            number_value("--bytes", "Set the value size in bytes").by_default("100").between(0, 1'000'000)},
-           run_bench);
+  root.add_data(
+      "bench", "Measure throughput and latency", "quorate bench put --clients=64 --seconds=10",
+      {text_value("operation", "Operation").one_of("put get append").by_default("put"),
+       number_value("--clients", "Run this many concurrent clients").by_default("16").between(1, 1'024),
+       number_value("--seconds", "Run for this many seconds").by_default("5").between(1, 3'600),
+       number_value("--bytes", "Set the value size in bytes").by_default("100").between(0, 1'000'000)},
+      run_bench);
 }
 
 }  // namespace quorate::cli

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that show and change the members and the settings of a cluster.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -13,12 +14,46 @@ namespace {
 
 using nlohmann::json;
 
+/// Returns the rows of `status` about a keyspace: its placement, the node's part, and unfinished shards.
+table keyspace_status_rows(const keyspace_info& keyspace, const json& view) {
+  constexpr std::size_t shards_shown_max = 10;
+  std::size_t held = 0;
+  std::size_t asleep = 0;
+  for (const auto& replica : list_of(view, "shards"))
+    if (text_of(replica, "keyspace") == keyspace.name) {
+      ++held;
+      asleep += replica.value("asleep", false) ? 1U : 0U;
+    }
+  const auto field = "keyspace." + keyspace.name;
+  table rows{{field, keyspace.summary()},
+             {field + ".local", count_text(held, "replica") + ", " + std::to_string(asleep) + " asleep"}};
+  std::size_t unfinished = 0;
+  for (const auto& shard : keyspace.shards)
+    if (shard.state() != "stable" && ++unfinished <= shards_shown_max)
+      rows.push_back({field + "." + shard.state(), shard.description()});
+  if (unfinished > shards_shown_max)
+    rows.push_back({field + ".more", count_text(unfinished - shards_shown_max, "more shard") +
+                                         "; see quorate keyspace show " + keyspace.name});
+  return rows;
+}
+
 int run_status(const invocation& args) {
-  const auto response = args.send({"GET", "/cluster"});
-  if (args.as_json())
-    print_json(response.body);
-  else
-    print_fields(false, parse_object(response.body));
+  auto node = args.settings().cluster();
+  auto body = ask(node, {"GET", "/cluster"}).body;
+  const auto view = parse_object(body);
+  const auto listing = view.contains("shards") ? local_keyspaces(node) : json::object();
+  if (args.as_json()) {
+    // Editing the text keeps the order of the fields.
+    if (const auto& keyspaces = list_of(listing, "keyspaces"); !keyspaces.empty())
+      body.insert(body.rfind('}'), R"(,"keyspaces":)" + keyspaces.dump());
+    print_json(body);
+    return done;
+  }
+  auto rows = field_rows(view);
+  for (const auto& keyspace : parse_keyspaces(listing))
+    for (auto& row : keyspace_status_rows(keyspace, view))
+      rows.push_back(std::move(row));
+  print_table(rows);
   return done;
 }
 
@@ -28,21 +63,21 @@ int list_members(const invocation& args, bool detailed) {
   const auto view = parse_object(response.body);
   table rows{{"NAME", "STATE", "APPLIED"}};
   if (detailed)
-    rows = {{"NAME", "ROLE", "STATE", "APPLIED", "SPACE", "HTTP"}};
+    rows = {{"NAME", "ROLE", "STATE", "APPLIED", "SPACE", "HTTP", "ZONE"}};
   const auto known = [](const std::string& text) { return text.empty() ? "-" : text; };
   for (const auto* list : {"members", "observers"})
     for (const auto& node : list_of(view, list)) {
       const auto role = node.value("purpose", "member");
       const auto is_down = !node.value("reachable", true);
       const auto quarantined = (node.contains("self") ? view.at("log") : node).value("quarantined", false);
-      const auto* state = is_down            ? "unreachable"
-                          : quarantined      ? "quarantined"
-                          : role == "member" ? "up"
-                                             : "-";
+      const auto* state = is_down                                          ? "unreachable"
+                          : quarantined                                    ? "quarantined"
+                          : role == "member" || node.contains("reachable") ? "up"
+                                                                           : "-";
       if (detailed)
         rows.push_back({text_of(node, "name"), role == "permanent" ? "non-voting" : role, state,
                         known(text_of(node, "applied")), known(text_of(node, "room")),
-                        known(text_of(node, "http"))});
+                        known(text_of(node, "http")), known(text_of(node, "zone"))});
       else
         rows.push_back(
             {text_of(node, "name"), role + (is_down ? ", unreachable" : ""), text_of(node, "applied")});
@@ -212,8 +247,11 @@ void add_cluster_commands(command& root) {
              [](const invocation& args) { return list_members(args, true); });
   member.add("add", "Make a started node a voting member, and wait until it has caught up",
              "quorate member add n4", {name, wait, expect, force}, run_member_add);
-  member.add("remove", "Remove a node; it can be stopped afterwards", "quorate member remove n4",
-             {name, wait, expect, force}, run_member_remove);
+  member.add("remove", "Move a node's shard replicas away and remove it; it can be stopped afterwards",
+             "quorate member remove n4",
+             {name, wait, expect,
+              flag("--force", "Proceed even if too few members respond, or its replicas cannot move")},
+             run_member_remove);
   member.add("replace", "Accept a member that was started on an empty data directory",
              "quorate member replace n3 --wait=5m", {name, wait, expect, force}, run_member_replace);
   member.add("set", "Set all voting members in one change", "quorate member set n1 n4 n5",
@@ -225,7 +263,7 @@ void add_cluster_commands(command& root) {
             option, wait, expect, force},
            run_protocol);
   root.add("level", "Show the feature level, or raise it permanently once all nodes are upgraded",
-           "quorate level 4",
+           "quorate level 5",
            {number_value("level", "New feature level").between(1, UINT32_MAX), wait, expect}, run_level)
       .alias = "feature-level";
   root.add(

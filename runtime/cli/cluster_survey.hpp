@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/cli/asking.hpp"
+#include "runtime/cli/keyspace_info.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -21,6 +22,7 @@ struct node_report {
   std::string version = {};
   std::uint64_t quarantines = 0;                        ///< since the node started
   std::optional<std::int64_t> certificate_expiry = {};  ///< in seconds since 1970
+  std::vector<keyspace_info> keyspaces = {};
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

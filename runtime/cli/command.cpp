@@ -148,12 +148,34 @@ common invocation::settings() const {
   out.who.optional_on_loopback = !has("--config") && !has("--identity") && !has("--token-file") &&
                                  std::getenv("QUORATE_CURL_CONF") == nullptr &&
                                  std::getenv("QUORATE_TOKEN_FILE") == nullptr;
+  if (chosen != nullptr && chosen->is_data_command) {
+    out.keyspace = text("--keyspace");
+    out.shard = text("--shard");
+  }
   return out;
 }
 
+void invocation::check_keyspace_options() const {
+  const auto has_own_option =
+      std::ranges::any_of(chosen->accepts, [](const parameter& p) { return p.name == "--keyspace"; });
+  for (const std::string name : {"--keyspace", "--shard"})
+    if (has(name) && !chosen->is_data_command && !(has_own_option && name == "--keyspace"))
+      throw std::invalid_argument{name + " does not apply to " + std::string{chosen->name} +
+                                  ": it selects the data of key, log and actor commands; leases and locks "
+                                  "exist only outside keyspaces (see --help)"};
+  // An unset shell variable must not select the data outside keyspaces.
+  if (has("--keyspace") && text("--keyspace").empty())
+    throw std::invalid_argument{"--keyspace must not be empty"};
+  if (has("--shard") && !has("--keyspace"))
+    throw std::invalid_argument{"--shard needs --keyspace"};
+}
+
 reply invocation::send(const request& what) const {
-  auto to = settings().cluster();
-  return ask(to, what);
+  const auto chosen_settings = settings();
+  auto to = chosen_settings.cluster();
+  auto sent = what;
+  sent.target = chosen_settings.scoped(what.target);
+  return ask(to, sent);
 }
 
 int invocation::remove(const std::string& collection, const std::string& name) const {
@@ -166,6 +188,14 @@ command& command::add(std::string_view child, std::string_view child_summary, st
                       std::initializer_list<parameter> child_accepts, int (*child_run)(const invocation&)) {
   subcommands.push_back({child, child_summary, child_example, child_accepts, child_run});
   return subcommands.back();
+}
+
+command& command::add_data(std::string_view child, std::string_view child_summary,
+                           std::string_view child_example, std::initializer_list<parameter> child_accepts,
+                           int (*child_run)(const invocation&)) {
+  auto& added = add(child, child_summary, child_example, child_accepts, child_run);
+  added.is_data_command = true;
+  return added;
 }
 
 std::vector<std::string> split_words(std::string_view text, std::string_view separators) {

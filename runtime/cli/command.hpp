@@ -75,7 +75,10 @@ struct invocation {
 
   /// Reads the credential files, so offline commands do not call it.
   [[nodiscard]] common settings() const;
-  /// Sends one request to the cluster. Throws `refused` unless it succeeds.
+  /// Throws std::invalid_argument if --keyspace or --shard is given to a subcommand that would ignore it.
+  void check_keyspace_options() const;
+  /// Sends one request to the cluster, within --keyspace for a data command. Throws `refused` unless it
+  /// succeeds.
   reply send(const request& what) const;
   /// Deletes the object of `collection` that the parameter `name` identifies, and says so. Returns the exit
   /// code.
@@ -91,11 +94,15 @@ struct command {
   int (*run)(const invocation&) = nullptr;
   std::vector<command> subcommands = {};
   std::string_view alias = {};
+  bool is_data_command = false;  ///< --keyspace and --shard select its data
 
   /// The reference is valid until the next call.
   command& add(std::string_view child, std::string_view child_summary, std::string_view child_example,
                std::initializer_list<parameter> child_accepts = {},
                int (*child_run)(const invocation&) = nullptr);
+  /// Adds a data command in the same way.
+  command& add_data(std::string_view child, std::string_view child_summary, std::string_view child_example,
+                    std::initializer_list<parameter> child_accepts, int (*child_run)(const invocation&));
 };
 
 /// Each of these adds one group of subcommands, and is defined in the file of the same name without "add_".
@@ -103,6 +110,7 @@ void add_key_commands(command& root);
 void add_log_commands(command& root);
 void add_actor_commands(command& root);
 void add_lease_commands(command& root);
+void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);
 void add_doctor_command(command& root);
 void add_snapshot_commands(command& root);

@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/shard_diagnosis.hpp"
 
 #include <ctime>
 
@@ -33,16 +34,7 @@ bool may_share_lineage(const json& one, const json& other) {
 class examination {
 public:
   examination(const std::vector<node_report>& reports, const diagnosis_limits& limits)
-      : reports_(reports), limits_(limits) {
-    const auto rank = [](const node_report* r) {
-      return std::tuple{r->view.value("member", false), r->view.value("majority", false),
-                        count_in(r->view, "epoch")};
-    };
-    for (const auto& report : reports)
-      if (report.responded() && report.view.value("founded", false) &&
-          (reference_ == nullptr || rank(&report) > rank(reference_)))
-        reference_ = &report;
-  }
+      : reports_(reports), limits_(limits), reference_(reference_report(reports)) {}
 
   std::vector<finding> run() {
     check_membership();
@@ -59,6 +51,9 @@ public:
     }
     check_versions();
     check_endpoints();
+    if (reference_ != nullptr)
+      for (auto& about_shards : diagnose_shards(*reference_, nodes_, reports_))
+        findings_.push_back(std::move(about_shards));
     return std::move(findings_);
   }
 
@@ -279,6 +274,19 @@ private:
 };
 
 }  // namespace
+
+const node_report* reference_report(const std::vector<node_report>& reports) {
+  const auto rank = [](const node_report* r) {
+    return std::tuple{r->view.value("member", false), r->view.value("majority", false),
+                      count_in(r->view, "epoch")};
+  };
+  const node_report* best = nullptr;
+  for (const auto& report : reports)
+    if (report.responded() && report.view.value("founded", false) &&
+        (best == nullptr || rank(&report) > rank(best)))
+      best = &report;
+  return best;
+}
 
 std::vector<finding> diagnose(const std::vector<node_report>& reports, const diagnosis_limits& limits) {
   return examination{reports, limits}.run();

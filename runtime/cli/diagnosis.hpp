@@ -13,7 +13,8 @@ struct finding {
   std::string node;   ///< empty: the whole cluster
   std::string message;
   std::string remedy;
-  bool is_warning = false;  ///< does not affect the exit code
+  bool is_warning = false;    ///< does not affect the exit code
+  std::string keyspace = {};  ///< empty: the finding is not about one
 };
 
 struct diagnosis_limits {
@@ -21,7 +22,10 @@ struct diagnosis_limits {
   std::int64_t certificates_valid_until = 0;  ///< in seconds since 1970
 };
 
-/// Returns the problems that the reports show, at most one per check and node.
+/// Returns the report with the most current view, or null if no node has joined a cluster.
+[[nodiscard]] const node_report* reference_report(const std::vector<node_report>& reports);
+
+/// Returns the problems that the reports show. Outside keyspaces, there is at most one per check and node.
 [[nodiscard]] std::vector<finding> diagnose(const std::vector<node_report>& reports,
                                             const diagnosis_limits& limits);
 

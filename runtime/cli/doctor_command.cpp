@@ -64,6 +64,12 @@ std::set<std::string> stuck_changes(const common& settings, std::vector<node_rep
   return unchanged;
 }
 
+const std::vector<keyspace_info>& keyspaces_in(const std::vector<node_report>& reports) {
+  static const std::vector<keyspace_info> none;
+  const auto* reference = reference_report(reports);
+  return reference == nullptr ? none : reference->keyspaces;
+}
+
 void print_findings_as_json(const std::vector<node_report>& reports, const std::vector<finding>& findings,
                             bool healthy) {
   json result{{"healthy", healthy},
@@ -75,14 +81,27 @@ void print_findings_as_json(const std::vector<node_report>& reports, const std::
                                {"endpoint", report.address.text()},
                                {"responded", report.responded()},
                                {"version", report.version}});
-  for (const auto& f : findings)
-    result[f.is_warning ? "warnings" : "problems"].push_back(
-        {{"check", f.check}, {"node", f.node}, {"message", f.message}, {"remedy", f.remedy}});
+  for (const auto& keyspace : keyspaces_in(reports))
+    result["keyspaces"].push_back(
+        {{"name", keyspace.name}, {"state", keyspace.state()}, {"placement", keyspace.summary()}});
+  for (const auto& f : findings) {
+    json entry{{"check", f.check}, {"node", f.node}, {"message", f.message}, {"remedy", f.remedy}};
+    if (!f.keyspace.empty())
+      entry["keyspace"] = f.keyspace;
+    result[f.is_warning ? "warnings" : "problems"].push_back(std::move(entry));
+  }
   print_object(result);
 }
 
 void print_findings(const std::vector<node_report>& reports, const std::vector<finding>& findings,
                     bool healthy) {
+  for (const auto& keyspace : keyspaces_in(reports)) {
+    const auto placement = "keyspace " + keyspace.name + ": " + keyspace.summary();
+    if (on_terminal())
+      print(escaped(placement) + "\n");
+    else
+      print_record({"info", "placement", "-", placement, "-"});
+  }
   for (const auto& f : findings) {
     const std::string severity = f.is_warning ? "warning" : "problem";
     if (on_terminal())

@@ -26,7 +26,8 @@ void print_details(const invocation& args, const reply& response) {
                                      {"create_revision", "x-quorate-create-revision"},
                                      {"version", "x-quorate-version"},
                                      {"lease", "x-quorate-lease"},
-                                     {"ttl_ms", "x-quorate-ttl-ms"}}) {
+                                     {"ttl_ms", "x-quorate-ttl-ms"},
+                                     {"shard", "x-quorate-shard"}}) {
     const auto text = response.field(header);
     if (const auto digits = text.find_first_of("0123456789"); digits != std::string::npos)
       details[name] = std::strtoull(text.c_str() + digits, nullptr, 10);
@@ -119,43 +120,43 @@ void add_key_commands(command& root) {
   const auto local = flag("--local", "Read one node's copy, which may be stale, even without a majority");
   const auto if_revision =
       number_value("--if-revision", "Only if the key last changed at this revision").between(1);
-  root.add(
+  root.add_data(
       "get", "Print the value of a key, byte for byte", "quorate get config/colour",
       {key, revision, local, flag("--details", "Print a table, or JSON, with the revisions and the lease")},
       run_get);
-  root.add("put", "Set a key and print the revision", "quorate put config/colour red --ttl=10m",
-           {key, text_value("value", "Value, or - for standard input").required(),
-            duration_value("--ttl", "Expire the key after this time").between(1),
-            number_value("--lease", "Attach the key to this lease").between(1),
-            flag("--if-absent", "Only if the key does not exist"), if_revision},
-           run_put);
-  root.add("del", "Delete a key and print the number of keys deleted", "quorate del --prefix sessions/",
-           {key, flag("--prefix", "Delete all keys with this prefix"), if_revision}, run_del);
-  root.add("incr", "Add to an integer value and print the result", "quorate incr visits 5",
-           {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr);
-  root.add("scan", "List keys and values in key order", "quorate scan config/ --limit=10",
-           {text_value("prefix", "List only keys with this prefix"),
-            text_value("--from", "Start at this key (inclusive)"),
-            text_value("--to", "Stop at this key (exclusive)"),
-            number_value("--limit", "List at most this many keys").between(1),
-            flag("--keys-only", "Omit the values"), revision, local},
-           run_scan);
-  root.add("txn", "Run a transaction, given as the JSON body of POST /txn",
-           R"(quorate txn '{"success":[{"put":{"key":"a","value":"1"}},{"delete":{"key":"b"}}]}')",
-           {text_value("transaction", "JSON, or - for standard input").required()}, run_txn);
-  root.add("watch", "Stream changes to keys, one per line", "quorate watch config/",
-           {text_value("prefix", "Watch only keys with this prefix"),
-            text_value("--key", "Watch only this key"),
-            number_value("--from", "Start at this revision (default: new changes only)").between(1),
-            flag("--previous", "Include previous values (with --json)")},
-           run_watch);
-  root.add("compact", "Discard the key history before a revision", "quorate compact 1000",
-           {number_value("revision", "Oldest revision to retain").required()}, run_compact);
-  root.add("history", "Show the size of the key history, or set its retention limits",
-           "quorate history --revisions=100000",
-           {number_value("--revisions", "Retain this many revisions").between(1),
-            number_value("--bytes", "Retain this many bytes of changes").between(1)},
-           run_history);
+  root.add_data("put", "Set a key and print the revision", "quorate put config/colour red --ttl=10m",
+                {key, text_value("value", "Value, or - for standard input").required(),
+                 duration_value("--ttl", "Expire the key after this time").between(1),
+                 number_value("--lease", "Attach the key to this lease").between(1),
+                 flag("--if-absent", "Only if the key does not exist"), if_revision},
+                run_put);
+  root.add_data("del", "Delete a key and print the number of keys deleted", "quorate del --prefix sessions/",
+                {key, flag("--prefix", "Delete all keys with this prefix"), if_revision}, run_del);
+  root.add_data("incr", "Add to an integer value and print the result", "quorate incr visits 5",
+                {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr);
+  root.add_data("scan", "List keys and values in key order", "quorate scan config/ --limit=10",
+                {text_value("prefix", "List only keys with this prefix"),
+                 text_value("--from", "Start at this key (inclusive)"),
+                 text_value("--to", "Stop at this key (exclusive)"),
+                 number_value("--limit", "List at most this many keys").between(1),
+                 flag("--keys-only", "Omit the values"), revision, local},
+                run_scan);
+  root.add_data("txn", "Run a transaction, given as the JSON body of POST /txn",
+                R"(quorate txn '{"success":[{"put":{"key":"a","value":"1"}},{"delete":{"key":"b"}}]}')",
+                {text_value("transaction", "JSON, or - for standard input").required()}, run_txn);
+  root.add_data("watch", "Stream changes to keys, one per line", "quorate watch config/",
+                {text_value("prefix", "Watch only keys with this prefix"),
+                 text_value("--key", "Watch only this key"),
+                 number_value("--from", "Start at this revision (default: new changes only)").between(1),
+                 flag("--previous", "Include previous values (with --json)")},
+                run_watch);
+  root.add_data("compact", "Discard the key history before a revision", "quorate compact 1000",
+                {number_value("revision", "Oldest revision to retain").required()}, run_compact);
+  root.add_data("history", "Show the size of the key history, or set its retention limits",
+                "quorate history --revisions=100000",
+                {number_value("--revisions", "Retain this many revisions").between(1),
+                 number_value("--bytes", "Retain this many bytes of changes").between(1)},
+                run_history);
 }
 
 }  // namespace quorate::cli

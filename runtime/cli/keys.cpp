@@ -37,14 +37,15 @@ void scan(const common& c, const scan_options& o) {
   for (std::string after;;) {
     const auto page = std::min<std::uint64_t>(o.limit == 0 ? 1'000 : o.limit - seen, 1'000);
     const auto answer =
-        ask(to, {"GET", "/kv" + parameters({{"prefix", o.prefix},
-                                            {"from", o.from},
-                                            {"to", o.to},
-                                            {"after", after},
-                                            {"limit", std::to_string(page)},
-                                            {"keys_only", o.keys_only ? "true" : ""},
-                                            {"revision", o.revision == 0 ? "" : std::to_string(o.revision)},
-                                            {"consistency", o.local ? "local" : ""}})});
+        ask(to, {"GET",
+                 c.scoped("/kv" + parameters({{"prefix", o.prefix},
+                                              {"from", o.from},
+                                              {"to", o.to},
+                                              {"after", after},
+                                              {"limit", std::to_string(page)},
+                                              {"keys_only", o.keys_only ? "true" : ""},
+                                              {"revision", o.revision == 0 ? "" : std::to_string(o.revision)},
+                                              {"consistency", o.local ? "local" : ""}}))});
     const auto read = parse_object(answer.body);
     if (c.raw)
       print_json(answer.body);
@@ -68,22 +69,25 @@ void scan(const common& c, const scan_options& o) {
     print_table(rows);
 }
 
-std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
-  auto to = c.cluster();
-  std::uint64_t deleted = 0;
+namespace {
+
+/// Deletes the prefix outside keyspaces or in one shard, and adds the number of keys to `deleted`.
+void delete_prefix_in_group(const common& c, endpoints& to, const std::string& prefix,
+                            std::uint64_t& deleted) {
   progress_line progress;
   // Listing from the start again would pass all keys deleted so far.
   std::string from;
   // One command deletes so many keys, and fewer where they are long.
   for (std::size_t most = 10'000;;) {
-    const auto page = parse_object(ask(to, {"GET", "/kv" + parameters({{"prefix", prefix},
-                                                                       {"from", from},
-                                                                       {"limit", std::to_string(most)},
-                                                                       {"keys_only", "true"}})})
-                                       .body);
+    const auto page =
+        parse_object(ask(to, {"GET", c.scoped("/kv" + parameters({{"prefix", prefix},
+                                                                  {"from", from},
+                                                                  {"limit", std::to_string(most)},
+                                                                  {"keys_only", "true"}}))})
+                         .body);
     const auto& entries = page.at("entries");
     if (entries.empty())
-      return deleted;
+      return;
     json steps = json::array();
     if (entries.size() > 1) {
       json range = json::object();
@@ -94,7 +98,7 @@ std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
     json last = json::object();
     name_key(last, "key", entries.back());
     steps.push_back(json{{"delete", last}});
-    const auto told = to.ask({"POST", "/txn", json{{"success", steps}}.dump()});
+    const auto told = to.ask({"POST", c.scoped("/txn"), json{{"success", steps}}.dump()});
     if (told.status == 413 && entries.size() > 1) {
       most = entries.size() / 2;
       continue;
@@ -105,9 +109,37 @@ std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
     for (const auto& r : answer.at("responses"))
       deleted += r.at("delete").at("deleted").get<std::uint64_t>();
     if (!page.contains("next"))
-      return deleted;
+      return;
     from = text_of(entries.back(), "key").substr(0, position_bytes_max);
     progress.show(std::to_string(deleted) + " keys deleted");
+  }
+}
+
+}  // namespace
+
+std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
+  auto to = c.cluster();
+  auto scope = c;
+  std::uint64_t deleted = 0;
+  // A prefix with a tag names its shard. Any other read fails before the first deletion if a shard is down.
+  if (!c.keyspace.empty() && c.shard.empty()) {
+    const auto query = parameters({{"prefix", prefix}, {"limit", "1"}, {"keys_only", "true"}});
+    scope.shard = ask(to, {"GET", c.scoped("/kv" + query)}).field("x-quorate-shard");
+  }
+  if (c.keyspace.empty() || !scope.shard.empty()) {
+    delete_prefix_in_group(scope, to, prefix, deleted);
+    return deleted;
+  }
+  // Reading the number of shards would need the permission `observe`, so this goes on until one is refused.
+  for (std::uint32_t shard = 0;; ++shard) {
+    scope.shard = std::to_string(shard);
+    try {
+      delete_prefix_in_group(scope, to, prefix, deleted);
+    } catch (const refused& e) {
+      if (shard == 0 || e.error != "bad_parameter")
+        throw;
+      return deleted;
+    }
   }
 }
 
@@ -120,8 +152,8 @@ void show_history(const common& c, std::uint64_t revisions, std::uint64_t bytes)
   if (bytes > 0)
     wanted["bytes_max"] = bytes;
   if (!wanted.empty())
-    static_cast<void>(ask(to, {"PUT", "/history", wanted.dump()}));
-  const auto answer = ask(to, {"GET", "/history"});
+    static_cast<void>(ask(to, {"PUT", c.scoped("/history"), wanted.dump()}));
+  const auto answer = ask(to, {"GET", c.scoped("/history")});
   print_fields(c.raw, parse_object(answer.body));
 }
 
@@ -136,7 +168,7 @@ void watch(const common& c, const watch_options& o) {
   std::size_t printed = 0;
   std::size_t received = 0;
   const auto on_connect = [&] { received = 0; };
-  follow_events(to, target, on_connect, [&](const std::string& data, std::string& last_id) {
+  follow_events(to, c.scoped(target), on_connect, [&](const std::string& data, std::string& last_id) {
     if (data.empty())
       return;
     auto part = parse_object(data);

@@ -84,12 +84,13 @@ int run_append(const invocation& args) {
 }
 
 int run_log(const invocation& args) {
-  auto to = args.settings().cluster();
+  const auto settings = args.settings();
+  auto to = settings.cluster();
   const auto key = args.text("--key");
   auto from = args.number("--from") == 0 ? std::string{} : args.text("--from");
   for (auto at_end = false; !at_end;) {
     const auto query = parameters({{"from", from}, {"key", key}, {"limit", "1000"}});
-    const auto page = compact_json(ask(to, {"GET", "/log" + query}).body);
+    const auto page = compact_json(ask(to, {"GET", settings.scoped("/log" + query)}).body);
     const auto members = json_parts(page);
     for (const auto entry : json_parts(json_member(members, "entries")))
       print_entry(args.as_json(), entry);
@@ -103,7 +104,7 @@ int run_log(const invocation& args) {
   // A start beyond the end waits for that entry.
   from = std::to_string(std::max<std::uint64_t>(std::stoull(from), args.number("--from")));
   follow_events(
-      to, "/log/watch" + parameters({{"from", from}, {"key", key}}), [] {},
+      to, settings.scoped("/log/watch" + parameters({{"from", from}, {"key", key}})), [] {},
       [&](const std::string& data, std::string&) {
         if (!data.empty())
           print_entry(args.as_json(), compact_json(data));
@@ -123,18 +124,18 @@ int run_trim(const invocation& args) {
 void add_log_commands(command& root) {
   const auto before = number_value("before", "First index to retain").required();
   const auto* trim_summary = "Delete log entries before an index and print the first retained index";
-  root.add("append", "Append a JSON value to the log and print its index",
-           R"(quorate append orders '{"id":17}')",
-           {text_value("key", "Key").required(),
-            text_value("value", "JSON, plain text for a string, or - for standard input").required()},
-           run_append);
-  root.add("log", "Print the log entries, one per line", "quorate log --key=orders --follow",
-           {number_value("--from", "Start at this index (default: the oldest retained entry)"),
-            text_value("--key", "Print only entries with this key"),
-            flag("-f,--follow", "Wait for new entries")},
-           run_log)
-      .add("trim", trim_summary, "quorate log trim 5000", {before}, run_trim);
-  root.add("trim", trim_summary, "quorate trim 5000", {before}, run_trim);
+  root.add_data("append", "Append a JSON value to the log and print its index",
+                R"(quorate append orders '{"id":17}')",
+                {text_value("key", "Key").required(),
+                 text_value("value", "JSON, plain text for a string, or - for standard input").required()},
+                run_append);
+  root.add_data("log", "Print the log entries, one per line", "quorate log --key=orders --follow",
+                {number_value("--from", "Start at this index (default: the oldest retained entry)"),
+                 text_value("--key", "Print only entries with this key"),
+                 flag("-f,--follow", "Wait for new entries")},
+                run_log)
+      .add_data("trim", trim_summary, "quorate log trim 5000", {before}, run_trim);
+  root.add_data("trim", trim_summary, "quorate trim 5000", {before}, run_trim);
 }
 
 }  // namespace quorate::cli

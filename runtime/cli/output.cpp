@@ -176,14 +176,19 @@ void print_object(const nlohmann::json& object) {
   print_json(object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
-void print_fields(bool as_json, const nlohmann::json& object) {
-  if (as_json)
-    return print_object(object);
+table field_rows(const nlohmann::json& object) {
   table rows{{"FIELD", "VALUE"}};
   for (auto field = object.begin(); field != object.end(); ++field)
     if (!field->is_structured())
       rows.push_back({field.key(), text_of(object, field.key())});
-  print_table(rows);
+  return rows;
+}
+
+void print_fields(bool as_json, const nlohmann::json& object) {
+  if (as_json)
+    print_object(object);
+  else
+    print_table(field_rows(object));
 }
 
 void print_listing(bool as_json, std::string_view body, const table& rows) {

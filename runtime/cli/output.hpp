@@ -29,6 +29,8 @@ void print_record(const std::vector<std::string>& fields);
 /// Prints JSON text as one line.
 void print_json(std::string_view text);
 void print_object(const nlohmann::json& object);
+/// Returns the scalar fields of `object`, under a header.
+[[nodiscard]] table field_rows(const nlohmann::json& object);
 /// Prints `object` as JSON, or its scalar fields as a table.
 void print_fields(bool as_json, const nlohmann::json& object);
 /// Prints `body` as JSON, or `rows` as a table.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/reconfiguration.hpp"
 
+#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 
 #include <nlohmann/json.hpp>
@@ -46,7 +47,29 @@ std::string step_text(const json& report) {
   return detail.empty() ? step : step + ": " + detail;
 }
 
+/// Returns the step of a removal that waits for shard replicas to move away from `node`.
+std::string drain_step_text(endpoints& cluster, const json& report, const std::string& node) {
+  try {
+    const auto left = drain_progress(parse_keyspaces(local_keyspaces(cluster)), node);
+    return left.empty() ? step_text(report) : "draining: " + left;
+  } catch (const unreachable&) {
+    return step_text(report);
+  }
+}
+
 }  // namespace
+
+request resumable_change(const invocation& args, request change) {
+  // The node responds with 202 well before this client would give up on it.
+  const auto slice = std::clamp<std::uint64_t>(args.number("--timeout") / 2, 1, 2'500);
+  change.target.append(change.target.find('?') == std::string::npos ? "?" : "&")
+      .append("timeout_ms=")
+      .append(std::to_string(slice));
+  // Repeating a change resumes it. That is also the only way to follow it on nodes that report no change ID.
+  change.repeat = repetition::harmless;
+  change.long_answer = true;
+  return change;
+}
 
 std::string reconfigure(const invocation& args, request change) {
   const auto settings = args.settings();
@@ -55,14 +78,9 @@ std::string reconfigure(const invocation& args, request change) {
   const auto wait = args.has("--wait") ? milliseconds{args.number("--wait")} : change_wait_default;
   // A node that has just been started needs a moment to connect, but a mistyped name should fail soon.
   const auto wait_for_node = args.has("--wait") ? wait : milliseconds{settings.timeout_ms};
-  // The node responds with 202 well before this client would give up on it.
-  const auto slice = std::clamp<std::uint64_t>(settings.timeout_ms / 2, 1, 2'500);
-  change.target += parameters({{"timeout_ms", std::to_string(slice)},
-                               {"expect", args.text("--expect")},
-                               {"force", args.has("--force") ? "true" : ""}});
-  // Repeating a change resumes it. That is also the only way to follow it on nodes that report no change ID.
-  change.repeat = repetition::harmless;
-  change.long_answer = true;
+  change.target +=
+      parameters({{"expect", args.text("--expect")}, {"force", args.has("--force") ? "true" : ""}});
+  change = resumable_change(args, std::move(change));
 
   progress_line progress;
   std::string step;
@@ -90,7 +108,9 @@ std::string reconfigure(const invocation& args, request change) {
         return response.body;
       if (response.status == 202) {
         const auto accepted = parse_object(response.body);
-        step = step_text(accepted);
+        step = text_of(accepted, "state") == "draining"
+                   ? drain_step_text(cluster, accepted, args.text("name"))
+                   : step_text(accepted);
         id = text_of(accepted, "change");
         if (!id.empty())
           coordinator.emplace(cluster.current(), milliseconds{settings.timeout_ms}, settings.who);

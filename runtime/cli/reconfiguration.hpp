@@ -8,6 +8,9 @@
 
 namespace quorate::cli {
 
+/// Prepares a request that may be repeated, and that a node answers with 202 if it takes long.
+[[nodiscard]] request resumable_change(const invocation& args, request change);
+
 /// Returns the JSON of the completed change. Takes --expect, --force and --wait from `args`. Throws `refused`
 /// if the change has failed, and `unanswered` if it continues after --wait or its result is unknown.
 [[nodiscard]] std::string reconfigure(const invocation& args, request change);

@@ -40,7 +40,7 @@ table role_rows(const json& roles) {
     for (const auto& reported : list_of(role, "grants")) {
       const auto grant = simplified_grant(reported);
       std::string keys;
-      for (const auto* name : {"key", "prefix", "from", "to"})
+      for (const auto* name : {"keyspace", "key", "prefix", "from", "to"})
         if (grant.contains(name))
           keys.append(keys.empty() ? "" : " ").append(name).append(" ").append(text_of(grant, name));
       rows.push_back({text_of(role, "name"), std::to_string(++number), joined(grant, "verbs"),
@@ -102,7 +102,7 @@ json current_grants(const invocation& args, std::uint64_t omitted = 0) {
 /// Returns null if no option describes a grant.
 json described_grant(const invocation& args) {
   json grant;
-  for (const std::string name : {"service", "key", "prefix", "from", "to"})
+  for (const std::string name : {"keyspace", "service", "key", "prefix", "from", "to"})
     if (args.has("--" + name))
       grant[name] = args.utf8("--" + name);
   // An unset shell variable must not grant all keys.
@@ -150,6 +150,8 @@ void add_role_commands(command& root) {
   const auto service =
       text_value("--service", "Cover only key_value, append_log, actors or a custom service's ID")
           .suggest("key_value append_log actors");
+  const auto keyspace =
+      text_value("--keyspace", "Cover this keyspace, or all with *, instead of the data outside keyspaces");
   const auto key = text_value("--key", "Cover only this key");
   const auto prefix = text_value("--prefix", "Cover only keys with this prefix");
   const auto from = text_value("--from", "Cover keys from this one (inclusive)");
@@ -162,9 +164,9 @@ void add_role_commands(command& root) {
       .alias = "get";
   role.add("add", "Create a role, optionally with its first grant",
            "quorate role add shop --verbs=read,write --service=key_value --prefix=shop/",
-           {name, verbs, service, key, prefix, from, to}, run_role_add);
+           {name, verbs, keyspace, service, key, prefix, from, to}, run_role_add);
   role.add("grant", "Add a grant to a role", "quorate role grant shop --verbs=read --prefix=prices/",
-           {name, verbs.required(), service, key, prefix, from, to}, run_role_grant);
+           {name, verbs.required(), keyspace, service, key, prefix, from, to}, run_role_grant);
   role.add("revoke", "Remove a grant from a role", "quorate role revoke shop 2",
            {name, number_value("grant", "Number of the grant, from role show").required().between(1)},
            run_role_revoke);

@@ -12,9 +12,11 @@ namespace {
   const auto code = error_code_of(error);
   // Every node would say the same.
   for (const auto* final_code : {"compacted", "future_revision", "forbidden", "unauthenticated",
-                                 "invalid_command", "bad_parameter", "not_spoken"})
+                                 "invalid_command", "bad_parameter", "not_spoken", "cross_shard"})
     if (code == final_code)
       throw refused{error};
+  if (code == "no_such_keyspace")
+    throw refused{reply{404, error_body, {}}};
   throw stream_interrupted{refused{error}.what()};
 }
 

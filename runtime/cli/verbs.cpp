@@ -45,11 +45,13 @@ command all_commands() {
                       "Wait this long for a response; every duration also takes a unit, as in 30s")
            .by_default("5000")
            .between(1, 600'000),
+       text_value("--keyspace", "Use the keys, log or actors of this keyspace"),
+       number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        flag("--json", "Print JSON, one document per line")}};
   for (const auto add :
-       {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands, add_cluster_commands,
-        add_doctor_command, add_snapshot_commands, add_user_commands, add_role_commands, add_cert_commands,
-        add_dev_command, add_bench_command, add_completion_command})
+       {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands, add_keyspace_commands,
+        add_cluster_commands, add_doctor_command, add_snapshot_commands, add_user_commands, add_role_commands,
+        add_cert_commands, add_dev_command, add_bench_command, add_completion_command})
     add(root);
   root.add("version", "Print the version", "quorate version", {}, run_version);
   return root;
@@ -74,6 +76,8 @@ int run(int argc, char** argv) {
   try {
     const auto root = all_commands();
     const auto args = parse_command_line(root, version_text(), {argv + std::min(argc, 1), argv + argc});
+    if (args)
+      args->check_keyspace_options();
     const auto code = args ? args->chosen->run(*args) : done;
     flush_output();
     return code;

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The subcommands that create, show and drop keyspaces.
+#include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/reconfiguration.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <thread>
+
+namespace quorate::cli {
+
+namespace {
+
+using nlohmann::json;
+
+/// Paces a loop that polls the cluster, and ends it after --wait.
+class keyspace_poll {
+public:
+  explicit keyspace_poll(const invocation& args) : wait_(args.number("--wait")) {}
+
+  /// Shows `status` and pauses. Throws `unanswered` with `status` and `remedy` if the time is up.
+  void pause(const std::string& status, const std::string& remedy) {
+    const auto elapsed = std::chrono::steady_clock::now() - began_;
+    if (elapsed >= wait_)
+      throw unanswered{status + "; " + remedy};
+    progress_.show(status + " (" + std::to_string(elapsed / std::chrono::seconds{1}) + " s)");
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+  }
+
+private:
+  std::chrono::milliseconds wait_;
+  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  progress_line progress_;
+};
+
+/// Returns the shard that best explains why the keyspace is not finished, or null.
+const shard_info* slowest_shard(const keyspace_info& keyspace) {
+  auto found = std::ranges::find(keyspace.shards, false, &shard_info::available);
+  if (found == keyspace.shards.end())
+    found = std::ranges::find_if(keyspace.shards, [](const shard_info& s) { return !s.why.empty(); });
+  return found == keyspace.shards.end() ? nullptr : &*found;
+}
+
+std::string keyspace_progress(const keyspace_info& keyspace) {
+  const auto* shard = slowest_shard(keyspace);
+  return "the keyspace " + keyspace.name +
+         (keyspace.dropping ? " is being dropped" : " is not stable: " + keyspace.state()) +
+         (shard == nullptr ? "" : "; " + shard->description());
+}
+
+/// Returns the response to GET `path` once all shards are stable and available.
+reply wait_until_stable(const invocation& args, endpoints& cluster, const std::string& path) {
+  for (keyspace_poll poll{args};;) {
+    auto response = ask(cluster, {"GET", path});
+    const auto keyspace = parse_keyspace(parse_object(response.body));
+    if (keyspace.state() == "stable")
+      return response;
+    poll.pause(keyspace_progress(keyspace), "repeat the command to wait for it");
+  }
+}
+
+table keyspace_rows(const std::vector<keyspace_info>& keyspaces) {
+  table rows{{"KEYSPACE", "SHARDS", "REPLICAS", "MACHINE", "PROTOCOL", "STATE"}};
+  for (const auto& one : keyspaces)
+    rows.push_back({one.name, std::to_string(one.shards.size()), std::to_string(one.replicas), one.machine,
+                    one.protocol, one.state()});
+  return rows;
+}
+
+int run_keyspace_create(const invocation& args) {
+  auto settings = json::object();
+  for (const std::string field : {"shards", "replicas"})
+    if (args.has("--" + field))
+      settings[field] = args.number("--" + field);
+  for (const std::string field : {"machine", "protocol"})
+    if (args.has("--" + field))
+      settings[field] = args.utf8("--" + field);
+  const auto path = keyspace_path(args.text("name"));
+  auto cluster = args.settings().cluster();
+  auto response = ask(cluster, resumable_change(args, {"PUT", path, settings.dump()}));
+  if (args.has("--wait"))
+    response = wait_until_stable(args, cluster, path);
+  else if (response.status != 200)
+    response = ask(cluster, {"GET", path});
+  print_listing(args.as_json(), response.body, keyspace_rows({parse_keyspace(parse_object(response.body))}));
+  return done;
+}
+
+int run_keyspace_list(const invocation& args) {
+  const auto response = args.send({"GET", "/keyspaces"});
+  print_listing(args.as_json(), response.body, keyspace_rows(parse_keyspaces(parse_object(response.body))));
+  return done;
+}
+
+int run_keyspace_show(const invocation& args) {
+  if (args.has("--key") && args.text("--key").empty())
+    throw std::invalid_argument{"the key must not be empty"};
+  const auto path = keyspace_path(args.text("name"));
+  auto cluster = args.settings().cluster();
+  auto response = args.has("--wait") ? wait_until_stable(args, cluster, path) : reply{};
+  if (!args.has("--wait") || args.has("--key"))
+    response = ask(cluster, {"GET", path + parameters({{"key", args.text("--key")}})});
+  const auto keyspace = parse_keyspace(parse_object(response.body));
+  if (on_terminal() && !args.as_json() && !args.has("--key"))
+    print(escaped(keyspace.name + " (" + keyspace.machine + ", " + keyspace.protocol +
+                  "): " + keyspace.summary()) +
+          "\n\n");
+  table rows{{"SHARD", "STATE", "MEMBERS", "TARGET", "DETAIL"}};
+  for (const auto& shard : keyspace.shards)
+    rows.push_back({std::to_string(shard.shard), shard.state(), comma_separated(shard.members),
+                    shard.is_moving() ? comma_separated(shard.target) : "-",
+                    shard.why.empty() ? "-" : shard.why});
+  print_listing(args.as_json(), response.body, rows);
+  return done;
+}
+
+/// Returns the keyspace, or nothing if it does not exist.
+std::optional<keyspace_info> find_keyspace(endpoints& cluster, const std::string& path) {
+  const auto response = cluster.ask({"GET", path});
+  if (error_code_of(response) == "no_such_keyspace")
+    return std::nullopt;
+  if (response.status != 200)
+    throw refused{response};
+  return parse_keyspace(parse_object(response.body));
+}
+
+/// Returns whether the keyspace is gone already.
+bool begin_drop(const invocation& args, endpoints& cluster, const std::string& path) {
+  try {
+    const request drop{"DELETE", path + (args.has("--force") ? "?force=true" : "")};
+    return ask(cluster, resumable_change(args, drop)).status == 200;
+  } catch (const unanswered&) {
+    // A repeated request gets 404 if the first one has succeeded.
+    if (const auto probe = cluster.ask({"GET", path}); error_code_of(probe) != "no_such_keyspace")
+      throw;
+    return true;
+  }
+}
+
+/// Polls instead of repeating the request, which could drop a new keyspace of the same name.
+void wait_for_drop(const invocation& args, endpoints& cluster, const std::string& path) {
+  for (keyspace_poll poll{args};;) {
+    std::optional<keyspace_info> keyspace;
+    try {
+      keyspace = find_keyspace(cluster, path);
+    } catch (const std::runtime_error& e) {
+      throw unanswered{"the drop was accepted, but its result is unknown: " + std::string{e.what()}};
+    }
+    if (!keyspace || !keyspace->dropping)
+      return;
+    poll.pause(keyspace_progress(*keyspace),
+               "repeat the command to wait for it, or add --force if a shard has lost its majority for good");
+  }
+}
+
+int run_keyspace_drop(const invocation& args) {
+  const auto path = keyspace_path(args.text("name"));
+  auto cluster = args.settings().cluster();
+  if (!begin_drop(args, cluster, path))
+    wait_for_drop(args, cluster, path);
+  print_listing(args.as_json(), R"({"status":"success"})", {{"DROPPED"}, {args.text("name")}});
+  return done;
+}
+
+}  // namespace
+
+void add_keyspace_commands(command& root) {
+  const auto name = text_value("name", "Name of the keyspace").required();
+  const auto wait = [](std::string_view help) {
+    return duration_value("--wait", help).between(0, 31'536'000'000);
+  };
+  const auto until_stable =
+      wait("Wait this long until all shards are stable and available; then exit with 4");
+
+  auto& keyspace = root.add("keyspace", "Manage keyspaces, which spread their shards over the nodes",
+                            "quorate keyspace list");
+  keyspace.add(
+      "create", "Create a keyspace, or change the replicas or the protocol of an existing one",
+      "quorate keyspace create users --shards=12 --replicas=3",
+      {name,
+       number_value("--shards", "Number of shards, which cannot change later (default: 12)")
+           .between(1, 1'024),
+       number_value("--replicas", "Number of nodes that hold each shard (default: 3)").between(1, 9),
+       text_value("--machine", "State machine (default: key_value)").suggest("key_value append_log services"),
+       text_value("--protocol", "Consensus protocol (default: the cluster's)").suggest("mencius paxos raft"),
+       until_stable},
+      run_keyspace_create);
+  keyspace.add("list", "List the keyspaces", "quorate keyspace list", {}, run_keyspace_list);
+  keyspace.add("show", "Show the nodes of each shard, and what its move waits for",
+               "quorate keyspace show users --key='{alice}/cart'",
+               {name, text_value("--key", "Show only the shard of this key"), until_stable},
+               run_keyspace_show);
+  keyspace.add("drop", "Delete a keyspace and all its data", "quorate keyspace drop users",
+               {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),
+                flag("--force", "Do not wait for the shards to end, for example if one has no majority")},
+               run_keyspace_drop);
+}
+
+}  // namespace quorate::cli

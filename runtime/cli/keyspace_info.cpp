@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/keyspace_info.hpp"
+
+#include "actors/wording.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <map>
+
+namespace quorate::cli {
+
+namespace {
+
+std::vector<std::string> node_names_in(const nlohmann::json& shard, const std::string& field) {
+  std::vector<std::string> names;
+  for (const auto& name : list_of(shard, field))
+    names.push_back(name.get<std::string>());
+  return names;
+}
+
+}  // namespace
+
+bool shard_info::is_moving() const {
+  return !std::ranges::is_permutation(members, target);
+}
+
+std::string shard_info::state() const {
+  if (!available)
+    return "unavailable";
+  if (is_moving())
+    return "moving";
+  return why.empty() ? "stable" : "pending";
+}
+
+std::string shard_info::description() const {
+  return "shard " + std::to_string(shard) + " (" + comma_separated(members) +
+         (is_moving() ? " -> " + comma_separated(target) : "") + "): " + (why.empty() ? state() : why);
+}
+
+std::string keyspace_info::state() const {
+  if (dropping)
+    return "dropping";
+  std::map<std::string, std::size_t> counts;
+  for (const auto& one : shards)
+    ++counts[one.state()];
+  counts.erase("stable");
+  if (counts.empty())
+    return stable ? "stable" : "pending";
+  std::vector<std::string> parts;
+  parts.reserve(counts.size());
+  for (const auto& [word, count] : counts)
+    parts.push_back(std::to_string(count) + " " + word);
+  return listed(parts);
+}
+
+std::string keyspace_info::summary() const {
+  // Ordering by length first puts n2 before n10.
+  std::map<std::pair<std::size_t, std::string>, std::size_t> by_node;
+  for (const auto& one : shards)
+    for (const auto& node : one.members)
+      ++by_node[{node.size(), node}];
+  std::vector<std::string> parts;
+  parts.reserve(by_node.size());
+  for (const auto& [node, count] : by_node)
+    parts.push_back(node.second + " " + std::to_string(count));
+  return count_text(shards.size(), "shard") + ", " + count_text(replicas, "replica") + " each, " + state() +
+         "; replicas by node: " + listed(parts);
+}
+
+std::string keyspace_path(const std::string& name) {
+  // An unset shell variable must not select other data.
+  if (name.empty())
+    throw std::invalid_argument{"the keyspace must not be empty"};
+  return "/keyspaces/" + percent_encoded(name);
+}
+
+keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
+  keyspace_info out{.name = text_of(keyspace, "name"),
+                    .machine = text_of(keyspace, "machine"),
+                    .protocol = text_of(keyspace, "protocol"),
+                    .replicas = keyspace.at("replicas").get<std::uint32_t>(),
+                    .stable = keyspace.value("stable", false),
+                    .dropping = keyspace.value("dropping", false),
+                    .shards = {}};
+  for (const auto& shard : list_of(keyspace, "shards"))
+    out.shards.push_back({.shard = shard.at("shard").get<std::uint32_t>(),
+                          .members = node_names_in(shard, "members"),
+                          .target = node_names_in(shard, "target"),
+                          .why = text_of(shard, "why"),
+                          .available = shard.value("available", true)});
+  return out;
+}
+
+std::vector<keyspace_info> parse_keyspaces(const nlohmann::json& listing) {
+  std::vector<keyspace_info> all;
+  for (const auto& keyspace : list_of(listing, "keyspaces"))
+    all.push_back(parse_keyspace(keyspace));
+  return all;
+}
+
+nlohmann::json local_keyspaces(endpoints& node) {
+  const auto response =
+      node.ask({"GET", "/keyspaces?consistency=local", {}, {}, false, repetition::no_retry});
+  return response.status == 200 ? parse_object(response.body) : nlohmann::json::object();
+}
+
+std::string drain_progress(const std::vector<keyspace_info>& keyspaces, const std::string& node) {
+  std::size_t left = 0;
+  std::string example;
+  for (const auto& keyspace : keyspaces)
+    for (const auto& shard : keyspace.shards) {
+      if (std::ranges::find(shard.members, node) == shard.members.end())
+        continue;
+      ++left;
+      // A shard without a majority holds up the removal for longest.
+      if (example.empty() || !shard.available)
+        example = keyspace.name + " " + shard.description();
+    }
+  return left == 0 ? "" : count_text(left, "replica") + " left on " + node + "; " + example;
+}
+
+std::string comma_separated(const std::vector<std::string>& names) {
+  std::string text;
+  for (const auto& name : names)
+    text.append(text.empty() ? "" : ",").append(name);
+  return text.empty() ? "-" : text;
+}
+
+std::string count_text(std::size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The placement of keyspaces as a node reports it, and its description in words.
+#pragma once
+
+#include "runtime/cli/asking.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace quorate::cli {
+
+struct shard_info {
+  std::uint32_t shard = 0;
+  std::vector<std::string> members;
+  std::vector<std::string> target;
+  std::string why;  ///< what the shard waits for; empty if nothing
+  bool available = true;
+
+  /// Whether a replica is being added or removed.
+  [[nodiscard]] bool is_moving() const;
+  /// "stable", "moving", "pending" (any other unfinished change) or "unavailable".
+  [[nodiscard]] std::string state() const;
+  /// "shard 3 (n1,n2 -> n1,n4): copying to n4".
+  [[nodiscard]] std::string description() const;
+};
+
+struct keyspace_info {
+  std::string name;
+  std::string machine;
+  std::string protocol;
+  std::uint32_t replicas = 0;
+  bool stable = false;
+  bool dropping = false;
+  std::vector<shard_info> shards;
+
+  /// "stable", "dropping", or counts such as "2 moving, 1 unavailable".
+  [[nodiscard]] std::string state() const;
+  /// "12 shards, 3 replicas each, stable; replicas by node: n1 12, n2 12, n3 12".
+  [[nodiscard]] std::string summary() const;
+};
+
+/// Returns "/keyspaces/NAME". Throws std::invalid_argument if the name is empty.
+[[nodiscard]] std::string keyspace_path(const std::string& name);
+
+/// Reads the response to GET /keyspaces/NAME.
+[[nodiscard]] keyspace_info parse_keyspace(const nlohmann::json& keyspace);
+/// Reads the response to GET /keyspaces.
+[[nodiscard]] std::vector<keyspace_info> parse_keyspaces(const nlohmann::json& listing);
+
+/// Returns GET /keyspaces as the current endpoint sees it, without needing a majority. The object is empty if
+/// that node cannot tell, as those of older releases. Throws `unreachable`.
+[[nodiscard]] nlohmann::json local_keyspaces(endpoints& node);
+
+/// Describes what keeps replicas on `node`, or returns an empty string if it has none.
+[[nodiscard]] std::string drain_progress(const std::vector<keyspace_info>& keyspaces,
+                                         const std::string& node);
+
+/// "a,b,c", or "-".
+[[nodiscard]] std::string comma_separated(const std::vector<std::string>& names);
+/// "1 shard", "2 shards".
+[[nodiscard]] std::string count_text(std::size_t count, const std::string& noun);
+
+}  // namespace quorate::cli

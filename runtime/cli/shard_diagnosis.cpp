@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/shard_diagnosis.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/cli/keyspace_info.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace quorate::cli {
+
+namespace {
+
+using shard_numbers = std::vector<std::uint32_t>;
+
+/// "shard 4 of users", or "9 shards of users (0, 1, 2, 3, 5, 8, ...)".
+std::string shards_text(const shard_numbers& shards, const std::string& keyspace) {
+  constexpr std::size_t named_max = 6;
+  if (shards.size() == 1)
+    return "shard " + std::to_string(shards.front()) + " of " + keyspace;
+  std::vector<std::string> numbers;
+  for (std::size_t i = 0; i < std::min(shards.size(), named_max + 1); ++i)
+    numbers.push_back(i < named_max ? std::to_string(shards[i]) : "...");
+  return count_text(shards.size(), "shard") + " of " + keyspace + " (" + listed(numbers) + ")";
+}
+
+class shard_examination {
+public:
+  shard_examination(const node_report& reference, const std::vector<const node_report*>& nodes,
+                    const std::vector<node_report>& all) {
+    for (const auto* list : {"members", "observers"})
+      for (const auto& node : list_of(reference.view, list)) {
+        const auto name = text_of(node, "name");
+        const auto is_named = [&](const node_report& r) { return r.name() == name && !r.rejected; };
+        // Without the cluster's verdict, a node counts as up unless this client has failed to find it.
+        const auto found = std::ranges::any_of(nodes, [&](const node_report* r) { return is_named(*r); });
+        if (node.value("reachable", found || std::ranges::none_of(all, is_named)))
+          up_.insert(name);
+        zones_[name] = text_of(node, "zone");
+      }
+  }
+
+  void check(const keyspace_info& keyspace) {
+    keyspace_ = keyspace.name;
+    check_majorities(keyspace);
+    if (keyspace.dropping)
+      return warn("shard_move", "", "the keyspace " + keyspace_ + " is being dropped",
+                  "Wait for it. If a shard has no majority, run quorate keyspace drop " + keyspace_ +
+                      " --force.");
+    check_tolerance(keyspace);
+    check_moves(keyspace);
+    check_zones(keyspace);
+  }
+
+  void check_replicas(const node_report& node, bool is_in_cluster) {
+    const auto name = node.name();
+    const auto& replicas = list_of(node.view, "shards");
+    std::map<std::string, shard_numbers> quarantined;
+    for (const auto& replica : replicas)
+      if (replica.value("quarantined", false))
+        quarantined[text_of(replica, "keyspace")].push_back(replica.at("shard").get<std::uint32_t>());
+    for (const auto& [keyspace, shards] : quarantined) {
+      keyspace_ = keyspace;
+      fail("diverged", name, name + " has a quarantined replica of " + shards_text(shards, keyspace),
+           "It repairs itself from another replica. Look for a nondeterministic state machine, a different "
+           "build or a faulty disk.");
+    }
+    keyspace_.clear();
+    if (!is_in_cluster && !replicas.empty())
+      warn("safe_to_stop", name,
+           name + " is not safe to stop: it is outside the cluster, but still holds " +
+               count_text(replicas.size(), "shard replica"),
+           "Keep its data directory until quorate keyspace list shows no unavailable shard.");
+  }
+
+  [[nodiscard]] std::vector<finding> take() { return std::move(findings_); }
+
+private:
+  void fail(const char* check, const std::string& node, std::string message, std::string remedy) {
+    findings_.push_back({check, node, std::move(message), std::move(remedy), false, keyspace_});
+  }
+
+  void warn(const char* check, const std::string& node, std::string message, std::string remedy) {
+    findings_.push_back({check, node, std::move(message), std::move(remedy), true, keyspace_});
+  }
+
+  /// Whether a majority of the shard's members is left after so many more failures.
+  [[nodiscard]] bool survives(const shard_info& shard, std::ptrdiff_t failures) const {
+    const auto up =
+        std::ranges::count_if(shard.members, [&](const std::string& n) { return up_.contains(n); });
+    return shard.available && 2 * (up - failures) > std::ssize(shard.members);
+  }
+
+  void check_majorities(const keyspace_info& keyspace) {
+    shard_numbers stopped;
+    std::set<std::string> missing;
+    std::string why;
+    for (const auto& shard : keyspace.shards) {
+      if (survives(shard, 0))
+        continue;
+      stopped.push_back(shard.shard);
+      why = shard.why;
+      for (const auto& node : shard.members)
+        if (!up_.contains(node))
+          missing.insert(node);
+    }
+    if (stopped.empty())
+      return;
+    fail("shard_majority", "",
+         "there is no majority in " + shards_text(stopped, keyspace_) +
+             ", so requests for those keys fail: " +
+             (missing.empty() ? why
+                              : listed(std::vector<std::string>(missing.begin(), missing.end())) +
+                                    (missing.size() == 1 ? " is" : " are") + " unreachable"),
+         "Start the missing nodes. If their disks are lost for good, run quorate keyspace backup " +
+             keyspace_ + " DIR --local, then quorate keyspace restore " + keyspace_ + " DIR.");
+  }
+
+  void check_tolerance(const keyspace_info& keyspace) {
+    std::map<std::string, shard_numbers> with_dead_member;
+    std::map<std::string, shard_numbers> dependent;
+    for (const auto& shard : keyspace.shards)
+      for (const auto& node : shard.members) {
+        if (!survives(shard, 0))
+          break;
+        if (!up_.contains(node))
+          with_dead_member[node].push_back(shard.shard);
+        else if (!survives(shard, 1))
+          dependent[node].push_back(shard.shard);
+      }
+    for (const auto& [node, shards] : with_dead_member)
+      fail("shard_replica", node,
+           node + " is unreachable, with a replica of " + shards_text(shards, keyspace_),
+           "Start it, or run quorate member remove " + node + " to rebuild its replicas on other nodes.");
+    const auto remedy =
+        keyspace.replicas < 3
+            ? "To tolerate a failure, run quorate keyspace create " + keyspace_ + " --replicas=3."
+            : std::string{"Bring back or remove the unreachable nodes before any restart or upgrade."};
+    for (const auto& [node, shards] : dependent)
+      warn("safe_to_stop", node,
+           node + " is not safe to stop: " + shards_text(shards, keyspace_) + " would have no majority",
+           remedy);
+  }
+
+  void check_moves(const keyspace_info& keyspace) {
+    std::map<std::string, shard_numbers> by_cause;
+    for (const auto& shard : keyspace.shards)
+      if (survives(shard, 0) && shard.state() != "stable")
+        by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
+    for (const auto& [why, shards] : by_cause)
+      // Only these causes need an operator: they name a node or disk space that is missing.
+      if (why.find("waiting for") != std::string::npos && !why.ends_with("a plan"))
+        fail("shard_move", "", "a move is blocked in " + shards_text(shards, keyspace_) + ": " + why,
+             "Start the node that it waits for or free its disk, or add a node with votes = false and "
+             "--join.");
+      else
+        warn("shard_move", "", "a move is in progress in " + shards_text(shards, keyspace_) + ": " + why,
+             "Wait for it with quorate keyspace show " + keyspace_ + " --wait=10m.");
+  }
+
+  /// Looks at the targets, since a move may already be correcting the members.
+  void check_zones(const keyspace_info& keyspace) {
+    std::map<std::string, shard_numbers> crowded;
+    std::map<std::string, std::size_t> majorities;
+    for (const auto& shard : keyspace.shards) {
+      std::map<std::string, std::size_t> replicas;
+      for (const auto& node : shard.target)
+        if (const auto& zone = zones_[node]; !zone.empty())
+          ++replicas[zone];
+      for (const auto& [zone, count] : replicas)
+        if (count > 1) {
+          crowded[zone].push_back(shard.shard);
+          majorities[zone] += 2 * count >= shard.target.size() ? 1U : 0U;
+        }
+    }
+    for (const auto& [zone, shards] : crowded)
+      warn("shard_zone", "",
+           "the zone " + zone + " has several replicas of " + shards_text(shards, keyspace_) +
+               (majorities[zone] == 0 ? ""
+                                      : "; its failure would stop " + count_text(majorities[zone], "shard")),
+           "Run nodes in at least " + std::to_string(keyspace.replicas) +
+               " zones; the replicas then spread by themselves.");
+  }
+
+  std::set<std::string> up_;
+  std::map<std::string, std::string> zones_;  ///< by node
+  std::string keyspace_;                      ///< that the next finding is about
+  std::vector<finding> findings_;
+};
+
+}  // namespace
+
+std::vector<finding> diagnose_shards(const node_report& reference,
+                                     const std::vector<const node_report*>& nodes,
+                                     const std::vector<node_report>& all) {
+  shard_examination examined{reference, nodes, all};
+  for (const auto& keyspace : reference.keyspaces)
+    examined.check(keyspace);
+  for (const auto& report : all)
+    examined.check_replicas(report, std::ranges::find(nodes, &report) != nodes.end());
+  return examined.take();
+}
+
+}  // namespace quorate::cli
