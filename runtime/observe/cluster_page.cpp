@@ -72,6 +72,22 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
   return entry;
 }
 
+nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page_facts& facts) {
+  const auto& node = observer.node();
+  nlohmann::ordered_json entry{
+      {"name", node.name()},
+      {"disk", hexadecimal(node.disk())},
+      {"http", node.http()},
+      {"zone", node.zone()},
+      {"holds_shards", node.holds_shards()},
+      {"purpose",
+       std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(observer.purpose()) % 3]}};
+  if (const auto& view = facts.shards.view)
+    if (const auto known = view->health.find(node_id{node.id()}); known != view->health.end())
+      entry["reachable"] = known->second.reachable;
+  return entry;
+}
+
 std::string members_in(const wire::Epoch& record) {
   std::vector<std::string> names;
   for (const auto& m : record.members())
@@ -126,14 +142,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     page["level"] = record->level();
     page["observers"] = nlohmann::ordered_json::array();
     for (const auto& o : record->observers())
-      page["observers"].push_back(
-          {{"name", o.node().name()},
-           {"disk", hexadecimal(o.node().disk())},
-           {"http", o.node().http()},
-           {"zone", o.node().zone()},
-           {"holds_shards", o.node().holds_shards()},
-           {"purpose",
-            std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(o.purpose()) % 3]}});
+      page["observers"].push_back(observer_entry(o, facts));
     page["changes"] = board.replica.changes;
     page["member"] = board.replica.member;
     if (!board.replica.member)

@@ -48,8 +48,11 @@ void show_audit_entry(console_board& console, const audit_entry& entry) {
   constexpr std::string_view shown[] = {"/access/", "/cluster/", "/balancer", "/log_level"};
   const auto path =
       std::string_view{entry.action}.substr(std::min(entry.action.find(' ') + 1, entry.action.size()));
+  // A longer path is for the keyspace's data.
+  const auto is_keyspace = path.starts_with("/keyspaces/") && std::ranges::count(path, '/') == 2;
   if (entry.outcome == "ok" && !entry.action.starts_with("GET") && !path.starts_with("/access/login") &&
-      std::ranges::any_of(shown, [&](std::string_view begin) { return path.starts_with(begin); }))
+      (is_keyspace ||
+       std::ranges::any_of(shown, [&](std::string_view begin) { return path.starts_with(begin); })))
     console.happened(console_time(), "admin", {},
                      (entry.principal.empty() ? "somebody" : entry.principal) + ": " + entry.action);
 }

@@ -164,10 +164,21 @@ void put_log_and_disk(page_writer& out, const metric_facts& f) {
   out.put("disk_reserve_bytes", static_cast<double>(f.page.room.reserve));
 }
 
+/// The members and observers. While a member is being replaced, only the first node of its name is listed.
+std::vector<member> named_nodes(const status_board::contents& board) {
+  auto nodes = board.members;
+  if (const auto* record = board.replica.epoch.get())
+    for (const auto& observer : record->observers())
+      if (const auto& node = observer.node(); std::ranges::count(nodes, node.name(), &member::name) == 0)
+        nodes.push_back({node_id{node.id()}, node.name(), disk_id{node.disk()}});
+  return nodes;
+}
+
 void put_peers(page_writer& out, const metric_facts& f) {
+  const auto nodes = named_nodes(f.board);
   std::vector<std::pair<node_id, std::string>> others;
   for (const auto& [node, peer] : f.board.peers.peers)
-    others.emplace_back(node, name_of(node, f.board.members));
+    others.emplace_back(node, name_of(node, nodes));
   const auto each = [&](std::string_view name, auto value) {
     for (const auto& [node, called] : others)
       out.put(name, static_cast<double>(value(node)), {called});
@@ -184,15 +195,16 @@ void put_peers(page_writer& out, const metric_facts& f) {
   };
   each("peer_in_flight_bytes", of_link(&page_facts::link_stats::in_flight));
   each("peer_dropped_messages_total", of_link(&page_facts::link_stats::dropped));
-  const auto bytes = [&](auto member) {
-    return [&, member](node_id n) {
-      const auto found = f.peer_bytes.find(n);
-      return found == f.peer_bytes.end() ? 0 : found->second.*member;
-    };
+  // Of all nodes, because a router also sends to those whose heartbeats this node does not get.
+  const auto put_bytes = [&](std::string_view name, auto direction) {
+    for (const auto& node : nodes)
+      if (const auto found = f.peer_bytes.find(node.id); node.id != f.page.self)
+        out.put(name, found == f.peer_bytes.end() ? 0 : static_cast<double>(found->second.*direction),
+                {node.name});
   };
   using both = std::pair<std::uint64_t, std::uint64_t>;
-  each("peer_sent_bytes_total", bytes(&both::first));
-  each("peer_received_bytes_total", bytes(&both::second));
+  put_bytes("peer_sent_bytes_total", &both::first);
+  put_bytes("peer_received_bytes_total", &both::second);
   out.put("sync_received_bytes_total", static_cast<double>(f.board.sync.received_bytes));
   out.put("sync_sent_bytes_total", static_cast<double>(f.board.sync.sent_bytes));
   out.put("sync_wrong_parts_total", static_cast<double>(f.board.sync.wrong_parts));

@@ -66,7 +66,7 @@ std::function<bool(std::string&)> begin_backup(const node_storage& storage, std:
 
 status restore_backup(const node_storage& storage, const std::string& cluster_name, const std::string& file,
                       const known_names& known, node_logger& log) {
-  const auto& [disk, journal, state] = storage;
+  const auto& [disk, journal, state, shards] = storage;
   const auto place = lasting_role(founding::kind);
   const auto saved = storage.bootstrap();
   if (!saved || saved->phase() != wire::Hello::BLANK)
