@@ -4,10 +4,13 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
+#include "runtime/access/rules.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 
 namespace quorate {
@@ -25,6 +28,12 @@ void check_cluster(const cluster_options& options, const std::vector<replicated_
     throw std::invalid_argument{"cluster_options::protocol is " + quorate::quoted(options.protocol) +
                                 "; it must be one of " + known};
   }
+  if (options.shards < 1 || options.shards > limits::replicas_of_node_max)
+    throw std::invalid_argument{"cluster_options::shards is " + std::to_string(options.shards) +
+                                "; it must be from 1 to " + std::to_string(limits::replicas_of_node_max)};
+  if (const auto& keyspace = options.handles.keyspace; !keyspace.empty() && !is_access_name(keyspace))
+    throw std::invalid_argument{"handle_options::keyspace is " + quorate::quoted(keyspace) +
+                                "; use 1 to 32 characters from a-z, 0-9, - and _"};
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
 }
@@ -41,13 +50,18 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
   spec.protocol = options.protocol;
+  if (!options.handles.keyspace.empty())
+    spec.keyspaces.push_back({options.handles.keyspace, options.shards,
+                              std::min(keyspace_defaults::replicas, static_cast<std::uint32_t>(size_)),
+                              spec.machine});
   // Never 0, which would ask for a random seed.
   const auto seed = prng{internals.seed}.next() | 1U;
   backend_ = std::make_shared<in_process_backend>(
       system, in_process_backend::options{.cluster = spec.name,
                                           .nodes = spec.nodes.size(),
                                           .limits = {.deadline = options.handles.timeout},
-                                          .seed = seed});
+                                          .seed = seed,
+                                          .awaited_keyspace = options.handles.keyspace});
   connect(backend_, options.handles, seed);
   auto with_actors = internals;
   with_actors.make_machine = actor_machine(std::move(actors));

@@ -25,6 +25,7 @@ struct cluster_options {
   int nodes = 3;                     ///< 1 to 9; they are numbered from 1
   std::string protocol = "mencius";  ///< or "paxos" or "raft"
   handle_options handles = {};
+  std::uint32_t shards = 4;  ///< of `handles.keyspace`, which the cluster creates if it is named
 };
 
 /// The functions that inject faults throw std::out_of_range for an unknown node. Call them, and the destructor,

@@ -16,7 +16,8 @@ struct cluster_access::registry {
 
   std::mutex mutex;  ///< guards the fields below
   prng seeds{1};
-  std::map<std::pair<std::string, std::set<std::string>>, caf::actor> handles;  ///< by name and signatures
+  /// By keyspace, name and signatures.
+  std::map<std::tuple<std::string, std::string, std::set<std::string>>, caf::actor> handles;
 };
 
 cluster_access::cluster_access(caf::actor_system& system)
@@ -42,6 +43,10 @@ void cluster_access::disconnect() {
   registry_->handles.clear();
 }
 
+const std::string& cluster_access::default_keyspace() const {
+  return registry_->options.keyspace;
+}
+
 kv_actor cluster_access::kv() {
   return typed<kv_actor>({}, detail::kv_operations());
 }
@@ -51,9 +56,10 @@ log_actor cluster_access::log() {
 }
 
 caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::string> signatures,
-                                         std::vector<handle_operation> operations) {
+                                         std::vector<handle_operation> operations,
+                                         const std::string& keyspace) {
   const std::lock_guard lock{registry_->mutex};
-  auto& handle = registry_->handles[{name, signatures}];
+  auto& handle = registry_->handles[{keyspace, name, signatures}];
   if (!handle)
     handle = spawn_handle(system_, {.connection = registry_->connection,
                                     .operations = std::move(operations),
@@ -62,7 +68,8 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
                                     .requests_max = registry_->options.requests_max,
                                     .bytes_max = registry_->options.bytes_max,
                                     .seed = registry_->seeds.next(),
-                                    .make_error = &detail::to_error});
+                                    .make_error = &detail::to_error,
+                                    .keyspace = keyspace});
   return handle;
 }
 

@@ -10,6 +10,8 @@
 // - The messages of one sender to one handle take effect in the order in which they were sent, also across
 //   retries, and the sender need not wait in between. A failed request does not stop later ones. Consecutive
 //   commands share batches, as do consecutive queries; switching between the two kinds costs a round trip.
+//   In a keyspace, this order holds among the messages with the same key or tag; the others proceed
+//   independently.
 // - Every request gets one response, or an error of quorate/errors.hpp. After a plain `send`, CAF delivers either
 //   as an ordinary message, and by default an error terminates the sender.
 #pragma once
@@ -32,13 +34,17 @@
 
 namespace quorate {
 
-/// The limits of each handle. All must be positive.
+/// The settings of each handle. The limits must be positive.
 struct handle_options {
   /// How long a request is retried. It may wait as long again behind earlier requests of its sender.
   std::chrono::milliseconds timeout = std::chrono::seconds{5};
   /// Open requests, and their encoded size. Beyond either, a request fails at once with not_executed.
   std::size_t requests_max = 4'096;
   std::size_t bytes_max = std::size_t{64} << 20;
+  /// Runs the replicated actors in this keyspace, whose machine must be "services", instead of in group 0.
+  /// Each message goes to the shard of its key; one without a key is rejected. The key-value store and the
+  /// log stay in group 0.
+  std::string keyspace = {};
 };
 
 namespace detail {
@@ -125,8 +131,13 @@ public:
   /// the cluster: if there is no such actor, requests are rejected.
   template <class Class, class... Messages>
   [[nodiscard]] actor_handle<Class, Messages...> actor(const std::string& name) {
-    return typed<actor_handle<Class, Messages...>>(name,
-                                                   detail::handle_of<Class, Messages...>::operations(name));
+    return actor<Class, Messages...>(name, default_keyspace());
+  }
+  /// The same in this keyspace, or in group 0 if it is empty, whatever handle_options::keyspace says.
+  template <class Class, class... Messages>
+  [[nodiscard]] actor_handle<Class, Messages...> actor(const std::string& name, const std::string& keyspace) {
+    return typed<actor_handle<Class, Messages...>>(
+        name, detail::handle_of<Class, Messages...>::operations(name), keyspace);
   }
 
   /// The handles of the key-value store and the log. See quorate/builtin.hpp.
@@ -163,12 +174,14 @@ private:
   struct registry;
 
   template <class Handle>
-  Handle typed(const std::string& name, std::vector<handle_operation> operations) {
+  Handle typed(const std::string& name, std::vector<handle_operation> operations,
+               const std::string& keyspace = {}) {
     return caf::actor_cast<Handle>(
-        find_or_spawn(name, system_.message_types<Handle>(), std::move(operations)));
+        find_or_spawn(name, system_.message_types<Handle>(), std::move(operations), keyspace));
   }
   caf::actor find_or_spawn(const std::string& name, std::set<std::string> signatures,
-                           std::vector<handle_operation> operations);
+                           std::vector<handle_operation> operations, const std::string& keyspace);
+  [[nodiscard]] const std::string& default_keyspace() const;
 
   caf::actor_system& system_;
   std::unique_ptr<registry> registry_;

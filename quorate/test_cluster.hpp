@@ -28,6 +28,7 @@ struct test_options {
   std::string protocol = "mencius";
   handle_options handles = {};
   std::uint64_t seed = 1;
+  std::uint32_t shards = 4;  ///< see cluster_options
 };
 
 /// Faults of the messages between nodes.

@@ -28,6 +28,7 @@ public:
     std::function<void(const response&)> done;
     std::string idempotency = {};  ///< of a command; see client::submit
     bool linearizable = true;      ///< of a query
+    shard_selector shards = {};    ///< by default group 0
   };
   /// Receives rows in order, each once, or finally a part whose code is not ok.
   using follower = std::function<void(const feed_part&)>;

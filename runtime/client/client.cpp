@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client.hpp"
 
+#include "runtime/client/keyspace_client.hpp"
 #include "runtime/client/network_session.hpp"
 
 #include <future>
@@ -35,27 +36,39 @@ void client::warn(const std::string& message) const {
 }
 
 void client::submit(std::string key, payload body, std::string idempotency, callback done) {
+  submit_to({}, std::move(key), std::move(body), std::move(idempotency), std::move(done));
+}
+
+void client::submit_to(shard_selector part, std::string key, payload body, std::string idempotency,
+                       callback done) {
   if (!idempotency.empty())
     idempotency.insert(0, nobody_known);
-  shared_->submit(
-      backend::request{false, std::move(key), std::move(body), std::move(done), std::move(idempotency)});
+  shared_->submit(backend::request{false, std::move(key), std::move(body), std::move(done),
+                                   std::move(idempotency), true, std::move(part)});
 }
 
 client::answer client::settle(const std::string& key, const payload& body, std::string idempotency) {
+  return settle_in({}, key, body, std::move(idempotency));
+}
+
+client::answer client::settle_in(const shard_selector& part, const std::string& key, const payload& body,
+                                 std::string idempotency) {
   if (idempotency.empty())
     idempotency = "settle-" + std::to_string(random_seed()) + "-" + std::to_string(random_seed());
   auto in_doubt = false;  // whether an earlier attempt may have been executed
   for (const auto until = std::chrono::steady_clock::now() + settled_within;;) {
     std::promise<answer> told;
-    submit(key, body, idempotency, [&told](const answer& a) { told.set_value(a); });
+    submit_to(part, key, body, idempotency, [&told](const answer& a) { told.set_value(a); });
     auto a = told.get_future().get();
     const auto open =
         a.code == errc::unknown_outcome || a.code == errc::session_expired || never_ordered(a.code);
     // No node has ever been reached, and each has said why: that is no outage.
     if (shared_->never_reached())
       return a;
-    // These two are decided before the idempotency key is looked up, so they say nothing about earlier attempts.
-    const auto rejected = a.code == errc::shutting_down || a.code == errc::forbidden;
+    // These are decided before the idempotency key is looked up, so they say nothing about earlier attempts.
+    const auto rejected = a.code == errc::shutting_down || a.code == errc::forbidden ||
+                          a.code == errc::no_such_keyspace ||
+                          (a.code == errc::moved && !part.machine.empty());
     if (rejected ? in_doubt : open && std::chrono::steady_clock::now() > until)
       return {errc::unknown_outcome,
               payload{"the command may or may not have been executed; the last attempt failed: " +
@@ -102,6 +115,69 @@ void client::unfollow(std::uint64_t stream) {
 
 void client::close() {
   shared_->close();
+}
+
+keyspace_client client::keyspace(std::string name) {
+  if (name.empty())
+    throw std::invalid_argument{"a keyspace's name cannot be empty"};
+  return {*this, {std::move(name)}};
+}
+
+// --- keyspace_client -----------------------------------------------------------------------------
+
+keyspace_client keyspace_client::shard(std::uint32_t number) const {
+  return {*client_, {part_.keyspace, shard_selector::scope::shard, number, part_.machine}};
+}
+
+keyspace_client keyspace_client::every_shard() const {
+  return {*client_, {part_.keyspace, shard_selector::scope::every, 0, part_.machine}};
+}
+
+keyspace_client keyspace_client::for_machine(std::string machine) const {
+  return {*client_, {part_.keyspace, part_.part, part_.shard, std::move(machine)}};
+}
+
+void keyspace_client::submit(std::string key, payload body, std::string idempotency,
+                             client::callback done) const {
+  client_->submit_to(part_, std::move(key), std::move(body), std::move(idempotency), std::move(done));
+}
+
+client::answer keyspace_client::settle(const std::string& key, const payload& body,
+                                       std::string idempotency) const {
+  return client_->settle_in(part_, key, body, std::move(idempotency));
+}
+
+void keyspace_client::query(std::string key, std::string request, client::callback done,
+                            client::consistency wanted) const {
+  client_->shared_->submit(backend::request{true,
+                                            std::move(key),
+                                            payload{std::move(request)},
+                                            std::move(done),
+                                            {},
+                                            wanted == client::consistency::linearizable,
+                                            part_});
+}
+
+client::answer keyspace_client::ask(std::string key, std::string request, client::consistency wanted) const {
+  std::promise<client::answer> told;
+  const auto done = [&told](const client::answer& a) { told.set_value(a); };
+  query(std::move(key), std::move(request), done, wanted);
+  return told.get_future().get();
+}
+
+std::uint64_t keyspace_client::follow(service_id service, std::optional<std::uint64_t> from,
+                                      client::follower told) const {
+  return client_->shared_->follow({service, from.value_or(0), !from}, std::move(told), part_);
+}
+
+void keyspace_client::describe(std::function<void(const keyspace_description&)> done) const {
+  client_->shared_->describe(part_.keyspace, std::move(done));
+}
+
+keyspace_description keyspace_client::describe() const {
+  std::promise<keyspace_description> told;
+  describe([&told](const keyspace_description& found) { told.set_value(found); });
+  return told.get_future().get();
 }
 
 }  // namespace quorate

@@ -16,6 +16,8 @@
 
 namespace quorate {
 
+class keyspace_client;
+
 struct client_node {
   std::string host;        ///< an IP address or a name, which is looked up again at each attempt
   std::uint16_t port = 0;  ///< where the node listens for other nodes
@@ -113,6 +115,9 @@ public:
   /// Asks one of the services, and waits for the answer. Not from a callback.
   [[nodiscard]] answer ask(service_id service, std::string_view request,
                            consistency wanted = consistency::linearizable);
+  /// Requests to a keyspace; include runtime/client/keyspace_client.hpp. It does not contact the cluster.
+  /// Throws std::invalid_argument if the name is empty.
+  [[nodiscard]] keyspace_client keyspace(std::string name);
   /// Waits until a node serves this client; throws std::runtime_error with what each has said where none ever will.
   void check();
   /// Passes a message to client_options::on_warning.
@@ -125,6 +130,12 @@ public:
   struct shared;  ///< what it consists of
 
 private:
+  friend class keyspace_client;
+
+  void submit_to(shard_selector part, std::string key, payload body, std::string idempotency, callback done);
+  [[nodiscard]] answer settle_in(const shard_selector& part, const std::string& key, const payload& body,
+                                 std::string idempotency);
+
   std::shared_ptr<shared> shared_;
 };
 

@@ -2,6 +2,7 @@
 #include "runtime/client/client_actor.hpp"
 
 #include "actors/shell/io_bound.hpp"
+#include "runtime/client/client_keyspaces.hpp"
 #include "runtime/client/client_reads.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 
@@ -30,8 +31,10 @@ struct client_actor {
   client_actor(answerer_actor::pointer self, std::shared_ptr<client_inbox> inbox, client_actor_setup setup)
       : self_(self), inbox_(std::move(inbox)), setup_(std::move(setup)), number_(prng{~setup_.seed}.next()),
         core_(setup_.nodes, setup_.limits, setup_.seed), reads_(setup_.nodes, setup_.limits.retry_after),
-        streams_(setup_.nodes, setup_.limits.retry_after), why_(setup_.nodes), services_(setup_.nodes),
-        attempts_(setup_.nodes) {}
+        streams_(setup_.nodes, setup_.limits.retry_after),
+        keyspaces_({number_, setup_.limits, setup_.seed, setup_.connections == nullptr && setup_.nodes == 1,
+                    setup_.awaited_keyspace}),
+        why_(setup_.nodes), services_(setup_.nodes), attempts_(setup_.nodes) {}
 
   answerer_actor::behavior_type make_behavior() {
     self_->set_down_handler([this](caf::down_msg& msg) {
@@ -75,6 +78,16 @@ struct client_actor {
             if (services_[node] && services_[node] == self_->current_sender())
               for (auto& part : msg.list)
                 streams_.on(node, std::move(part), now());
+          take_fresh();
+        },
+        [this](const shard_replies& msg) {
+          for (std::size_t node = 0; node < services_.size(); ++node)
+            if (services_[node] && services_[node] == self_->current_sender())
+              keyspaces_.on(node, msg, now());
+          take_fresh();
+        },
+        [this](const routes_reply& msg) {
+          keyspaces_.on(msg, now());
           take_fresh();
         },
     };
@@ -147,6 +160,7 @@ private:
     core_.connected(node, now());
     reads_.connected(node, now());
     streams_.connected(node, now());
+    keyspaces_.connected(node, msg.node, msg.version >= client_keyspaces_version, now());
     carry_out();
     set_connected(node, true);
   }
@@ -155,6 +169,7 @@ private:
     core_.lost(node, now());
     reads_.lost(node, now());
     streams_.lost(node, now());
+    keyspaces_.lost(node, now());
     carry_out();
     set_connected(node, false);
   }
@@ -163,7 +178,17 @@ private:
     if (setup_.connections == nullptr || members.epoch < epoch_)
       return;
     epoch_ = members.epoch;
-    const auto changes = setup_.connections->set_members(members.addresses);
+    members_ = members.addresses;
+    update_connections();
+  }
+
+  /// Connects to the members, and to the nodes that hold shards of the keyspaces in use.
+  void update_connections() {
+    auto addresses = members_;
+    for (const auto& holder : keyspaces_.addresses())
+      if (std::ranges::find(members_, holder) == members_.end())
+        addresses.push_back(holder);
+    const auto changes = setup_.connections->set_members(addresses);
     for (std::size_t i = 0; i < changes.added; ++i) {
       core_.add_node();
       reads_.add_node();
@@ -207,6 +232,7 @@ private:
     if (!why.empty()) {
       core_.refuse_waiting(errc::no_quorum);
       reads_.close(errc::no_quorum, payload{why});
+      keyspaces_.fail_all(errc::no_quorum, why);
       carry_out();
     }
   }
@@ -229,33 +255,27 @@ private:
       auto& list = taken_;
       list.clear();
       std::vector<client_inbox::stream_request> streams;
+      decltype(inbox_->descriptions_wanted) wanted;
       {
         const std::lock_guard lock{inbox_->mutex};
         list.swap(inbox_->requests);
         streams.swap(inbox_->stream_requests);
+        wanted.swap(inbox_->descriptions_wanted);
         closed = inbox_->closed;
       }
       // A callback may have submitted more.
-      if (list.empty() && streams.empty())
+      if (list.empty() && streams.empty() && wanted.empty())
         break;
       const auto at = now();
       for (const auto& s : streams)
-        if (s.begins)
-          streams_.begin(s.owner, *s.begins, at);
-        else if (s.acknowledged)
-          streams_.acknowledge(s.owner, *s.acknowledged);
-        else
-          streams_.stop(s.owner);
+        take(s, at);
+      for (auto& [keyspace, done] : wanted)
+        keyspaces_.describe(keyspace, std::move(done), at);
       for (auto& r : list) {
-        token id{callbacks_.size()};
-        if (free_.empty()) {
-          callbacks_.push_back(std::move(r.done));
-        } else {
-          id = free_.back();
-          free_.pop_back();
-          callbacks_[id.value] = std::move(r.done);
-        }
-        if (r.is_query)
+        const auto id = keep_callback(r);
+        if (!r.shards.keyspace.empty())
+          keyspaces_.submit(id, r, at);
+        else if (r.is_query)
           reads_.submit(id, r.linearizable, std::move(r.body), at + setup_.limits.deadline, at);
         else
           core_.submit(id, std::move(r.routing_key), std::move(r.body), at, std::move(r.idempotency));
@@ -267,9 +287,34 @@ private:
       core_.close();
       reads_.close(errc::shutting_down, {});
       streams_.close(errc::shutting_down);
+      keyspaces_.fail_all(errc::shutting_down, default_error_message(errc::shutting_down));
       carry_out();
       self_->quit();
     }
+  }
+
+  void take(const client_inbox::stream_request& s, time_point at) {
+    if (s.begins && !s.shards.keyspace.empty()) {
+      keyspaces_.follow(s.owner, *s.begins, s.shards, at);
+    } else if (s.begins) {
+      streams_.begin(s.owner, *s.begins, at);
+    } else if (s.acknowledged) {
+      streams_.acknowledge(s.owner, *s.acknowledged);
+    } else {
+      streams_.stop(s.owner);
+      keyspaces_.stop(s.owner);
+    }
+  }
+
+  [[nodiscard]] token keep_callback(backend::request& r) {
+    if (free_.empty()) {
+      free_.emplace_back(callbacks_.size());
+      callbacks_.emplace_back();
+    }
+    const auto id = free_.back();
+    free_.pop_back();
+    callbacks_[id.value] = {std::move(r.done), r.is_query};
+    return id;
   }
 
   void carry_out() {
@@ -302,13 +347,35 @@ private:
         enqueue(services_[node], std::move(list));
     for (auto& r : todo.results)
       respond(r.id, {r.code, std::move(r.body), std::move(r.shown), r.shown_before});
-    for (auto& r : asked.results) {
-      {
-        const std::lock_guard lock{inbox_->mutex};
-        --inbox_->open_queries;
-      }
+    for (auto& r : asked.results)
       respond(r.id, {.code = r.code, .body = std::move(r.body), .responder = r.responder});
+    carry_out_keyspaces();
+  }
+
+  void carry_out_keyspaces() {
+    auto todo = keyspaces_.take(now());
+    for (auto& [node, calls] : todo.calls)
+      if (services_[node])
+        enqueue(services_[node], std::move(calls));
+    for (auto& [node, request] : todo.lookups)
+      if (services_[node])
+        enqueue(services_[node], std::move(request));
+    for (auto& [keyspace, description] : todo.described) {
+      const std::lock_guard lock{inbox_->mutex};
+      if (description.code == errc::ok)
+        inbox_->keyspaces[keyspace] = std::move(description);
+      else
+        inbox_->keyspaces.erase(keyspace);
     }
+    for (const auto& [done, description] : todo.descriptions)
+      done(description);
+    for (auto& [id, response] : todo.responses)
+      respond(id, std::move(response));
+    for (const auto& why : todo.stalls)
+      setup_.warn("a watch is interrupted and keeps trying: " + why);
+    deliver(todo.parts);
+    if (todo.addresses_changed && setup_.connections != nullptr)
+      update_connections();
   }
 
   void carry_out_streams() {
@@ -323,7 +390,11 @@ private:
         refusal = reached_ || hopeless().empty() ? "no node responds" : hopeless();
       setup_.warn("a watch is interrupted and keeps trying: " + refusal);
     }
-    for (auto& part : todo.parts) {
+    deliver(todo.parts);
+  }
+
+  void deliver(std::vector<feed_part>& parts) {
+    for (auto& part : parts) {
       std::shared_ptr<client_inbox::stream_receiver> to;
       {
         const std::lock_guard lock{inbox_->mutex};
@@ -348,8 +419,12 @@ private:
   }
 
   void respond(token id, backend::response response) {
-    const auto done = std::exchange(callbacks_[id.value], nullptr);
+    const auto [done, is_query] = std::exchange(callbacks_[id.value], {});
     free_.push_back(id);
+    if (is_query) {
+      const std::lock_guard lock{inbox_->mutex};
+      --inbox_->open_queries;
+    }
     if (response.code != errc::ok && response.body.empty()) {
       const auto why = hopeless();
       response.body = payload{why.empty() ? default_error_message(response.code) : why};
@@ -364,17 +439,19 @@ private:
   client_core core_;
   client_reads reads_;
   client_streams streams_;
+  client_keyspaces keyspaces_;
   struct reason {
     std::string why;
     time_point from{};       ///< ignored until then, because the node may be starting
     bool may_start = false;  ///< its port has only been closed so far
   };
-  std::vector<reason> why_;  ///< why each node does not serve this client, if known
-  std::uint64_t epoch_ = 0;  ///< of the members that are followed
-  bool reached_ = false;     ///< some node has served us
+  std::vector<reason> why_;           ///< why each node does not serve this client, if known
+  std::uint64_t epoch_ = 0;           ///< of the members that are followed
+  std::vector<std::string> members_;  ///< their addresses
+  bool reached_ = false;              ///< some node has served us
   std::vector<caf::strong_actor_ptr> services_;
   std::vector<std::uint64_t> attempts_;
-  std::vector<client::callback> callbacks_;  ///< by token
+  std::vector<std::pair<client::callback, bool>> callbacks_;  ///< by token, with whether it is a query's
   std::vector<token> free_;
   std::vector<backend::request> taken_;  ///< from the inbox
 };

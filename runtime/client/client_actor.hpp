@@ -40,10 +40,11 @@ struct client_actor_setup {
   client_connections* connections = nullptr;
   caf::execution_unit* loop = nullptr;  ///< runs the actor; null: the scheduler does
   std::string principal = {};           ///< only for nodes in this process; others use the TLS identity
+  std::string awaited_keyspace = {};    ///< see client_keyspaces::setup
 };
 
-/// Spawns an `answerer_actor`, which carries out the decisions of client_core, client_reads and client_streams.
-/// It exits when it finds the inbox closed.
+/// Spawns an `answerer_actor`, which carries out the decisions of client_core, client_reads, client_streams
+/// and client_keyspaces. It exits when it finds the inbox closed.
 [[nodiscard]] caf::strong_actor_ptr
 spawn_client_actor(caf::actor_system& system, std::shared_ptr<client_inbox> inbox, client_actor_setup setup);
 

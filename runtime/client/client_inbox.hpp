@@ -4,6 +4,7 @@
 
 #include "runtime/client/backend.hpp"
 #include "runtime/client/client_streams.hpp"
+#include "runtime/client/keyspace_client.hpp"
 
 #include <atomic>
 #include <map>
@@ -18,6 +19,7 @@ struct client_inbox {
     token owner;
     std::optional<client_streams::wish> begins = {};
     std::optional<std::size_t> acknowledged = {};
+    shard_selector shards = {};  ///< of one that begins
   };
   /// The mutex is held during a callback and while cancelling, which the callback itself may do.
   struct stream_receiver {
@@ -32,6 +34,8 @@ struct client_inbox {
   std::vector<backend::request> requests;
   std::vector<stream_request> stream_requests;
   std::map<token, std::shared_ptr<stream_receiver>> receivers;
+  std::vector<std::pair<std::string, std::function<void(const keyspace_description&)>>> descriptions_wanted;
+  std::map<std::string, keyspace_description, std::less<>> keyspaces;  ///< as last fetched
   std::size_t open_queries = 0;
   std::uint64_t streams_begun = 0;
   bool closed = false;

@@ -96,7 +96,7 @@ void client_session::submit(std::vector<request> requests) {
     one->done({code, payload{default_error_message(code)}});
 }
 
-std::uint64_t client_session::follow(client_streams::wish wanted, follower receive) {
+std::uint64_t client_session::follow(client_streams::wish wanted, follower receive, shard_selector shards) {
   const auto receiver = std::make_shared<client_inbox::stream_receiver>();
   receiver->receive = std::move(receive);
   {
@@ -104,7 +104,7 @@ std::uint64_t client_session::follow(client_streams::wish wanted, follower recei
     if (!inbox_->closed) {
       const token owner{++inbox_->streams_begun};
       inbox_->receivers[owner] = receiver;
-      inbox_->stream_requests.push_back({.owner = owner, .begins = wanted});
+      inbox_->stream_requests.push_back({.owner = owner, .begins = wanted, .shards = std::move(shards)});
       wake();
       return owner.value;
     }
@@ -115,6 +115,24 @@ std::uint64_t client_session::follow(client_streams::wish wanted, follower recei
 
 std::uint64_t client_session::follow(service_id service, std::uint64_t from, follower receive) {
   return follow({.service = service, .from = from, .paced = true}, std::move(receive));
+}
+
+void client_session::describe(const std::string& keyspace,
+                              std::function<void(const keyspace_description&)> done) {
+  std::unique_lock lock{inbox_->mutex};
+  keyspace_description result;
+  if (inbox_->closed || inbox_->descriptions_wanted.size() >= waiting_max_) {
+    result.code = inbox_->closed ? errc::shutting_down : errc::overloaded;
+    result.why = default_error_message(result.code);
+  } else if (const auto known = inbox_->keyspaces.find(keyspace); known != inbox_->keyspaces.end()) {
+    result = known->second;
+  } else {
+    inbox_->descriptions_wanted.emplace_back(keyspace, std::move(done));
+    wake();
+    return;
+  }
+  lock.unlock();
+  done(result);
 }
 
 void client_session::acknowledge(std::uint64_t stream, std::size_t bytes) {

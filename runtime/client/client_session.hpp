@@ -21,11 +21,13 @@ public:
   void submit(request one);
   void submit(std::vector<request> requests) override;
   /// Returns 0 after `close`.
-  std::uint64_t follow(client_streams::wish wanted, follower receive);
+  std::uint64_t follow(client_streams::wish wanted, follower receive, shard_selector shards = {});
   std::uint64_t follow(service_id service, std::uint64_t from, follower receive) override;
   void acknowledge(std::uint64_t stream, std::size_t bytes) override;
   /// Waits for a running callback of the stream, unless it is called from it.
   void unfollow(std::uint64_t stream) override;
+  /// See keyspace_client::describe.
+  void describe(const std::string& keyspace, std::function<void(const keyspace_description&)> done);
 
   /// No node was ever reached, and the reason is known for each.
   [[nodiscard]] bool never_reached() const { return inbox_->never_reached; }

@@ -13,7 +13,8 @@ in_process_backend::in_process_backend(caf::actor_system& system, options settin
                  .limits = settings.limits,
                  .seed = settings.seed != 0 ? settings.seed : random_seed(),
                  .warn = std::move(settings.on_warning),
-                 .principal = std::move(settings.principal)});
+                 .principal = std::move(settings.principal),
+                 .awaited_keyspace = std::move(settings.awaited_keyspace)});
 }
 
 in_process_backend::~in_process_backend() {

@@ -19,6 +19,7 @@ public:
     std::uint64_t seed = 0;  ///< for reproducible tests; 0 draws a random one
     /// Receives a message when a subscription is interrupted. By default it is dropped.
     std::function<void(const std::string&)> on_warning = {};
+    std::string awaited_keyspace = {};  ///< one that is being created: its requests wait until it exists
   };
 
   /// Spawns one actor in `system`, which should be that of the nodes. Call `close` before `system` is destroyed.

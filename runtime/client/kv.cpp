@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/kv.hpp"
 
-#include "actors/service.hpp"
 #include "runtime/machines/kv/read_only.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"
@@ -37,20 +36,15 @@ kv::answer<Value> wait_for(Ask ask) {
   return told.get_future().get();
 }
 
-std::string request_of(const google::protobuf::MessageLite& m) {
-  return std::string{to_service(key_value_service, m.SerializeAsString()).view()};
-}
-
 /// Runs a transaction as a query. Returns nothing if it has to go through the log: it writes, or the node is too old to
 /// report the revision.
-std::optional<kv::answer<kvs::msg::Answer>> query_txn(client& through, const kvs::msg::Txn& txn) {
+std::optional<kv::answer<kvs::msg::Answer>> query_txn(const kv_transport& through, const kvs::msg::Txn& txn) {
   if (!kvs::is_read_only(txn))
     return std::nullopt;
   kvs::msg::Query q;
   *q.mutable_txn() = txn;
   auto read = wait_for<kvs::msg::TxnAnswer>([&](auto done) {
-    through.query(request_of(q),
-                  [done](const client::answer& a) { done(read_answer<kvs::msg::TxnAnswer>(a)); });
+    through.query(q, [done](const client::answer& a) { done(read_answer<kvs::msg::TxnAnswer>(a)); });
   });
   kv::answer<kvs::msg::Answer> out{read.code, read.why, {}};
   if (!read.ok())
@@ -74,10 +68,10 @@ void kv::finish(const std::string& command, const client::answer& a, callback<kv
   kvs::msg::Query again;
   again.mutable_again()->set_command(command);
   again.mutable_again()->set_answer(std::string{a.body.view()});
-  client_.query(request_of(again), [done = std::move(done)](const client::answer& whole) {
+  transport_.query(again, [done = std::move(done)](const client::answer& whole) {
     auto out = read_answer<kvs::msg::Answer>(whole);
     // That nobody has answered this question says nothing of the command.
-    if (never_ordered(out.code) || out.code == errc::forbidden)
+    if (never_ordered(out.code) || out.code == errc::no_such_keyspace || out.code == errc::forbidden)
       out = {
           errc::unknown_outcome, "the command was executed, but its result cannot be read: " + out.why, {}};
     done(std::move(out));
@@ -86,8 +80,8 @@ void kv::finish(const std::string& command, const client::answer& a, callback<kv
 
 void kv::execute(const kvs::msg::Command& command, callback<kvs::msg::Answer> done) {
   const auto body = command.SerializeAsString();
-  client_.submit({}, to_service(key_value_service, body),
-                 [this, body, done = std::move(done)](const client::answer& a) { finish(body, a, done); });
+  transport_.submit(command,
+                    [this, body, done = std::move(done)](const client::answer& a) { finish(body, a, done); });
 }
 
 kv::answer<kvs::msg::Answer> kv::execute(const kvs::msg::Command& command) {
@@ -97,9 +91,8 @@ kv::answer<kvs::msg::Answer> kv::execute(const kvs::msg::Command& command) {
 void kv::read(const kvs::msg::Range& range, callback<kvs::msg::RangeAnswer> done) {
   kvs::msg::Query q;
   *q.mutable_range() = range;
-  client_.query(request_of(q), [done = std::move(done)](const client::answer& a) {
-    done(read_answer<kvs::msg::RangeAnswer>(a));
-  });
+  transport_.query(
+      q, [done = std::move(done)](const client::answer& a) { done(read_answer<kvs::msg::RangeAnswer>(a)); });
 }
 
 kv::answer<kvs::msg::RangeAnswer> kv::read(const kvs::msg::Range& range) {
@@ -167,7 +160,7 @@ kv::answer<kvs::msg::Answer> kv::del(std::string_view key) {
 }
 
 kv::answer<kvs::msg::Answer> kv::txn(const kvs::msg::Txn& txn) {
-  if (auto read = query_txn(client_, txn))
+  if (auto read = query_txn(transport_, txn))
     return std::move(*read);
   kvs::msg::Command c;
   *c.mutable_txn() = txn;
@@ -175,12 +168,12 @@ kv::answer<kvs::msg::Answer> kv::txn(const kvs::msg::Txn& txn) {
 }
 
 kv::answer<kvs::msg::Answer> kv::settle(const kvs::msg::Txn& txn) {
-  if (auto read = query_txn(client_, txn); read && read->ok())
+  if (auto read = query_txn(transport_, txn); read && read->ok())
     return std::move(*read);
   kvs::msg::Command c;
   *c.mutable_txn() = txn;
   const auto body = c.SerializeAsString();
-  const auto told = client_.settle({}, to_service(key_value_service, body));
+  const auto told = transport_.settle(c);
   for (auto tries = 0;; ++tries) {
     auto out = wait_for<kvs::msg::Answer>([&](auto done) { finish(body, told, std::move(done)); });
     // It was executed; only what it has found is still to be read.
@@ -274,7 +267,15 @@ private:
 
 }  // namespace
 
-kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told) : client_(through) {
+kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
+    : kv_watch(kv_transport{through}, range, std::move(told)) {}
+
+kv_watch::kv_watch(const kv_transport& through, const kvs::msg::Range& range, callback told)
+    : client_(through.connection()) {
+  if (const auto wrong = through.check_one_shard(range)) {
+    told({wrong->code, wrong->message});
+    return;
+  }
   const auto own = std::make_shared<watching>();
   own->range = kvs::key_range::of(range.key(), range.range_end());
   own->told = std::move(told);
@@ -287,22 +288,27 @@ kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
   newest.set_limit(1);
   newest.set_keys_only(true);
   newest.set_no_count(true);
-  if (range.revision() <= 0) {
-    // From now on: whatever is acknowledged after this is told, at whichever node the stream begins.
-    const auto at = kv{through}.read(newest);
+  // In a keyspace, the probe also brings the client's routes up to date before the shard is chosen.
+  const auto probes_first = range.revision() <= 0 || through.in_keyspace();
+  if (probes_first) {
+    const auto at = wait_for<kvs::msg::RangeAnswer>([&](auto done) {
+      through.query(probe, [done](const client::answer& a) { done(read_answer<kvs::msg::RangeAnswer>(a)); });
+    });
     if (!at.ok()) {
       own->told({at.code, at.why});
       return;
     }
-    from = static_cast<std::uint64_t>(at.value.revision()) + 1;
+    // From now on: whatever is acknowledged after this is told, at whichever node the stream begins.
+    if (range.revision() <= 0)
+      from = static_cast<std::uint64_t>(at.value.revision()) + 1;
   }
   // The first revision is the empty store.
   from = std::max<std::uint64_t>(from, 2);
   own->next = kvs::place{from, 0};
-  stream_ = client_.follow(key_value_service, from, [own](const feed_part& part) { own->take(part); });
+  stream_ = through.follow(range, from, [own](const feed_part& part) { own->take(part); });
   // The node hides unreadable keys from the stream, which would leave a forbidden watch silent.
-  if (range.revision() > 0)
-    client_.query(request_of(probe), [watch = std::weak_ptr{own}](const client::answer& result) {
+  if (!probes_first)
+    through.query(probe, [watch = std::weak_ptr{own}](const client::answer& result) {
       if (const auto open = watch.lock(); open && result.code == errc::forbidden)
         open->take({token{}, {}, result.code, result.body});
     });
@@ -313,7 +319,7 @@ kv_watch::~kv_watch() {
 }
 
 std::unique_ptr<kv_watch> kv::watch(const kvs::msg::Range& range, kv_watch::callback told) {
-  return std::make_unique<kv_watch>(client_, range, std::move(told));
+  return std::make_unique<kv_watch>(transport_, range, std::move(told));
 }
 
 std::unique_ptr<kv_watch> kv::watch(std::string_view prefix, kv_watch::callback told) {

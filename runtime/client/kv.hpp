@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/client/client.hpp"
+#include "runtime/client/kv_transport.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 
 #include <chrono>
@@ -30,6 +31,8 @@ public:
 
   /// `through` outlives it. See kv::watch. Waits for an answer where it is to begin now; not from a callback.
   kv_watch(client& through, const kvs::msg::Range& range, callback told);
+  /// In a keyspace it always waits, and ends with cross_shard unless the range lies in one shard.
+  kv_watch(const kv_transport& through, const kvs::msg::Range& range, callback told);
   ~kv_watch();
   kv_watch(const kv_watch&) = delete;
   kv_watch& operator=(const kv_watch&) = delete;
@@ -65,7 +68,11 @@ public:
   };
 
   /// `through` outlives it.
-  explicit kv(client& through) : client_(through) {}
+  explicit kv(client& through) : transport_(through) {}
+  /// The store of a keyspace, or of one of its shards. A transaction, a deletion of a range and a watch need
+  /// keys with one routing key; leases fail with cross_shard. A range over several shards is merged, each at
+  /// its own revision.
+  explicit kv(keyspace_client keyspace) : transport_(std::move(keyspace)) {}
 
   /// Any command, and any query; a query sees everything that was acknowledged before it.
   void execute(const kvs::msg::Command& command, callback<kvs::msg::Answer> done);
@@ -110,7 +117,7 @@ private:
   /// Has all of the answer, also where only a part was remembered.
   void finish(const std::string& command, const client::answer& a, callback<kvs::msg::Answer> done);
 
-  client& client_;
+  kv_transport transport_;
 };
 
 }  // namespace quorate

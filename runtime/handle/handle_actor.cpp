@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/handle/handle_actor.hpp"
 
+#include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "runtime/handle/actor_inbox.hpp"
 #include "runtime/handle/request_pipeline.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
@@ -80,7 +82,10 @@ private:
     if (count > 0 && open_bytes_ + bytes > setup_.bytes_max)
       return overloaded();
 
-    const auto sender = current_sender() ? current_sender()->id() : 0;
+    request_pipeline::sender_id sender = current_sender() ? current_sender()->id() : 0;
+    // Each shard has an order of its own, so only messages with the same routing key wait for one another.
+    if (!setup_.keyspace.empty())
+      sender = hash_bytes(sender, routing_key(encoded.key));
     if (free_.empty()) {
       free_.push_back(token{open_.size()});
       open_.emplace_back();
@@ -117,10 +122,15 @@ private:
     requests.reserve(transmissions.size());
     for (auto& one : transmissions)
       requests.push_back(
-          {one.is_query, std::move(one.routing_key), std::move(one.body),
+          {one.is_query,
+           std::move(one.routing_key),
+           std::move(one.body),
            [this, self = caf::actor{this}, ticket = one.id](const backend::response& response) {
              arrivals_.push(self, {ticket, response});
-           }});
+           },
+           {},
+           true,
+           {setup_.keyspace}});
     setup_.connection->submit(std::move(requests));
   }
 

@@ -20,6 +20,7 @@ struct handle_setup {
   std::size_t bytes_max = 0;
   std::uint64_t seed = 0;  ///< see request_pipeline
   caf::error (*make_error)(const failure&) = nullptr;
+  std::string keyspace = {};  ///< empty: group 0
 };
 
 /// Spawns an actor that encodes its messages, sends them through a request_pipeline and responds to each once.

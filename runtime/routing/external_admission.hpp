@@ -11,7 +11,8 @@
 namespace quorate {
 
 /// Checks each call as the router checks its own requests, and keeps the clients' streams within their users'
-/// grants. Calls are never forwarded: a node without a replica answers `moved`.
+/// grants. The calls of a client in another process are never forwarded: a node without a replica answers
+/// `moved`.
 class external_admission {
 public:
   /// The result of a step. A message with an empty list is not sent.

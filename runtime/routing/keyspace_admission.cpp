@@ -5,6 +5,7 @@
 #include "actors/probe_view.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/keyspace_needs.hpp"
+#include "runtime/shards/shard_position.hpp"
 
 namespace quorate {
 
@@ -122,6 +123,8 @@ routing_policy::verdict keyspace_admission::admit_command(const command_view& co
 
 routing_policy::verdict keyspace_admission::admit_query(const principal_view& who, std::string_view request,
                                                         const target& to, time_point now) {
+  if (request == position_query && !to.scope.key)
+    return authorize(who, std::vector{access_need{access_verb::admin}}, now);
   const auto* machine = machine_named(to.keyspace.machine);
   if (machine == nullptr)
     return admit_blindly(who, to.keyspace, now);

@@ -7,6 +7,9 @@ namespace quorate {
 
 shard_route route_of(const shards::Shard& row) {
   shard_route route{group_id{row.group()}, row.version()};
+  // A shard that is being restored would acknowledge writes that too few nodes have.
+  if (row.upload() != 0)
+    return route;
   const auto add = [&](std::uint32_t id) {
     if (is_holder(row, node_id{id}) && std::ranges::find(route.nodes, node_id{id}) == route.nodes.end())
       route.nodes.emplace_back(id);

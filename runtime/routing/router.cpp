@@ -66,10 +66,13 @@ void router::on(node_id, const keyspace_credit& msg, out& o) {
 void router::on(node_id from, const shard_replies& msg, out& o) {
   // After a stall, this message may be handled ahead of the timer.
   end_streams_if_stale(o);
-  if (!msg.external)
+  if (msg.external) {
+    auto replies = external_.filter(msg);
+    replies.relayed = from;
+    o.send_now(self_, external_replies{std::move(replies)});
+  } else {
     core_.on(from, msg, o.now());
-  else if (from == self_)
-    o.send_now(self_, external_replies{external_.filter(msg)});
+  }
   finish_turn(o);
 }
 
@@ -90,7 +93,7 @@ void router::on(node_id, const external_calls& msg, out& o) {
 
 bool router::admit(const external_calls& msg, bool final, out& o) {
   if (!view_) {
-    send({{}, external_admission::refuse(msg.calls, errc::moved, {})}, o);
+    send({{}, external_admission::refuse(msg.calls, errc::moved, {})}, o, msg.calls.relay_to);
     return true;
   }
   auto result = external_.admit(msg, *view_, core_, final, o.now());
@@ -101,13 +104,14 @@ bool router::admit(const external_calls& msg, bool final, out& o) {
     if (const auto writes = std::ranges::count_if(calls.commands, is_write); writes > 0)
       core_.stats().keyspaces[view_->map->find(calls.group)->keyspace()].commands +=
           static_cast<std::uint64_t>(writes);
-  send(std::move(*result), o);
+  send(std::move(*result), o, msg.calls.relay_to);
   return true;
 }
 
-void router::send(external_admission::verdicts result, out& o) const {
+void router::send(external_admission::verdicts result, out& o, node_id relay_to) const {
+  result.to_client.relayed = relay_to;
   if (!result.to_service.list.empty())
-    o.send_now(self_, std::move(result.to_service));
+    o.send_now(relay_to != node_id{} ? relay_to : self_, std::move(result.to_service));
   if (!result.to_client.list.empty())
     o.send_now(self_, external_replies{std::move(result.to_client)});
 }

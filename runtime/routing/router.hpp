@@ -82,7 +82,7 @@ private:
   /// Returns false if the calls must wait for a barrier.
   bool admit(const external_calls& msg, bool final, out& o);
   void answer(const routes_request& request, bool current, out& o) const;
-  void send(external_admission::verdicts result, out& o) const;
+  void send(external_admission::verdicts result, out& o, node_id relay_to = {}) const;
   /// Ends every handler: sends what is ready, and sets the timers.
   void finish_turn(out& o);
   [[nodiscard]] time_point next_alarm(time_point now) const;

@@ -55,8 +55,8 @@ struct node_address {
   friend bool operator==(const node_address&, const node_address&) = default;
 };
 
-/// router -> client_service. Unlike the others it can be serialized (routing_codec.hpp), and so passed on as
-/// it is.
+/// router -> client_service. It and its request can be serialized (routing_codec.hpp), and are passed on as
+/// they are.
 struct routes_reply {
   static constexpr std::string_view name = "routes_reply";
   std::uint64_t client = 0;

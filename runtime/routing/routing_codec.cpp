@@ -32,7 +32,7 @@ void routing_fields(T& x, F& f) {
   else if constexpr (std::same_as<type, group_calls>)
     f(x.group, x.timeout, x.commands, x.queries, x.streams);
   else if constexpr (one_of<type, shard_calls, shard_replies>)
-    f(x.caller, x.list);
+    f(x.caller, x.list, x.external);
   else if constexpr (std::same_as<type, shard_status>)
     f(x.serving, x.may.majority_lost, x.may.room_to_grow, x.may.room_to_free, x.version);
   else if constexpr (std::same_as<type, outcome>)

@@ -31,4 +31,10 @@ bool inspect(Inspector& f, Message& x) {
   }
 }
 
+template <class Inspector>
+bool inspect(Inspector& f, routes_request& x) {
+  return f.object(x).fields(f.field("client", x.client), f.field("id", x.id), f.field("keyspace", x.keyspace),
+                            f.field("current", x.current));
+}
+
 }  // namespace quorate

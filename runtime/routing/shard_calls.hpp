@@ -79,7 +79,10 @@ struct shard_calls {
   static constexpr std::string_view name = "shard_calls";
   std::uint64_t caller = 0;  ///< the boot of a node's router, or a client's number
   std::vector<group_calls> list = {};
-  bool external = false;  ///< within a node: the caller is a client, and the router has admitted the calls
+  bool external = false;  ///< the caller is a client of the sending node, whose router has admitted the calls
+  /// Not serialized: a client in a node's process has that node pass the calls on to this one. 0: they are
+  /// for its own replicas.
+  node_id relay_to{};
 };
 QUORATE_LOCAL_MESSAGE(shard_calls, shard_service)
 
@@ -107,6 +110,7 @@ struct shard_replies {
   std::uint64_t caller = 0;
   std::vector<group_replies> list = {};
   bool external = false;  ///< see shard_calls
+  node_id relayed{};      ///< not serialized: the `relay_to` of the calls
 };
 QUORATE_LOCAL_MESSAGE(shard_replies, router)
 

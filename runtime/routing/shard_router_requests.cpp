@@ -23,10 +23,10 @@ payload routed_request_too_large() {
 }
 
 std::string why_no_lookup(std::string_view keyspace) {
-  return "this node could not confirm keyspace " + quoted(keyspace) +
-         " and its access rules with a majority of the cluster's voting members; the request was not and "
-         "will "
-         "not be executed";
+  return "keyspace " + quoted(keyspace) +
+         " and its access rules could not be confirmed with a majority of the cluster's voting members; the "
+         "request "
+         "was not and will not be executed";
 }
 
 }  // namespace

@@ -165,7 +165,7 @@ void shard_service::release(const waiting_query& query) {
 // --- calls ---------------------------------------------------------------------------------------
 
 void shard_service::on(node_id from, const shard_calls& msg, out& o) {
-  const shard_caller caller{from, msg.caller, msg.external && from == setup_.self};
+  const shard_caller caller{from, msg.caller, msg.external};
   for (const auto& calls : msg.list) {
     const auto status = status_of(calls.group, o.now());
     if (calls.is_probe())

@@ -40,6 +40,19 @@ struct bank : state_machine {
     }
   }
 
+  // The accounts that a request touches. Grants are checked against them, and in a keyspace they must share a
+  // tag.
+  std::vector<access_need> needs(const command_view& c) const override {
+    std::vector accounts{access_need::key(access_verb::write, c.key)};
+    std::istringstream words{std::string{c.body}};
+    if (std::string verb, to; words >> verb >> to && verb == "move")
+      accounts.push_back(access_need::key(access_verb::write, to));
+    return accounts;
+  }
+  std::vector<access_need> needs_to_ask(std::string_view account) const override {
+    return {access_need::key(access_verb::read, account)};
+  }
+
   machine_answer query(std::string_view account, const store_view& accounts) const override {
     return {errc::ok, std::to_string(balance(accounts, account))};
   }

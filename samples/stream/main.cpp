@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A stream in partitions, counted in windows of event time. Producers append to the log; consumers of a group share the partitions,
-// and commit what they have counted together with how far they have read.
+// and commit what they have counted together with how far they have read. With --keyspace the partitions are
+// spread over the shards of that keyspace, so more nodes take more events. The rest stays in group 0, which
+// has the leases.
 //
 //   stream/GROUP/members/ID     a consumer; ends with its lease
 //   stream/GROUP/owner/P        the one that has partition P; the same
@@ -8,6 +10,7 @@
 //   stream/GROUP/window/START/P what was counted in a window that is closed
 #include "actors/hash.hpp"
 #include "runtime/client/connection_flags.hpp"
+#include "runtime/client/keyspace_client.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 #include "runtime/machines/append_log_format.hpp"
@@ -25,8 +28,49 @@ using quorate::kv_txn;
 
 struct settings {
   std::string group = "words";
+  std::string keyspace;
   std::uint32_t partitions = 4;
   std::uint64_t window_ms = 1'000, late_ms = 500;
+};
+
+/// The log of the events: the cluster's own, or that of a keyspace, in which a partition's name is the
+/// routing key.
+class event_log {
+public:
+  event_log(quorate::client& cluster, const std::string& keyspace) : cluster_(cluster) {
+    if (keyspace.empty())
+      return;
+    about_ = keyspace_.emplace(cluster.keyspace(keyspace)).describe();
+    if (about_.code != quorate::errc::ok)
+      throw std::runtime_error{about_.why};
+    if (about_.machine != "append_log" && !about_.has_services())
+      throw std::runtime_error{"the keyspace " + keyspace +
+                               " has no log; create it with --machine=append_log"};
+  }
+
+  [[nodiscard]] quorate::client::answer append(const std::string& partition, const std::string& value,
+                                               const std::string& name) const {
+    return keyspace_ ? keyspace_->settle(partition, about_.body_for(service, value), name)
+                     : cluster_.settle(partition, quorate::to_service(service, value), name);
+  }
+  [[nodiscard]] quorate::client::answer read(const std::string& partition, std::uint64_t from) const {
+    const auto query = encode(quorate::log_query{from, 1'000, partition, from == 0});
+    return keyspace_ ? keyspace_->ask(partition, std::string{about_.body_for(service, query).view()})
+                     : cluster_.ask(service, query);
+  }
+  void on_new_entries(const quorate::client::follower& told) const {
+    if (!keyspace_)
+      cluster_.follow(service, {}, told);
+    for (std::uint32_t shard = 0; keyspace_ && shard < about_.shards; ++shard)
+      keyspace_->shard(shard).follow(about_.events_of(service), {}, told);
+  }
+
+private:
+  static constexpr auto service = quorate::append_log_service;
+
+  quorate::client& cluster_;
+  std::optional<quorate::keyspace_client> keyspace_;
+  quorate::keyspace_description about_;
 };
 
 struct event {
@@ -43,6 +87,7 @@ event event_of(const std::string& producer, std::uint64_t number) {
 /// Appends them in order, each once: the log knows an event that it has had by producer and number.
 void produce(quorate::client& cluster, const settings& s, const std::string& name, std::uint64_t count) {
   kv store{cluster};
+  const event_log log{cluster, s.keyspace};
   const auto place = "stream/producers/" + name;
   // The log knows so many names of events; what lies further back is not sent again.
   for (auto i = std::stoull(store.value(place).value_or("0")); i < count; ++i) {
@@ -52,10 +97,8 @@ void produce(quorate::client& cluster, const settings& s, const std::string& nam
     const auto partition =
         "p" + std::to_string(quorate::jump_hash(quorate::hash_bytes(0, e.word), s.partitions));
     const auto told =
-        cluster.settle(partition,
-                       quorate::to_service(quorate::append_log_service, "{\"at\":" + std::to_string(e.at) +
-                                                                            ",\"word\":\"" + e.word + "\"}"),
-                       name + "-" + std::to_string(i));
+        log.append(partition, "{\"at\":" + std::to_string(e.at) + ",\"word\":\"" + e.word + "\"}",
+                   name + "-" + std::to_string(i));
     if (told.code != quorate::errc::ok)
       throw std::runtime_error{std::string{told.body.view()}};
   }
@@ -105,13 +148,12 @@ counted counted_of(const std::string& text) {
 }
 
 /// Reads on in one partition, and commits. \returns whether there was anything
-bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::string& partition,
+bool read_on(const event_log& log, kv& store, const settings& s, const std::string& partition,
              const std::string& me) {
   const auto place = "stream/" + s.group + "/";
   auto c = counted_of(store.value(place + "state/" + partition).value_or("0 0 0"));
   const auto before = c.next;
-  const auto answer = cluster.ask(quorate::append_log_service,
-                                  encode(quorate::log_query{c.next, 1'000, "p" + partition, before == 0}));
+  const auto answer = log.read("p" + partition, c.next);
   if (answer.code != quorate::errc::ok && !quorate::never_ordered(answer.code))
     throw std::runtime_error{std::string{answer.body.view()}};
   const auto page = quorate::decode_log_page(answer.body.view());
@@ -143,7 +185,8 @@ bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::
   std::mutex mutex;
   // The stream lasts as long as the client, which outlives this function if it throws.
   const auto news = std::make_shared<std::condition_variable>();
-  cluster.follow(quorate::append_log_service, {}, [news](const quorate::feed_part&) { news->notify_all(); });
+  const event_log log{cluster, s.keyspace};
+  log.on_new_entries([news](const quorate::feed_part&) { news->notify_all(); });
   for (;;) {
     const quorate::kv_lease lease{cluster, 2s};
     const auto me = std::to_string(lease.id());
@@ -164,7 +207,7 @@ bool read_on(quorate::client& cluster, kv& store, const settings& s, const std::
         else if (owner != owners.end() ||
                  store.commit(kv_txn{}.absent(place + "owner/" + p).put(place + "owner/" + p, me, lease.id()))
                      .succeeded())
-          any = read_on(cluster, store, s, p, me) || any;
+          any = read_on(log, store, s, p, me) || any;
       }
       std::unique_lock lock{mutex};
       if (!any)
@@ -206,6 +249,7 @@ int main(int argc, char** argv) try {
   quorate::add_connection_flags(app, connection);
   app.add_option("--group", s.group, "Join this consumer group, whose members share the work")
       ->capture_default_str();
+  app.add_option("--keyspace", s.keyspace, "Keep the events in this keyspace, whose machine is append_log");
   app.add_option("--partitions", s.partitions)->check(CLI::Range(1, 64))->capture_default_str();
   app.add_option("--late-ms", s.late_ms, "Wait this many milliseconds for late events")
       ->capture_default_str();

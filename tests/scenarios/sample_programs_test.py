@@ -90,6 +90,23 @@ class SampleProgramsTest(unittest.TestCase):
         self.assertEqual(self.cluster.log("tail").splitlines()[0].partition(" ")[2],
                          r"tail/a\x0ab = é\x1b[2J\u009b")
 
+    def test_stream_counts_the_partitions_of_a_keyspace(self):
+        stream = SAMPLES / "stream/stream"
+        options = ["--keyspace=events", "--late-ms=100000000"]
+        missing = self.run_sample(stream, "produce", "anna", *options, **self.admin)
+        self.assertIn(b'there is no keyspace "events"', missing.stderr)
+        joined = self.cluster.join()
+        settings = {"shards": 4, "replicas": 1, "machine": "append_log"}
+        self.node.ok("PUT", "/keyspaces/events?timeout_ms=60000", settings)
+        self.node.wait_until_stable("events", lambda shards: [joined.name] in [s["members"] for s in shards])
+        options.append("--nodes=" + self.peer)  # the client has to find the non-voting node
+        self.addCleanup(self.cluster.spawn("counter", stream, "consume", *options, **self.admin).kill)
+        produced = self.run_sample(stream, "produce", "anna", "--count=40", *options, **self.admin)
+        self.assertEqual(produced.returncode, 0, produced.stderr)
+        expected = self.run_sample(stream, "alone", "anna", "--count=40").stdout
+        wait_until("the counts", lambda: self.run_sample(stream, "result", **self.admin).stdout == expected)
+        self.assertEqual(self.node.ok("GET", "/log").json()["entries"], [])
+
     def test_map_reduce_counts_more_words_than_fit_in_a_value(self):
         texts = {"book.txt": ordinary_text(100_000_000 if FULL_RUN else 300_000),
                  "hashes.txt": b"".join(b"%0128d\n" % n for n in range(300_000 if FULL_RUN else 14_000))}

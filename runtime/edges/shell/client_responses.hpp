@@ -7,7 +7,8 @@
 
 namespace quorate::client_responses {
 
-inline constexpr std::size_t message_bytes_max = std::size_t{1} << 20;  ///< of several responses
+inline constexpr std::size_t message_bytes_max = std::size_t{1} << 20;         ///< of several responses
+inline constexpr std::uint64_t unfetched_bytes_max = std::uint64_t{32} << 20;  ///< on their way to a client
 
 template <class... Content>
 void enqueue(client_service_actor::pointer self, const caf::strong_actor_ptr& to, Content&&... content) {

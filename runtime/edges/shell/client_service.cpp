@@ -25,9 +25,8 @@ namespace {
 constexpr std::size_t sessions_per_client_max = 16;
 constexpr std::size_t queries_max = 4'096;  // under way, of all clients
 constexpr std::uint64_t timeout_ms_max = 60'000;
-constexpr std::size_t answer_bytes_max = std::size_t{64} << 20;         // below what a frame may have
-constexpr std::uint64_t unfetched_bytes_max = std::uint64_t{32} << 20;  // of answers on their way to a client
-constexpr std::size_t refusals_max = 64;                                // remembered
+constexpr std::size_t answer_bytes_max = std::size_t{64} << 20;  // below what a frame may have
+constexpr std::size_t refusals_max = 64;                         // remembered
 
 /// Replicas authorize a command at its position in the log, so this checks only what they do not.
 bool admit_command(request_guard& guard, const command& c) {
@@ -86,11 +85,16 @@ client_service_actor::behavior_type client_service::make_behavior() {
       [this](client_follow& msg) { on(msg); },
       [this](feed_parts& msg) { on(msg); },
       [this](const origin&, const client_admission& msg) { may_ = msg.may; },
+      [this](shard_calls& msg) { on(msg); },
+      [this](const origin&, external_replies& msg) { on(msg); },
+      [this](routes_request& msg) { on(msg); },
+      [this](const origin&, const routes_reply& msg) { on(msg); },
   };
 }
 
-request_guard client_service::guard_for(const client& c, std::string_view operation) const {
-  request_guard guard{*setup_.access, {c.address, operation}, true};
+request_guard client_service::guard_for(const client& c, std::string_view operation,
+                                        std::string_view object) const {
+  request_guard guard{*setup_.access, {c.address, operation, object}, true};
   // Without a password there is nothing to wait for; `admit` reports a failure.
   static_cast<void>(guard.authenticate({.certificate = c.principal, .connection_token = c.shown_token}));
   return guard;
@@ -131,6 +135,8 @@ void client_service::on(client_hello& msg) {
   if (c.answerer != msg.answerer) {
     // Of its last connection, of which we may not have heard yet that it is lost.
     stop_streams(c);
+    if (c.answerer)
+      end_shard_calls(msg.client, c);
     c.answerer = msg.answerer;
     self_->monitor(caf::actor_cast<caf::actor>(msg.answerer));
     setup_.log(severity::info, "accepted an external client");
@@ -411,6 +417,7 @@ void client_service::forget(std::uint64_t number) {
   for (const auto opening : c->second.openings)
     by_opening_.erase(opening);
   stop_streams(c->second);
+  end_shard_calls(number, c->second);
   clients_.erase(c);
 }
 

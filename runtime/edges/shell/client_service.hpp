@@ -8,6 +8,7 @@
 #include "runtime/messages/command_classifier.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 #include "runtime/messages/traffic_counts.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
 
@@ -32,6 +33,7 @@ struct client_service_setup {
   machine_factory make_machine = {};
   /// The access control that the node's client ports share. If null, the service builds its own from `rules`.
   std::shared_ptr<access_control> access = {};
+  std::function<shared_view()> shards = {};  ///< names keyspaces in the audit log; may be null, and give null
 };
 
 /// Passes commands of clients on to the replica, and outcomes back to the client whose session they belong
@@ -59,6 +61,8 @@ private:
     std::string address = {};
     std::map<command_id, std::shared_ptr<audit_entry>> audited =
         {};  ///< commands whose outcome is still to be recorded
+    /// The same for commands and queries in shards.
+    std::map<std::pair<group_id, command_id>, std::shared_ptr<audit_entry>> shard_audits = {};
   };
   struct stream {
     std::uint64_t client;
@@ -77,10 +81,20 @@ private:
   void on(client_withdraw& msg);
   void on(client_follow& msg);
   void on(feed_parts& msg);
+  void on(routes_request& msg);
+  void on(const routes_reply& msg);
+  void on(shard_calls& msg);
+  void on(external_replies& msg);
+  /// Removes the calls that a rate limit or the audit log denies, and returns their refusals. `row` may be
+  /// null.
+  [[nodiscard]] group_replies admit(client& c, group_calls& calls, const shard_row& row);
+  /// The client's connection has ended.
+  void end_shard_calls(std::uint64_t number, client& of);
   /// Bytes of long answers that are on their way to it.
   [[nodiscard]] static std::uint64_t unfetched(const client& of);
   /// Authenticates the client anew, since its user or token may have been revoked.
-  [[nodiscard]] request_guard guard_for(const client& c, std::string_view operation) const;
+  [[nodiscard]] request_guard guard_for(const client& c, std::string_view operation,
+                                        std::string_view object = {}) const;
   /// Records the outcomes of audited commands, and every denial by a replica.
   void audit(client& of, const std::vector<outcome>& outcomes) const;
   /// Records the outcome of the session's audited commands below `number` as unknown: the client no longer

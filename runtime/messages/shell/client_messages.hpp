@@ -8,6 +8,7 @@
 #include "runtime/messages/shell/command_lists.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/shell/version_range.hpp"
+#include "runtime/routing/shell/type_ids.hpp"
 
 #include <caf/typed_actor.hpp>
 
@@ -16,7 +17,9 @@
 namespace quorate {
 
 /// Of the messages between clients and nodes.
-inline constexpr std::uint32_t client_wire_version = 4;
+inline constexpr std::uint32_t client_wire_version = 5;
+/// From this version on, a client may send `routes_request` and `shard_calls` (runtime/routing).
+inline constexpr std::uint32_t client_keyspaces_version = 5;
 /// Release 4716c50 accepts only a range that starts at 4.
 inline constexpr version_range client_versions{4, client_wire_version};
 
@@ -239,18 +242,22 @@ namespace quorate {
 /// What of it goes over the wire.
 using client_wire_messages =
     messages<client_hello, client_welcome, client_refusal, client_commands, client_results, client_queries,
-             client_answers, client_members, client_withdraw, client_follow, client_rows>;
+             client_answers, client_members, client_withdraw, client_follow, client_rows, routes_request,
+             routes_reply>;
 
 using client_service_actor =
     caf::typed_actor<caf::result<void>(client_hello), caf::result<void>(client_commands),
                      caf::result<void>(origin, client_outcomes), caf::result<void>(client_queries),
                      caf::result<void>(client_replies), caf::result<void>(client_members),
                      caf::result<void>(client_withdraw), caf::result<void>(client_follow),
-                     caf::result<void>(feed_parts), caf::result<void>(origin, client_admission)>;
+                     caf::result<void>(feed_parts), caf::result<void>(origin, client_admission),
+                     caf::result<void>(shard_calls), caf::result<void>(origin, external_replies),
+                     caf::result<void>(routes_request), caf::result<void>(origin, routes_reply)>;
 /// A client's actor.
 using answerer_actor = caf::typed_actor<caf::result<void>(client_welcome), caf::result<void>(client_refusal),
                                         caf::result<void>(client_results), caf::result<void>(client_dialled),
                                         caf::result<void>(client_wake), caf::result<void>(client_answers),
-                                        caf::result<void>(client_members), caf::result<void>(client_rows)>;
+                                        caf::result<void>(client_members), caf::result<void>(client_rows),
+                                        caf::result<void>(shard_replies), caf::result<void>(routes_reply)>;
 
 }  // namespace quorate

@@ -18,7 +18,6 @@ CAF_ADD_TYPE_ID(quorate_routing, (quorate::routing_stats))
 CAF_END_TYPE_ID_BLOCK(quorate_routing)
 
 // These never leave the process.
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::routes_request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::external_calls)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::external_replies)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::external_gone)

@@ -59,9 +59,10 @@ detail::simulation_owner::~simulation_owner() {
 }
 
 test_cluster::test_cluster(const test_options& options, std::vector<replicated_actor> actors)
-    : simulation_owner(options.seed), quorate::cluster(parts_->node_options(), parts_->scheduler.system(),
-                                                       {options.nodes, options.protocol, options.handles},
-                                                       std::move(actors)),
+    : simulation_owner(options.seed), quorate::cluster(
+                                          parts_->node_options(), parts_->scheduler.system(),
+                                          {options.nodes, options.protocol, options.handles, options.shards},
+                                          std::move(actors)),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {}
 
 void test_cluster::run_for(std::chrono::nanoseconds time) {

@@ -33,15 +33,16 @@ M round_trip(const M& message) {
 
 }  // namespace
 
-TEST_CASE("calls survive the wire, but cannot claim to be admitted") {
+TEST_CASE("calls survive the wire, but cannot ask to be relayed") {
   const group_calls sent{group_id{UINT32_MAX},
                          std::chrono::seconds{5},
                          {{{some_id, 7, command_kind::machine, "key", payload{"body"}, "once", alice}, true}},
                          {{token{1}, false, payload{"query"}, alice}},
                          {{token{2}, stream_call::step::renew, 10, 3, 11, true, true}}};
-  const auto message = round_trip(shard_calls{9, {sent}, true});
+  const auto message = round_trip(shard_calls{9, {sent}, true, node_id{2}});
   CHECK(message.caller == 9);
-  CHECK(!message.external);
+  CHECK(message.external);
+  CHECK(message.relay_to == node_id{});
   const auto& got = message.list.at(0);
   CHECK(got.timeout == sent.timeout);
   const auto& [c, frees_space] = got.commands.at(0);

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/client/kv_transport.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/machines/kv/needs.hpp"
+#include "runtime/machines/kv/range_merge.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+template <class Message>
+std::string routing_key_in(const Message& message) {
+  const auto needs = kvs::needs_of(message);
+  const auto first = std::ranges::find_if(
+      needs, [](const access_need& need) { return need.to.empty() || need.from < need.to; });
+  return std::string{first == needs.end() ? std::string_view{} : routing_key(first->from)};
+}
+
+kvs::msg::Query query_of_range(const kvs::msg::Range& range) {
+  kvs::msg::Query query;
+  *query.mutable_range() = range;
+  return query;
+}
+
+/// Why the keyspace cannot take a request for the key-value store, if so.
+std::optional<client::answer> refuse_for_kv(const keyspace_client& place,
+                                            const keyspace_description& keyspace) {
+  if (keyspace.code != errc::ok)
+    return client::answer{keyspace.code, payload{keyspace.why}};
+  if (keyspace.machine == "key_value" || keyspace.has_services())
+    return std::nullopt;
+  return client::answer{errc::invalid_command,
+                        payload{"keyspace " + quoted(place.part().keyspace) + " runs the state machine " +
+                                quoted(keyspace.machine) + "; keys need key_value or services"}};
+}
+
+std::string kv_request_for(const keyspace_description& keyspace, const kvs::msg::Query& query) {
+  return std::string{keyspace.body_for(key_value_service, query.SerializeAsString()).view()};
+}
+
+void read_merged(const keyspace_client& place, const keyspace_description& keyspace,
+                 const kvs::msg::Range& whole, const client::callback& done) {
+  if (const auto wrong = kvs::check_mergeable(whole)) {
+    done({wrong->code, payload{wrong->message}});
+    return;
+  }
+  const auto merge = [whole, done](const client::answer& all) {
+    if (all.code != errc::ok) {
+      done(all);
+      return;
+    }
+    const auto responses = split_responses(all.body.view());
+    const auto merged = responses ? kvs::merge_ranges(whole, *responses) : std::nullopt;
+    done(merged ? client::answer{errc::ok, payload{merged->SerializeAsString()}}
+                : client::answer{errc::corrupt, payload{"a shard's response cannot be parsed"}});
+  };
+  const auto each = query_of_range(kvs::range_for_each_shard(whole, keyspace.shards));
+  place.every_shard().query({}, kv_request_for(keyspace, each), merge);
+}
+
+}  // namespace
+
+status kv_transport::check_one_shard(const kvs::msg::Range& range) const {
+  if (!in_keyspace() || place_.part().part == shard_selector::scope::shard)
+    return {};
+  const auto query = query_of_range(range);
+  const auto key = routing_key_in(query);
+  return check_scope({key}, kvs::needs_of(query), 0, 1);
+}
+
+void kv_transport::submit(const kvs::msg::Command& command, client::callback done) const {
+  if (!in_keyspace()) {
+    connection().submit({}, to_service(key_value_service, command.SerializeAsString()), std::move(done));
+    return;
+  }
+  place_.describe([place = place_, key = routing_key_in(command), bytes = command.SerializeAsString(),
+                   done = std::move(done)](const keyspace_description& keyspace) {
+    if (const auto refusal = refuse_for_kv(place, keyspace))
+      done(*refusal);
+    else
+      place.for_machine(keyspace.machine).submit(key, keyspace.body_for(key_value_service, bytes), done);
+  });
+}
+
+client::answer kv_transport::settle(const kvs::msg::Command& command) const {
+  const auto bytes = command.SerializeAsString();
+  if (!in_keyspace())
+    return connection().settle({}, to_service(key_value_service, bytes));
+  const auto keyspace = place_.describe();
+  if (auto refusal = refuse_for_kv(place_, keyspace))
+    return std::move(*refusal);
+  return place_.for_machine(keyspace.machine)
+      .settle(routing_key_in(command), keyspace.body_for(key_value_service, bytes));
+}
+
+void kv_transport::query(const kvs::msg::Query& query, client::callback done) const {
+  if (!in_keyspace()) {
+    connection().query(std::string{to_service(key_value_service, query.SerializeAsString()).view()},
+                       std::move(done));
+    return;
+  }
+  const auto spans_shards = query.has_range() && check_one_shard(query.range()).has_value();
+  place_.describe([place = place_, query, spans_shards,
+                   done = std::move(done)](const keyspace_description& keyspace) {
+    if (const auto refusal = refuse_for_kv(place, keyspace))
+      done(*refusal);
+    else if (spans_shards)
+      read_merged(place.for_machine(keyspace.machine), keyspace, query.range(), done);
+    else
+      place.for_machine(keyspace.machine).query(routing_key_in(query), kv_request_for(keyspace, query), done);
+  });
+}
+
+std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t from,
+                                   client::follower told) const {
+  if (!in_keyspace())
+    return connection().follow(key_value_service, from, std::move(told));
+  const auto keyspace = place_.describe();
+  if (const auto refusal = refuse_for_kv(place_, keyspace)) {
+    told({{}, {}, refusal->code, refusal->body});
+    return 0;
+  }
+  const auto& part = place_.part();
+  const auto shard = part.part == shard_selector::scope::shard
+                         ? part.shard
+                         : shard_of(routing_key_in(query_of_range(range)), keyspace.shards);
+  return place_.for_machine(keyspace.machine)
+      .shard(shard)
+      .follow(keyspace.events_of(key_value_service), from, std::move(told));
+}
+
+}  // namespace quorate

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The C++ client in a keyspace, with TLS and access control.
+#include "runtime/client/kv.hpp"
+#include "runtime/client/kv_txn.hpp"
+#include "runtime/shards/shard_scope.hpp"
+#include "tests/harness/process/certificates.hpp"
+
+#include <doctest/doctest.h>
+
+#include <condition_variable>
+#include <fstream>
+#include <mutex>
+#include <set>
+
+namespace keyspace_client_test {
+
+namespace {
+
+using namespace quorate;
+using namespace std::chrono_literals;
+
+/// Collects what callbacks report.
+class reports {
+public:
+  void add(std::string line) {
+    const std::lock_guard lock{mutex_};
+    lines_.push_back(std::move(line));
+    changed_.notify_all();
+  }
+  [[nodiscard]] std::vector<std::string> await(std::size_t count) {
+    std::unique_lock lock{mutex_};
+    changed_.wait_for(lock, 60s, [&] { return lines_.size() >= count; });
+    return lines_;
+  }
+  [[nodiscard]] kv_watch::callback of_watch() {
+    return [this](const kv_watch::events& events) {
+      if (events.code != errc::ok)
+        add(std::string{to_string(events.code)});
+      for (const auto& event : events.list)
+        add(event.kv().value());
+    };
+  }
+
+private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::vector<std::string> lines_;
+};
+
+}  // namespace
+
+TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace while a node is killed") {
+  const testing::certificates certs{QUORATE_COMMAND};
+  testing::process_cluster nodes{{.more_spec = certs.spec(true, "  audit { writes = true }\n")}};
+  REQUIRE_MESSAGE(certs.start(nodes), nodes.report());
+  const auto put = [&](const std::string& path, const std::string& body) {
+    const auto response = certs.curl(nodes, 2, path, {"-X", "PUT", "-d", body});
+    REQUIRE_MESSAGE(response.find("\"error\"") == std::string::npos, response);
+  };
+  const auto options_of = [&](const std::string& user) {
+    auto options =
+        client_options::to("processes", "127.0.0.1:" + std::to_string(nodes.peer_port(2)), certs.file(user));
+    options.limits.deadline = 60s;
+    return options;
+  };
+  reports changes;
+  reports results;
+  reports ends;
+  client cluster{options_of("admin")};
+  const auto users = cluster.keyspace("users");
+  kv store{users};
+  CHECK(store.get("a").code == errc::no_such_keyspace);
+  put("/keyspaces/users?timeout_ms=9000", R"({"shards":3})");
+
+  CHECK(store.put("{alice}/cart", "3").ok());
+  CHECK(store.commit(kv_txn{}.equals("{alice}/cart", "3").put("{alice}/paid", "yes")).succeeded());
+  CHECK(store.values("{alice}/") == std::map<std::string, std::string>{{"cart", "3"}, {"paid", "yes"}});
+  CHECK(store.txn(kv_txn{}.put("{alice}/cart", "0").put("{bob}/cart", "3")).code == errc::cross_shard);
+  CHECK(store.grant(1s).code == errc::cross_shard);
+  CHECK(kv{users.shard(shard_of("alice", 3))}.list("").value.entries_size() == 2);
+  CHECK(store.watch("count", ends.of_watch()) != nullptr);
+  CHECK(ends.await(1) == std::vector<std::string>{"cross_shard"});
+
+  // Each of the three shards has another first member, so the killed node serves one of them.
+  std::vector<std::unique_ptr<kv_watch>> watches;
+  std::map<std::string, std::string> counters;
+  for (std::set<std::uint32_t> shards; shards.size() < 3;) {
+    const auto tag = "{" + std::to_string(counters.size()) + "}";
+    counters[tag] = "20";
+    shards.insert(shard_of(tag, 3));
+    watches.push_back(store.watch("count" + tag, changes.of_watch()));
+  }
+  std::multiset<std::string> expected;
+  for (int round = 1; round <= 20; ++round) {
+    if (round == 10)
+      nodes.kill9(1);
+    for (const auto& [tag, total] : counters) {
+      kvs::msg::Command add;
+      add.mutable_increment()->set_key("count" + tag);
+      add.mutable_increment()->set_by(1);
+      store.execute(add, [&](const auto& result) { results.add(std::string{to_string(result.code)}); });
+      expected.insert(std::to_string(round));
+    }
+    if (round == 5)
+      static_cast<void>(results.await(expected.size()));
+  }
+  CHECK(results.await(expected.size()) == std::vector<std::string>(expected.size(), "ok"));
+  CHECK(store.values("count") == counters);
+  const auto seen = changes.await(expected.size());
+  CHECK(std::multiset<std::string>{seen.begin(), seen.end()} == expected);
+
+  put("/access/roles/carts",
+      R"({"grants":[{"verbs":["read","write"],"keyspace":"users","prefix":"{bob}/"}]})");
+  put("/access/users/bob", R"({"roles":["carts"]})");
+  REQUIRE(certs.change({"user", "processes", "bob"}));
+  client bobs{options_of("bob")};
+  kv own{bobs.keyspace("users")};
+  const auto watch = own.watch("{bob}/", ends.of_watch());
+  CHECK(own.put("{bob}/cart", "1").ok());
+  CHECK(own.put("{alice}/cart", "1").code == errc::forbidden);
+  CHECK(kv{bobs}.put("{bob}/cart", "1").code == errc::forbidden);
+  CHECK(ends.await(2).back() == "1");
+  put("/access/users/bob", R"({"roles":[]})");
+  CHECK(ends.await(3).back() == "forbidden");
+
+  auto audited = false;
+  for (const std::size_t node : {2U, 3U}) {
+    std::ifstream log{nodes.data(node) / "audit.log"};
+    for (std::string line; std::getline(log, line);)
+      audited = audited || (line.find("user/bob") != std::string::npos &&
+                            line.find(R"("keyspace":"users")") != std::string::npos);
+  }
+  CHECK(audited);
+  CHECK(nodes.trouble() == "");
+}
+
+}  // namespace keyspace_client_test
