@@ -9,12 +9,15 @@
     for entry in cluster.log(): ...               # (index, key, value)
     for revision, events in cluster.watch("conf/"): ...
     with cluster.lock("nightly") as lock: ...     # lock.held, lock.token
+    users = cluster.create_keyspace("users")      # sharded; or cluster.keyspace("users")
+    users.put("{alice}/cart", b"3")               # and get, delete, txn, keys, watch, append, log
 
 A request that fails at one node is retried at the next. Writes carry an idempotency key, so none is executed
 twice.
 """
 from __future__ import annotations
 
+import abc
 import argparse
 import base64
 import contextlib
@@ -36,7 +39,7 @@ import uuid
 from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Any
 
-__all__ = ["Cluster", "Lock", "LockLost", "Refused", "UnknownOutcome", "Unreachable"]
+__all__ = ["Cluster", "Keyspace", "Lock", "LockLost", "Refused", "UnknownOutcome", "Unreachable"]
 __version__ = "0.2.0"
 
 _log = logging.getLogger("quorate")
@@ -44,13 +47,15 @@ _FROM_ENVIRONMENT: Any = object()
 _STREAM_SILENCE_SECONDS = 20  # A node writes to an idle stream at least every 15 s.
 _LOCK_CHECK_SECONDS = 0.25
 _LOCK_RETRY_SECONDS = 0.1
+_KEYSPACE_POLL_SECONDS = 0.1
 _LEASE_MARGIN = 0.2  # The fraction of the TTL that a holder has left to stop its work.
 # Stream errors that another node would repeat, with their HTTP status.
 _FINAL_STREAM_ERRORS = {"invalid_command": 400, "unauthenticated": 401, "forbidden": 403, "compacted": 410,
-                        "future_revision": 416}
+                        "future_revision": 416, "bad_parameter": 400, "cross_shard": 400,
+                        "no_such_keyspace": 404}
 # The cluster stores these results under the idempotency key, so they also hold for earlier attempts.
 _STORED_ERRORS = {"invalid_command", "no_such_key", "no_such_lease", "lease_exists", "compacted",
-                  "precondition_failed", "future_revision", "idempotency_mismatch"}
+                  "precondition_failed", "future_revision", "idempotency_mismatch", "cross_shard"}
 
 
 class Refused(Exception):
@@ -166,6 +171,10 @@ def _split_endpoint(text: str) -> tuple[str, str, int]:
     raise ValueError(f"{text!r} is not a valid endpoint: use host:port or https://host:port")
 
 
+def _quote(text: str | bytes) -> str:
+    return urllib.parse.quote(text, safe="")
+
+
 def _is_loopback(host: str) -> bool:
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
@@ -208,7 +217,122 @@ def _server_sent_events(response: http.client.HTTPResponse) -> Iterator[dict[str
             event = {}
 
 
-class Cluster:
+class _Store(abc.ABC):
+    """The keys and the log of a cluster or of a keyspace."""
+
+    @abc.abstractmethod
+    def ask(self, method: str, path: str, body: bytes | str | None = None,
+            fields: Mapping[str, str] = {}) -> tuple[int, http.client.HTTPMessage, bytes]: ...
+
+    @abc.abstractmethod
+    def _json(self, method: str, path: str, body: bytes | str | None = None,
+              fields: Mapping[str, str] = {}) -> Any: ...
+
+    @abc.abstractmethod
+    def _watcher(self) -> Cluster:
+        """Returns a client with a connection of its own."""
+
+    def _target(self, path: str) -> str:
+        return path
+
+    def append(self, key: str, value: Any) -> int:
+        """Appends a JSON value to the log and returns its index."""
+        return int(self._json("POST", "/append_log", json.dumps({"key": key, "value": value}))["index"])
+
+    def log(self, start: int | None = None, key: str | None = None) -> Iterator[tuple[int, str, Any]]:
+        """Yields the index, key and value of each entry, or of those with `key`, up to the current end.
+
+        In a keyspace, each shard has its own log, so this needs a key or a shard.
+        """
+        path = "/log?limit=1000" + ("" if key is None else f"&key={_quote(key)}")
+        while True:
+            page = self._json("GET", path + ("" if start is None else f"&from={start}"))
+            for entry in page["entries"]:
+                yield entry["index"], self._text(entry, "key"), self._text(entry, "value")
+            start = page["next"]
+            if start >= page["end"]:
+                return
+
+    @staticmethod
+    def _text(entry: Mapping[str, Any], name: str) -> Any:
+        """Returns a field, as bytes if it is not UTF-8."""
+        return entry[name] if name in entry else base64.b64decode(entry.get(name + "_base64", ""))
+
+    @staticmethod
+    def _path(key: str | bytes) -> str:
+        return "/kv/" + _quote(key)
+
+    def put(self, key: str | bytes, value: bytes | str, content_type: str = "application/octet-stream",
+            revision: int | None = None, ttl: float | None = None) -> int:
+        """Sets a key, which expires after `ttl` seconds if given, and returns the new revision.
+
+        With `revision`, raises Refused (412) unless the key last changed then; 0 means that it is absent.
+        """
+        fields = {"Content-Type": content_type}
+        if revision is not None:
+            fields.update({"If-Match": f'"{revision}"'} if revision else {"If-None-Match": "*"})
+        path = self._path(key) + ("" if ttl is None else f"?ttl_ms={round(ttl * 1000)}")
+        return int(self._json("PUT", path, value, fields)["revision"])
+
+    def get(self, key: str | bytes) -> bytes | None:
+        """Returns the value, or None if the key does not exist."""
+        status, _, content = self.ask("GET", self._path(key))
+        if status == 200:
+            return content
+        error = _error_in(status, content)
+        if error.get("error") != "no_such_key":
+            raise Refused(status, error)
+        return None
+
+    def delete(self, key: str | bytes) -> int:
+        """Returns the number of keys deleted."""
+        return int(self._json("DELETE", self._path(key))["deleted"])
+
+    def txn(self, transaction: Mapping[str, Any]) -> Any:
+        """Runs a transaction in the format of POST /txn and returns the response."""
+        return self._json("POST", "/txn", json.dumps(transaction))
+
+    def keys(self, prefix: str | bytes = "") -> Iterator[tuple[str | bytes, str | bytes]]:
+        """Yields the keys and values of one revision, in order.
+
+        In a keyspace, a prefix without a whole tag merges all shards, which have no common revision.
+        """
+        after = ""
+        while after is not None:
+            query = {"prefix": prefix, "limit": 1000, **({"after": after} if after else {})}
+            page = self._json("GET", "/kv?" + urllib.parse.urlencode(query, quote_via=urllib.parse.quote))
+            for entry in page["entries"]:
+                yield self._text(entry, "key"), self._text(entry, "value")
+            after = page.get("next")
+
+    def watch(self, prefix: str | bytes = "", start: int | None = None,
+              key: str | bytes | None = None) -> Iterator[tuple[int, list[Any]]]:
+        """Yields (revision, events) for each change from revision `start` on, by default from this call on.
+
+        Watches the keys with `prefix`, or one `key`. In a keyspace, a prefix needs a whole tag or a shard.
+        Each event comes once and in order, across node failures and moves; a very large revision comes in
+        several parts. An outage is logged and waited out. Raises Refused if access is denied, the history is
+        compacted or the keyspace is dropped, and Unreachable if no node serves the watch in the first place.
+        """
+        if prefix and key is not None:
+            raise ValueError("a watch takes a prefix or a key, not both")
+        selection = f"prefix={_quote(prefix)}" if key is None else f"key={_quote(key)}"
+        own = self._watcher()
+        if start is None:
+            with own:
+                if key is None:
+                    page = own._json("GET", self._target(f"/kv?{selection}&limit=1&keys_only=true"))
+                    start = int(page["revision"])
+                else:
+                    status, headers, content = own.ask("GET", self._target(self._path(key)))
+                    if "X-Quorate-Revision" not in headers:
+                        raise Refused(status, _error_in(status, content))
+                    start = int(headers["X-Quorate-Revision"])
+            start += 1
+        return own._follow(self._target(f"/watch?{selection}"), max(start, 1))
+
+
+class Cluster(_Store):
     """A connection to a cluster, for use by one thread at a time. Watches and locks have their own."""
 
     def __init__(self, *nodes: str, patience: float = 10.0, timeout: float = 2.0,
@@ -369,81 +493,8 @@ class Cluster:
             kind = Unreachable if method == "GET" else UnknownOutcome
             raise kind(f"{self.nodes[self.at]} did not respond with JSON; is it a Quorate node?") from None
 
-    def append(self, key: str, value: Any) -> int:
-        """Appends a JSON value to the log and returns its index."""
-        return int(self._json("POST", "/append_log", json.dumps({"key": key, "value": value}))["index"])
-
-    def log(self, start: int | None = None) -> Iterator[tuple[int, str, Any]]:
-        """Yields the index, key and value of each entry, up to the current end."""
-        while True:
-            page = self._json("GET", "/log?limit=1000" + ("" if start is None else f"&from={start}"))
-            for entry in page["entries"]:
-                yield entry["index"], self._text(entry, "key"), self._text(entry, "value")
-            start = page["next"]
-            if start >= page["end"]:
-                return
-
-    @staticmethod
-    def _text(entry: Mapping[str, Any], name: str) -> Any:
-        """Returns a field, as bytes if it is not UTF-8."""
-        return entry[name] if name in entry else base64.b64decode(entry.get(name + "_base64", ""))
-
-    @staticmethod
-    def _path(key: str | bytes) -> str:
-        return "/kv/" + urllib.parse.quote(key, safe="")
-
-    def put(self, key: str | bytes, value: bytes | str, content_type: str = "application/octet-stream",
-            revision: int | None = None) -> int:
-        """Sets a key and returns the new revision.
-
-        With `revision`, raises Refused (412) unless the key last changed then; 0 means that it is absent.
-        """
-        fields = {"Content-Type": content_type}
-        if revision is not None:
-            fields.update({"If-Match": f'"{revision}"'} if revision else {"If-None-Match": "*"})
-        return int(self._json("PUT", self._path(key), value, fields)["revision"])
-
-    def get(self, key: str | bytes) -> bytes | None:
-        """Returns the value, or None if the key does not exist."""
-        status, _, content = self.ask("GET", self._path(key))
-        if status == 200:
-            return content
-        error = _error_in(status, content)
-        if error.get("error") != "no_such_key":
-            raise Refused(status, error)
-        return None
-
-    def delete(self, key: str | bytes) -> int:
-        """Returns the number of keys deleted."""
-        return int(self._json("DELETE", self._path(key))["deleted"])
-
-    def txn(self, transaction: Mapping[str, Any]) -> Any:
-        """Runs a transaction in the format of POST /txn and returns the response."""
-        return self._json("POST", "/txn", json.dumps(transaction))
-
-    def keys(self, prefix: str | bytes = "") -> Iterator[tuple[str | bytes, str | bytes]]:
-        """Yields the keys and values of one revision, in order."""
-        after = ""
-        while after is not None:
-            query = {"prefix": prefix, "limit": 1000, **({"after": after} if after else {})}
-            page = self._json("GET", "/kv?" + urllib.parse.urlencode(query, quote_via=urllib.parse.quote))
-            for entry in page["entries"]:
-                yield self._text(entry, "key"), self._text(entry, "value")
-            after = page.get("next")
-
-    def watch(self, prefix: str | bytes = "", start: int | None = None) -> Iterator[tuple[int, list[Any]]]:
-        """Yields (revision, events) for each change from revision `start` on, by default from this call on.
-
-        Each event comes once and in order, across node failures; a very large revision comes in several
-        parts. An outage is logged and waited out. Raises Refused if access is denied or the history is
-        compacted, and Unreachable if no node serves the watch in the first place.
-        """
-        encoded = urllib.parse.quote(prefix, safe="")
-        own = self._copy()
-        if start is None:
-            with own:
-                start = own._json("GET", f"/kv?prefix={encoded}&limit=1&keys_only=true")["revision"] + 1
-        return own._follow(f"/watch?prefix={encoded}", max(start, 1))
+    def _watcher(self) -> Cluster:
+        return self._copy()
 
     def _follow(self, path: str, start: int) -> Iterator[tuple[int, list[Any]]]:
         delivered = (0, 0)  # A revision, and the number of its events that were yielded.
@@ -492,6 +543,51 @@ class Cluster:
             socket.settimeout(_STREAM_SILENCE_SECONDS)
             yield from _server_sent_events(response)
 
+    def keyspace(self, name: str) -> Keyspace:
+        """Returns a handle without contacting the cluster."""
+        return Keyspace(self, name)
+
+    def keyspaces(self) -> list[dict[str, Any]]:
+        """Describes all keyspaces, as `Keyspace.describe` does."""
+        return list(self._json("GET", "/keyspaces")["keyspaces"])
+
+    def create_keyspace(self, name: str, shards: int | None = None, replicas: int | None = None,
+                        machine: str | None = None, protocol: str | None = None) -> Keyspace:
+        """Creates a keyspace, or changes the `replicas` or `protocol` of an existing one.
+
+        A new one has by default 12 shards of 3 replicas, the machine "key_value" and the cluster's protocol.
+        """
+        keyspace = self.keyspace(name)
+        settings = {"shards": shards, "replicas": replicas, "machine": machine, "protocol": protocol}
+        given = {field: value for field, value in settings.items() if value is not None}
+        self._json("PUT", keyspace._root, json.dumps(given))
+        return keyspace
+
+    def drop_keyspace(self, name: str, force: bool = False, timeout: float = 600.0) -> None:
+        """Deletes a keyspace and all its data, and waits until its name is free.
+
+        force: Do not wait for the shards to end, for example if one has no majority.
+        timeout: Seconds until TimeoutError is raised. The drop then continues.
+        """
+        keyspace = self.keyspace(name)
+        failure = None
+        try:
+            if self._json("DELETE", keyspace._root + ("?force=true" if force else ""))["status"] == "success":
+                return
+        except UnknownOutcome as unknown:
+            failure = unknown  # A repeated request is refused if the first one has succeeded.
+        try:
+            keyspace._wait("is still being dropped", lambda now: not now.get("dropping"), timeout)
+        except Refused as refused:
+            if refused.error == "no_such_keyspace":
+                return
+            raise UnknownOutcome(f"the keyspace {name!r} may have been dropped; {refused}") from refused
+        except Unreachable as outage:
+            raise UnknownOutcome(f"the keyspace {name!r} may have been dropped; {outage}") from outage
+        # Without a failure, this is a new keyspace of the same name.
+        if failure:
+            raise failure
+
     def lock(self, name: str, ttl: float = 10.0, timeout: float | None = None,
              on_lost: Callable[[str], object] | None = None) -> Lock:
         """Waits for the lock `name` and returns it. See `elect` for the arguments."""
@@ -527,6 +623,61 @@ class Cluster:
                 if deadline is not None and time.monotonic() >= deadline:
                     raise TimeoutError(f"the lock {name!r} was not acquired within {timeout} s")
                 time.sleep(_LOCK_RETRY_SECONDS)
+
+
+class Keyspace(_Store):
+    """A sharded state machine, or one of its shards. It uses its cluster's connection and thread.
+
+    Keys with the same tag, as "{alice}/cart" and "{alice}/orders", are in one shard. Revisions and log
+    indices count per shard. A request that spans shards raises Refused with the error "cross_shard".
+    """
+
+    def __init__(self, cluster: Cluster, name: str, shard: int | None = None) -> None:
+        if not name:
+            raise ValueError("the name of a keyspace must not be empty")
+        self.name = name
+        self._cluster, self._shard, self._root = cluster, shard, "/keyspaces/" + _quote(name)
+
+    def shard(self, number: int) -> Keyspace:
+        """Returns a handle whose scans, watches and log cover one whole shard."""
+        return Keyspace(self._cluster, self.name, number)
+
+    def describe(self) -> dict[str, Any]:
+        """Returns the settings and the placement, as GET /keyspaces/NAME. Needs the permission `observe`."""
+        return dict(self._cluster._json("GET", self._root))
+
+    def shard_of(self, key: str | bytes) -> int:
+        """Returns the number of a key's shard. Needs the permission `observe`."""
+        return int(self._cluster._json("GET", f"{self._root}?key={_quote(key)}")["shards"][0]["shard"])
+
+    def wait_until_stable(self, timeout: float = 600.0) -> None:
+        """Waits until no shard moves or lacks a replica. Raises TimeoutError after `timeout` seconds."""
+        self._wait("is not stable", lambda now: bool(now["stable"]), timeout)
+
+    def _wait(self, state: str, finished: Callable[[dict[str, Any]], bool], timeout: float) -> None:
+        deadline = time.monotonic() + timeout
+        while not finished(now := self.describe()):
+            if time.monotonic() >= deadline:
+                causes = [f"; shard {one['shard']}: {one['why']}" for one in now["shards"] if one["why"]]
+                raise TimeoutError(f"the keyspace {self.name!r} {state} after {timeout} s"
+                                   + "".join(causes[:3]))
+            time.sleep(_KEYSPACE_POLL_SECONDS)
+
+    def _target(self, path: str) -> str:
+        shard = "" if self._shard is None else f"{'&' if '?' in path else '?'}shard={self._shard}"
+        return self._root + path + shard
+
+    def _watcher(self) -> Cluster:
+        return self._cluster._copy()
+
+    def ask(self, method: str, path: str, body: bytes | str | None = None,
+            fields: Mapping[str, str] = {}) -> tuple[int, http.client.HTTPMessage, bytes]:
+        """As `Cluster.ask`, with a path within the keyspace, such as "/command?key=alice"."""
+        return self._cluster.ask(method, self._target(path), body, fields)
+
+    def _json(self, method: str, path: str, body: bytes | str | None = None,
+              fields: Mapping[str, str] = {}) -> Any:
+        return self._cluster._json(method, self._target(path), body, fields)
 
 
 def _lease_clock() -> float:
@@ -659,7 +810,7 @@ def _print_record(*fields: object) -> None:
     print(re.sub(r"[\x00-\x1f\x7f-\x9f]", lambda control: repr(control[0])[1:-1], line), flush=True)
 
 
-def _run(cluster: Cluster, command: str, words: list[str]) -> None:
+def _run(cluster: _Store, command: str, words: list[str]) -> None:
     if command == "append":
         print(cluster.append(words[0], json.loads(words[1])))
     elif command == "put":
@@ -667,7 +818,7 @@ def _run(cluster: Cluster, command: str, words: list[str]) -> None:
     elif command == "get":
         sys.stdout.buffer.write(cluster.get(os.fsencode(words[0])) or b"")
     elif command == "log":
-        for entry in cluster.log(*map(int, words)):
+        for entry in cluster.log(int(words[0]) if words else None):
             _print_record(*entry)
     else:
         prefix = os.fsencode(words[0]) if words else b""
@@ -687,6 +838,8 @@ def main() -> int:
     parser.add_argument("-K", "--config", help="a curl config file with credentials (QUORATE_CURL_CONF)")
     parser.add_argument("--token-file", help="a file with a token (QUORATE_TOKEN_FILE)")
     parser.add_argument("--identity", default=_FROM_ENVIRONMENT, help="e.g. certs/alice (QUORATE_IDENTITY)")
+    parser.add_argument("--keyspace", help="use the keys or the log of this keyspace")
+    parser.add_argument("--shard", type=int, help="address this whole shard of the keyspace")
     parser.add_argument("command", choices=word_counts)
     parser.add_argument("words", nargs=argparse.REMAINDER, help="its arguments, which may start with -")
     arguments = parser.parse_args()
@@ -696,11 +849,15 @@ def main() -> int:
         endpoints = words.pop()
     if not fewest <= len(words) <= most:
         parser.error(f"wrong number of arguments for {arguments.command}; options go before it")
+    if arguments.shard is not None and arguments.keyspace is None:
+        parser.error("--shard needs --keyspace")
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     try:
         with Cluster(endpoints or "", identity=arguments.identity, config=arguments.config,
                      token_file=arguments.token_file) as cluster:
-            _run(cluster, arguments.command, words)
+            store = cluster if arguments.keyspace is None else Keyspace(cluster, arguments.keyspace,
+                                                                        arguments.shard)
+            _run(store, arguments.command, words)
         return 0
     except BrokenPipeError:
         os._exit(1)  # Flushing the output at exit would fail again.
