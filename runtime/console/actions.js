@@ -134,7 +134,7 @@ export const actions = {
     });
   },
 
-  remove({epoch, members}, member) {
+  remove({epoch, members}, member, holdsShards) {
     const rest = members.filter(m => m.name !== member.name);
     const spare = Math.floor((rest.length - 1) / 2);
     open({
@@ -145,6 +145,7 @@ export const actions = {
       children: html`<ul>
         ${rest.length > 0 && html`<li>The cluster continues with ${listed(rest.map(m => m.name))}.</li>`}
         <li>${spare > 0 ? `It then survives the failure of ${plural(spare, "node")}.` : "If one more node then fails, writes stop."}</li>
+        ${holdsShards && html`<li>Its shard replicas first move to other nodes. Keep it running until it has left the list.</li>`}
         <li>${member.name} stops serving clients. Its process may be stopped afterwards.</li>
       </ul>`,
       run: async () =>

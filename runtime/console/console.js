@@ -6,6 +6,7 @@ import {Dialog, onDialog} from "./actions.js";
 import {Failed, Field, Quiet} from "./controls.js";
 import {Data} from "./data.js";
 import {duration} from "./format.js";
+import {Keyspaces} from "./keyspaces.js";
 import {ask, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
@@ -13,7 +14,7 @@ import {emptyView, membersOf, takeIn, verdict} from "./state.js";
 const every = 1000;
 const silentAfter = 3000;
 const noticeFor = 8000;
-const tabs = {cluster: "Cluster", data: "Data", access: "Access"};
+const tabs = {cluster: "Cluster", keyspaces: "Keyspaces", data: "Data", access: "Access"};
 
 const view = emptyView();
 const page = {
@@ -186,7 +187,7 @@ function App() {
   if (!page.me) return html`<${Banner}/><${Login}/>`;
   const {me, admin, dialog} = page;
   const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
-  const shown = {cluster: Cluster, data: Data, access: Access}[tab()];
+  const shown = {cluster: Cluster, keyspaces: view.cluster ? Keyspaces : Cluster, data: Data, access: Access}[tab()];
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>
@@ -197,7 +198,7 @@ function App() {
       </p>
     </header>
     <${Banner} />
-    <main class=${silent() ? "stale" : ""}><${shown} me=${me} mayChange=${admin} /></main>
+    <main class=${silent() ? "stale" : ""}><${shown} view=${view} me=${me} mayChange=${admin} /></main>
     <p id="notice" role="status">${page.notice}</p>
     ${dialog && html`<${Dialog} key=${dialog.title} ...${dialog} close=${closeDialog} />`}
   `;

@@ -90,6 +90,7 @@ function Cell({column: [name, of, live], m}) {
 }
 
 export function Members({view, members, mayChange}) {
+  const holdsShards = m => view.keyspaces.some(k => k.shards.some(s => s.members.includes(m.name)));
   const row = (m, place) => html`<tr key=${m.name} data-node=${m.name} data-state=${m.state}>
     <th scope="row" class="left"><${Name} place=${place}>${m.name}<//>${m.self && html` <small>this node</small>`}</th>
     <td class="left state"><b class=${levels[m.state]}>${m.state}</b> <small>${note(view, m)}</small></td>
@@ -97,7 +98,7 @@ export function Members({view, members, mayChange}) {
     ${
       mayChange &&
       html`<td class="act">
-        <${Quiet} label="Remove ${m.name}" act=${() => actions.remove(view.cluster, m)}>Remove…<//>
+        <${Quiet} label="Remove ${m.name}" act=${() => actions.remove(view.cluster, m, holdsShards(m))}>Remove…<//>
       </td>`
     }
   </tr>`;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What this page has heard from its node, and what follows from it. Knows neither the document nor the network.
 import {clock, duration, listed, number, plural} from "./format.js";
+import {outagesOf} from "./placement.js";
 
 /** The most that is kept, whatever a node sends. */
 export const limits = {samples: 900, events: 600, log: 400};
@@ -13,6 +14,7 @@ export const emptyView = () => ({
   health: null,
   cluster: null,
   nodes: {},
+  keyspaces: [],
   samples: [],
   events: [],
   log: [],
@@ -29,7 +31,7 @@ export function takeIn(view, answer) {
     return false;
   }
   const {seq, boot, now_ms: now, health, cluster, nodes} = answer;
-  Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}});
+  Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}, keyspaces: answer.keyspaces ?? []});
   for (const one of answer.samples ?? []) {
     // A clock that was set back writes the same seconds again.
     while (view.samples.length && view.samples.at(-1).t >= one.t) view.samples.pop();
@@ -83,7 +85,7 @@ export function membersOf(view) {
   const behindMax = Math.max(100, 3 * perSecond);
   const one = (m, observer) => {
     const self = m.name === cluster.node;
-    const reachable = observer ? (nodes[m.name]?.age_ms ?? Infinity) < 10_000 : self || m.reachable;
+    const reachable = observer ? (m.reachable ?? (nodes[m.name]?.age_ms ?? Infinity) < 10_000) : self || m.reachable;
     const behind = m.applied > 0 || self ? Math.max(0, last.applied - m.applied) : NaN;
     const quarantined = self ? cluster.log?.quarantined : m.quarantined;
     const catching = behind > behindMax || (self && cluster.catching_up?.from);
@@ -108,6 +110,13 @@ export function membersOf(view) {
 export function verdict(view, members) {
   const {ok, reason} = view.health;
   if (!ok) return {level: "bad", title: "Not healthy", text: sentence(reason || "the node reported no reason")};
+  const outages = outagesOf(view.keyspaces);
+  if (outages.length)
+    return {
+      level: "bad",
+      title: `${plural(outages.reduce((sum, {count}) => sum + count, 0), "shard is", "shards are")} unavailable`,
+      text: `Requests for some keys of ${listed(outages.map(o => o.name))} fail. The tab Keyspaces names the missing nodes.`,
+    };
   const voters = members.filter(m => !m.observer);
   const by = state => voters.filter(m => m.state === state);
   const are = list => `${listed(list.map(m => m.name))} ${list.length > 1 ? "are" : "is"}`;
@@ -122,6 +131,10 @@ export function verdict(view, members) {
     const when = `Since ${clock(since, view.now)} (${duration(view.now - since)}).`;
     return warn(`Healthy, but ${are(gone)} unreachable`, `${when} Writes continue. ${margin}`);
   }
+  const holders = new Set(view.keyspaces.flatMap(k => k.shards.flatMap(s => s.members)));
+  const lostHolders = (view.cluster.observers ?? []).filter(o => o.reachable === false && holders.has(o.name));
+  if (lostHolders.length)
+    return warn(`Healthy, but ${are(lostHolders)} unreachable`, "Some shards lack a replica. Writes continue.");
   const strange = by("quarantined");
   if (strange.length)
     return warn(`Healthy, but ${are(strange)} quarantined`, `Its state differs from the majority's. ${margin}`);

@@ -10,6 +10,7 @@ import {execFile} from "node:child_process";
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 import {promisify} from "node:util";
+import {checkPlacementView} from "./keyspaces_test.mjs";
 import {MockCluster} from "./mock.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
@@ -202,11 +203,25 @@ try {
     expect(!(await has("img")), "an element was made of it");
     await show("cluster");
   });
+  await check("a new keyspace appears with its replicas", async () => {
+    await show("keyspaces");
+    await untilSeen(10, "h2", "No keyspaces");
+    await ask("PUT", "/keyspaces/users?timeout_ms=60000", JSON.stringify({shards: 2}));
+    await untilSeen(15, "[data-keyspace=users] .summary", "stable");
+    for (const node of ["n1", "n2", "n3"]) await untilSeen(5, `[data-holder=${node}] td`, "2");
+    await press("List all shards of users");
+    await untilSeen(5, '[data-shard="1"]', "n3");
+    await show("cluster");
+  });
   await check("a node that is killed is shown as unreachable within 15 s, and on its time line", async () => {
     await control("kill", "n2");
     await untilState(15, "n2", "unreachable");
     await untilSeen(5, ".lane[data-node=n2] .bar");
     await untilSeen(5, "#verdict", "n2 is unreachable");
+    await show("keyspaces");
+    await untilSeen(5, "[data-keyspace=users] .summary", "2 degraded");
+    await untilSeen(5, "[data-holder=n2] path[data-state=down]");
+    await show("cluster");
   });
   await check("it is up again once it is started", async () => {
     await control("start", "n2");
@@ -273,7 +288,7 @@ try {
   });
   await check("nothing is wider than a telephone", async () => {
     await page.setViewport({width: 390, height: 844});
-    for (const tab of ["cluster", "data", "access"]) {
+    for (const tab of ["cluster", "keyspaces", "data", "access"]) {
       await show(tab);
       await sleep(700);
       const more = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
@@ -292,7 +307,7 @@ try {
   await check("the browser has complained of nothing", async () => expect(!complaints.length, complaints.join("; ")));
   await check("no other host was asked", async () => expect(!foreign.size, [...foreign].join(", ")));
   await check("axe finds nothing serious", async () => {
-    for (const tab of ["cluster", "data", "access"]) {
+    for (const tab of ["cluster", "keyspaces", "data", "access"]) {
       await show(tab);
       await sleep(700);
       await noFaults(`the tab ${tab}`);
@@ -306,6 +321,7 @@ try {
     await untilSeen(10, ".login");
     await noFaults("the form to log in");
   });
+  await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
 } catch (error) {
   ++failures;
   console.log(`FAILED  ${error.message}`);

@@ -31,6 +31,16 @@ class Refusal extends Error {
 }
 const done = {status: "success"};
 
+/** Returns a keyspace of /console/state whose shards have up to three replicas, spread evenly over `nodes`. */
+export function stableKeyspace(name, count, nodes) {
+  const replicas = Math.min(3, nodes.length);
+  const shards = Array.from({length: count}, (_, shard) => {
+    const members = Array.from({length: replicas}, (_, i) => nodes[(shard * 7 + i) % nodes.length].name);
+    return {shard, members, target: members, moving: false, available: true, why: ""};
+  });
+  return {name, machine: "key_value", protocol: "mencius", replicas, stable: true, dropping: false, shards};
+}
+
 export class MockCluster {
   constructor(port, {open = false, history = 900} = {}) {
     this.judged = !open;
@@ -43,6 +53,7 @@ export class MockCluster {
       ["jobs/2", '{"state":"waiting"}'],
     ]);
     this.revision = 3;
+    this.keyspaces = new Map();
     this.entries = [
       {key: "k", value: '{"any":"JSON","n":1.0}'},
       {key: "k", value: "12345678901234567890"},
@@ -186,6 +197,8 @@ export class MockCluster {
     const member = (n, i) => ({
       name: n.name,
       disk: "00000000000000" + (10 + i),
+      zone: n.name,
+      holds_shards: true,
       commands: {
         share: [0.41, 0.22, 0.37][i],
         taken: 4100,
@@ -285,6 +298,7 @@ export class MockCluster {
       },
       cluster,
       nodes: Object.fromEntries(this.nodes.map(n => [n.name, figures(n)])),
+      keyspaces: [...this.keyspaces].map(([name, shards]) => stableKeyspace(name, shards, this.nodes)),
       samples: fresh("samples"),
       events: fresh("events"),
       log: fresh("log"),
@@ -394,6 +408,7 @@ export class MockCluster {
     if (asked.startsWith("DELETE /access/tokens/")) return (this.tokens.delete(Number(third)), done);
     if (this.judged && !who.roles.includes("admin"))
       throw new Refusal(403, "forbidden", `user/${who.name} may not administer the cluster.`);
+    if (asked.startsWith("PUT /keyspaces/")) return (this.keyspaces.set(second, read().shards ?? 12), done);
     if (asked.startsWith("PUT /access/users/"))
       return (this.users.set(third, {roles: [], ...this.users.get(third), ...read()}), done);
     if (asked.startsWith("DELETE /access/users/")) return (this.users.delete(third), done);

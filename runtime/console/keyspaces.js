@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The tab "Keyspaces": which node holds which shard, and which shards move, sleep or are unavailable.
+// @ts-expect-error The build fetches this module.
+import {html, useState} from "./preact-htm.js";
+import {Quiet, Table} from "./controls.js";
+import {bytes, number, plural} from "./format.js";
+import {placementOf} from "./placement.js";
+
+/** @typedef {import("./placement.js").Cluster} Cluster */
+/** @typedef {import("./placement.js").Keyspace} Keyspace */
+/** @typedef {import("./placement.js").Placement} Placement */
+/** @typedef {import("./placement.js").Shard} Shard */
+
+const rowsPerPage = 16;
+const cellWidthMax = 36;
+const axisLabelsMax = 12;
+/** Beyond this many shards, gaps would be wider than the cells. */
+const separatedShardsMax = 128;
+
+/** The text colour of each shard state, most urgent first. */
+const levels = {unavailable: "bad", degraded: "warn", moving: "info", stable: "ok"};
+const urgency = Object.keys(levels);
+
+/**
+ * Cells differ in shape as well as in colour: the top and the height, of 10. Later ones are drawn on top.
+ * @type {Record<string, [number, number]>}
+ */
+const shapes = {
+  stable: [4, 2],
+  member: [0, 10],
+  asleep: [3, 4],
+  leaving: [0, 5],
+  joining: [5, 5],
+  down: [1, 8],
+  moving: [2, 6],
+  degraded: [1, 8],
+  unavailable: [0, 10],
+};
+
+/**
+ * One cell per shard. It has one path per state, so that its size in the DOM does not depend on the shards.
+ * @param {{count: number, cells: Iterable<[number, string]>, label: string, chosen?: number,
+ *          choose?: (shard: number) => void}} props
+ */
+function Strip({count, cells, label, chosen = -1, choose}) {
+  const gap = count > 1 && count <= separatedShardsMax ? 0.06 : 0;
+  /** @type {Record<string, string>} */
+  const paths = {};
+  for (const [shard, state] of cells) {
+    const [top, height] = shapes[state];
+    paths[state] = `${paths[state] ?? ""}M${shard + gap} ${top}h${1 - 2 * gap}v${height}h${2 * gap - 1}z`;
+  }
+  /** @param {MouseEvent & {currentTarget: SVGElement}} event */
+  function click(event) {
+    const {left, width} = event.currentTarget.getBoundingClientRect();
+    choose?.(Math.max(0, Math.min(count - 1, Math.floor(((event.clientX - left) / width) * count))));
+  }
+  const drawn = Object.keys(shapes).filter(state => state in paths);
+  return html`<svg
+    class=${count > separatedShardsMax ? "strip dense" : "strip"}
+    viewBox="0 0 ${count} 10"
+    preserveAspectRatio="none"
+    role="img"
+    aria-label=${label}
+    onClick=${click}
+  >
+    ${drawn.map(state => html`<path key=${state} data-state=${state} d=${paths[state]} />`)}
+    ${chosen >= 0 && html`<rect x=${chosen} y="0" width="1" height="10" />`}
+  </svg>`;
+}
+
+/** @param {{count: number}} props */
+function Axis({count}) {
+  const step = 2 ** Math.max(0, Math.ceil(Math.log2(count / axisLabelsMax)));
+  const shards = Array.from({length: Math.ceil(count / step)}, (_, i) => i * step);
+  return html`<div class="axis" aria-hidden="true">
+    ${shards.map(shard => html`<span style=${{left: `${((shard + 0.5) / count) * 100}%`}}>${shard}</span>`)}
+  </div>`;
+}
+
+/**
+ * Returns text such as "1 unavailable, 2 moving".
+ * @param {string[]} states
+ * @param {string[]} order
+ */
+const tally = (states, order) =>
+  order
+    .filter(state => states.includes(state))
+    .map(state => `${number(states.filter(one => one === state).length)} ${state}`)
+    .join(", ");
+
+/** @param {{placement: Placement, self: string, chosen: number, choose: (shard: number) => void}} props */
+function Matrix({placement: {states, nodes}, self, chosen, choose}) {
+  const shared = {count: states.length, chosen, choose};
+  /** @param {import("./placement.js").NodeRow} node */
+  function row({name, zone, down, cells}) {
+    const notes = [zone, name === self && "this node", down && "unreachable"].filter(Boolean).join(", ");
+    const label = tally([...cells.values()], Object.keys(shapes)) || "no replicas";
+    return html`<tr key=${name} data-holder=${name}>
+      <th scope="row" class="left">${name} <small class=${down ? "bad" : ""}>${notes}</small></th>
+      <td>${number(cells.size)}</td>
+      <td class="cells"><${Strip} cells=${cells} label=${label} ...${shared} /></td>
+    </tr>`;
+  }
+  return html`<table class="placement" style=${{"--cells": `${states.length * cellWidthMax}px`}}>
+    <thead>
+      <tr>
+        <th scope="col" class="left">Node</th>
+        <th scope="col">Replicas</th>
+        <th scope="col" class="cells"><span class="hidden">Shards</span><${Axis} count=${states.length} /></th>
+      </tr>
+    </thead>
+    <tbody>
+      <tr class="states">
+        <th scope="row" class="left dim">Shard state</th>
+        <td></td>
+        <td class="cells"><${Strip} cells=${[...states.entries()]} label=${tally(states, urgency)} ...${shared} /></td>
+      </tr>
+      ${nodes.map(row)}
+    </tbody>
+  </table>`;
+}
+
+/**
+ * @param {Shard} shard
+ * @param {Placement} placement
+ * @param {string} self
+ */
+function detailOf(shard, {nodes, local}, self) {
+  const down = nodes.filter(node => node.cells.get(shard.shard) === "down").map(node => node.name);
+  const own = local.get(shard.shard);
+  return [
+    shard.why || (down.length > 0 && `unreachable: ${down.join(", ")}`),
+    own?.copying_from && `${self} has received ${bytes(own.received_bytes)} from ${own.copying_from}`,
+    own?.asleep && "asleep",
+  ]
+    .filter(Boolean)
+    .join("; ");
+}
+
+/**
+ * Lists the chosen shard, or those that are not stable, or all.
+ * @param {{keyspace: Keyspace, placement: Placement, self: string, chosen: number,
+ *          choose: (shard: number) => void}} props
+ */
+function ShardList({keyspace: {name, shards}, placement, self, chosen, choose}) {
+  const [{all, page}, setList] = useState({all: false, page: 0});
+  /** @param {Shard} shard */
+  const stateOf = shard => placement.states[shard.shard];
+  const unstable = shards
+    .filter(shard => stateOf(shard) !== "stable")
+    .sort((a, b) => urgency.indexOf(stateOf(a)) - urgency.indexOf(stateOf(b)));
+  const listed = chosen >= 0 ? shards.slice(chosen, chosen + 1) : all ? shards : unstable;
+  const pages = Math.ceil(listed.length / rowsPerPage);
+  const at = Math.max(0, Math.min(page, pages - 1));
+  /** @param {Shard} shard */
+  const row = shard => html`<tr key=${shard.shard} data-shard=${shard.shard}>
+    <th scope="row">${shard.shard}</th>
+    <td class="left"><b class=${levels[stateOf(shard)]}>${stateOf(shard)}</b></td>
+    <td class="left">${shard.members.join(", ")}${shard.moving && ` → ${shard.target.join(", ")}`}</td>
+    <td class="left detail">${detailOf(shard, placement, self)}</td>
+  </tr>`;
+  const toggle = chosen >= 0 ? "Clear selection" : all ? "Hide stable shards" : "List all shards";
+  const switchList = () => (chosen >= 0 ? choose(chosen) : setList({all: !all, page: 0}));
+  return html`${
+    listed.length > 0 &&
+    html`<${Table} look="shards numbered" head=${["#Shard", "State", "Members", "Detail"]} none="">
+      ${listed.slice(at * rowsPerPage, (at + 1) * rowsPerPage).map(row)}
+    <//>`
+  }
+    <footer>
+      <${Quiet} label="${toggle} of ${name}" act=${switchList}>${toggle}<//>
+      ${
+        pages > 1 &&
+        html`<span class="dim">Page ${at + 1} of ${pages}</span>
+          <button disabled=${at === 0} onClick=${() => setList({all, page: at - 1})}>Previous</button>
+          <button disabled=${at === pages - 1} onClick=${() => setList({all, page: at + 1})}>Next</button>`
+      }
+    </footer>`;
+}
+
+/** @param {{keyspace: Keyspace, cluster: Cluster}} props */
+function KeyspaceCard({keyspace, cluster}) {
+  const [selection, select] = useState(-1);
+  const {name, machine, protocol, replicas, dropping, shards} = keyspace;
+  const placement = placementOf(keyspace, cluster);
+  const worst = Object.entries(levels).find(([state]) => placement.states.some(one => one === state));
+  const state = dropping ? "dropping" : tally(placement.states, urgency.slice(0, -1)) || "stable";
+  const shared = {
+    placement,
+    self: cluster.node,
+    // The keyspace may have been created again with fewer shards.
+    chosen: selection < shards.length ? selection : -1,
+    choose: (/** @type {number} */ shard) => select(shard === selection ? -1 : shard),
+  };
+  return html`<section class="keyspace" data-keyspace=${name} aria-label="Keyspace ${name}">
+    <header>
+      <h2>
+        ${`${name} `}
+        <small>${plural(shards.length, "shard")}, ${plural(replicas, "replica")} each; ${machine}, ${protocol}</small>
+      </h2>
+      <b class="summary ${dropping ? "warn" : worst?.[1]}">${state}</b>
+    </header>
+    <${Matrix} ...${shared} />
+    <${ShardList} keyspace=${keyspace} ...${shared} />
+  </section>`;
+}
+
+/** @param {{self: string}} props */
+function Legend({self}) {
+  /** @param {[string, string]} entry */
+  const item = ([state, text]) =>
+    html`<li><${Strip} count=${1} cells=${[[0, state]]} label="Symbol" /> ${text}</li>`;
+  /** @type {[string, string][]} */
+  const entries = [
+    ["member", "replica"],
+    ["asleep", `asleep (known only for ${self})`],
+    ["joining", "being copied"],
+    ["leaving", "moving away"],
+    ["down", "on an unreachable node"],
+  ];
+  return html`<ul class="legend" aria-label="Legend">${entries.map(item)}</ul>`;
+}
+
+/** @param {{view: {cluster: Cluster, keyspaces: Keyspace[]}}} props */
+export function Keyspaces({view: {cluster, keyspaces}}) {
+  if (keyspaces.length === 0)
+    return html`<section>
+      <h2>No keyspaces</h2>
+      <p class="dim">
+        A keyspace spreads its keys over the nodes, so that more nodes give more capacity. Create one with
+        ${" "}<span class="code">quorate keyspace create NAME</span>.
+      </p>
+    </section>`;
+  return html`<${Legend} self=${cluster.node} />
+    ${keyspaces.map(keyspace => html`<${KeyspaceCard} key=${keyspace.name} keyspace=${keyspace} cluster=${cluster} />`)}`;
+}

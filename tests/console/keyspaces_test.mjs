@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Checks the tab "Keyspaces" with placements that three real nodes cannot have: 1,024 shards, moves and outages.
+import {stableKeyspace} from "./mock.mjs";
+
+/** Twelve nodes in three zones. n11 and n12 are down, and the first zone and a machine are named `markup`. */
+function troubledView(markup) {
+  const zones = [markup, "eu-west-1b", "eu-west-1c"];
+  const nodes = Array.from({length: 12}, (_, i) => ({
+    name: `n${i + 1}`,
+    zone: zones[i % 3],
+    holds_shards: true,
+    reachable: i < 10,
+  }));
+  const large = stableKeyspace("large", 1024, nodes.slice(0, 10));
+  const lost = ["n1", "n11", "n12"];
+  Object.assign(large.shards[1023], {members: lost, target: lost, available: false, why: markup});
+  for (const shard of large.shards.slice(100, 120)) {
+    const destination = nodes.find(node => !shard.members.includes(node.name)).name;
+    const target = [...shard.members.slice(1), destination];
+    Object.assign(shard, {target, moving: true, why: `copying to ${destination}`});
+  }
+  const single = {...stableKeyspace("single", 1, nodes.slice(0, 1)), machine: markup};
+  const shards = [{keyspace: "single", shard: 0, asleep: true, copying_from: "", received_bytes: 0}];
+  return {
+    health: {ok: true},
+    cluster: {node: "n1", members: nodes.slice(0, 3), observers: nodes.slice(3), shards},
+    keyspaces: [large, single, stableKeyspace("users", 12, nodes.slice(0, 11))],
+  };
+}
+
+export async function checkPlacementView({page, check, expect, press, has, noFaults, attack, picture}) {
+  const view = troubledView(attack);
+  const title = await page.evaluate(async shown => {
+    const {html, render} = await import("/console/preact-htm.js");
+    const {Keyspaces} = await import("/console/keyspaces.js");
+    const {verdict} = await import("/console/state.js");
+    document.getElementById("app").hidden = true;
+    const main = document.body.appendChild(document.createElement("main"));
+    render(html`<${Keyspaces} view=${shown} />`, main);
+    return verdict(shown, []).title;
+  }, view);
+  const large = "[data-keyspace=large]";
+  const listedShards = () => page.$$eval(`${large} [data-shard]`, rows => rows.map(row => row.dataset.shard).join());
+  const untilListed = shard => page.waitForSelector(`${large} tbody [data-shard="${shard}"]:first-child`);
+
+  await check("unavailable, moving and sleeping shards are marked", async () => {
+    expect(title === "1 shard is unavailable", `the verdict is "${title}"`);
+    expect(await has(`${large} .summary`, "1 unavailable, 20 moving"), "the summary is wrong");
+    for (const selector of [
+      `${large} [data-holder=n12] path[data-state=down]`,
+      `${large} path[data-state=joining]`,
+      `${large} path[data-state=leaving]`,
+      "[data-keyspace=single] [data-holder=n1] path[data-state=asleep]",
+      "[data-keyspace=users] .states path[data-state=degraded]",
+    ])
+      expect(await has(selector), `there is no ${selector}`);
+    expect((await listedShards()).startsWith("1023,100,101,"), "the unavailable shard is not listed first");
+    expect(await has('[data-shard="100"]', "n1, n2, n3 → n2, n3, n4"), "a move does not show its target");
+  });
+  await check("names and reasons in a placement stay text", async () => {
+    for (const selector of ['[data-shard="1023"]', "[data-holder=n1]", "[data-keyspace=single] h2"])
+      expect(await has(selector, attack), `${selector} lacks the text`);
+    expect(!(await has("img")), "the text became an element");
+  });
+  await check("1,024 shards take few elements and fit a phone", async () => {
+    const elements = await page.$$eval(`${large} *`, all => all.length);
+    expect(elements < 500, `there are ${elements} elements`);
+    for (const width of [390, 1440]) {
+      await page.setViewport({width, height: 1000});
+      const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+      expect(excess <= 0, `at ${width} pixels, the page is ${excess} too wide`);
+      if (picture) await page.screenshot({path: picture.replace(/(\.png)?$/, `-shards-${width}.png`), fullPage: true});
+    }
+  });
+  await check("axe finds nothing serious in a placement", () => noFaults("a large placement"));
+  await check("the list has pages, and a click selects a shard", async () => {
+    await press("Next", large);
+    await untilListed(115);
+    await press("List all shards of large");
+    await untilListed(0);
+    await page.click(`${large} [data-holder=n1] svg`);
+    await page.waitForSelector(`${large} rect`);
+    expect(/^51[0-3]$/.test(await listedShards()), `the middle is shard ${await listedShards()}`);
+  });
+}
