@@ -4,7 +4,7 @@
 import json
 
 NODES = 'job="quorate",cluster="$cluster",instance=~"$instance"'
-WRITES = 'page=~"(POST|PUT|DELETE) /(append_log|log|command|txn|kv|leases).*"'
+WRITES = 'page=~"(POST|PUT|DELETE) (/keyspaces/[^/]+)?/(append_log|log|command|txn|kv|leases).*"'
 FAILED = 'code=~"5..|429"'
 
 
@@ -90,6 +90,19 @@ PANELS = [
     ("CPU cores used", "none", {rate("process_cpu_seconds_total"): "{{instance}}"}),
     ("Event loop lag, p99", "s", {quantile(0.99, "quorate_http_loop_lag_seconds"): "{{instance}}"}),
     ("Log lines", "ops", {rate("quorate_log_lines_total", "instance, level"): "{{level}} {{instance}}"}),
+
+    ("Shard replicas", "none", {
+        f"sum by (instance) ({now('quorate_shard_replicas')})": "{{instance}}",
+        f"sum by (instance) ({now('quorate_shard_awake')})": "awake {{instance}}"}),
+    ("Shards moving or unavailable", "none", {
+        f"max by (keyspace) ({now('quorate_shard_moving')})": "moving {{keyspace}}",
+        f"max by (keyspace) ({now('quorate_shard_unavailable')})": "unavailable {{keyspace}}"}),
+    ("Keyspace writes", "ops", {
+        rate("quorate_shard_commands_total", "keyspace"): "{{keyspace}}",
+        rate("quorate_shard_forwarded_total", "keyspace"): "forwarded {{keyspace}}"}),
+    ("Keyspace writes per batch", "none", {
+        f"{rate('quorate_shard_commands_total', 'keyspace')} / ({rate('quorate_shard_batches_total', 'keyspace')} > 0)":
+            "{{keyspace}}"}),
 ]
 # Shown as numbers; the others as curves.
 NUMBERS = ["Nodes that reach a majority", "Certificates expire in"]

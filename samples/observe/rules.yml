@@ -38,7 +38,7 @@ groups:
   - alert: QuorateSlowWrites
     expr: |
       histogram_quantile(0.99, sum by (cluster, instance, le) (
-        rate(quorate_http_request_seconds_bucket{page=~"(POST|PUT|DELETE) /(append_log|log|command|txn|kv|leases).*"}[5m]))) > 0.15
+        rate(quorate_http_request_seconds_bucket{page=~"(POST|PUT|DELETE) (/keyspaces/[^/]+)?/(append_log|log|command|txn|kv|leases).*"}[5m]))) > 0.15
     for: 5m
     labels: {severity: warning}
     annotations:
@@ -116,6 +116,33 @@ groups:
     annotations:
       summary: "Cluster {{ $labels.cluster }} has frequent slot revocations or leader elections."
       runbook: docs/monitoring.md#quoraterevocationstorm
+
+  # Keyspaces
+  - alert: QuorateShardUnavailable
+    # The minimum, because a node that is cut off sees every shard as unavailable.
+    expr: min by (cluster, keyspace) (quorate_shard_unavailable) > 0
+    for: 30s
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} have no majority: requests for their keys fail."
+      runbook: docs/monitoring.md#quorateshardunavailable
+  - alert: QuorateShardMoveStuck
+    # A move that finishes changes the number.
+    expr: |
+      min by (cluster, keyspace) (quorate_shard_moving) > 0
+        and max by (cluster, keyspace) (changes(quorate_shard_moving[5m])) == 0
+    for: 25m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} are moving, and none has finished for 30 minutes."
+      runbook: docs/monitoring.md#quorateshardmovestuck
+  - alert: QuorateShardReplicaLimit
+    expr: sum by (cluster, instance) (quorate_shard_replicas) > 230
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} holds {{ $value }} shard replicas of at most 256."
+      runbook: docs/monitoring.md#quorateshardreplicalimit
 
   # Disks
   - alert: QuorateSlowSync

@@ -42,7 +42,16 @@ tests:
   - {series: 'quorate_disk_reserve_bytes{instance="n1"}', values: '2000000000x300'}
   - {series: 'quorate_tls_certificate_expiry_timestamp_seconds{instance="n1",certificate="node"}', values: '1213200x300'}
   - {series: 'quorate_auth_failures_total{cluster="demo",instance="n1"}', values: '0+15x300'}
+  # n2 is cut off, and a move finishes every 20 minutes.
+  - {series: 'quorate_shard_unavailable{cluster="demo",instance="n1",keyspace="users"}', values: '0x300'}
+  - {series: 'quorate_shard_unavailable{cluster="demo",instance="n2",keyspace="users"}', values: '12x300'}
+  - {series: 'quorate_shard_moving{cluster="demo",instance="n1",keyspace="users"}', values: '4x79 3x79 2x90 1x50'}
+  - {series: 'quorate_shard_moving{cluster="demo",instance="n2",keyspace="users"}', values: '4x300'}
+  - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="users"}', values: '230x300'}
   alert_rule_test:
+  - {eval_time: 1h, alertname: QuorateShardUnavailable, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateShardMoveStuck, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateShardReplicaLimit, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateNoMajority, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateWriteGap, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateErrors, exp_alerts: []}
@@ -116,7 +125,27 @@ tests:
   - {series: 'quorate_tls_certificate_expiry_timestamp_seconds{instance="n1",certificate="node"}', values: '867600x300'}
   - {series: 'quorate_auth_failures_total{cluster="demo",instance="n1"}', values: '0+15x300'}
   - {series: 'quorate_auth_failures_total{cluster="demo",instance="n2"}', values: '0+15x300'}
+  - {series: 'quorate_shard_unavailable{cluster="demo",instance="n1",keyspace="users"}', values: '0x230 2x70'}
+  - {series: 'quorate_shard_unavailable{cluster="demo",instance="n2",keyspace="users"}', values: '0x230 12x70'}
+  - {series: 'quorate_shard_moving{cluster="demo",instance="n1",keyspace="users"}', values: '5x100 3x200'}
+  - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="users"}', values: '200x300'}
+  - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="events"}', values: '31x300'}
   alert_rule_test:
+  - eval_time: 1h
+    alertname: QuorateShardUnavailable
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo, keyspace: users}
+      exp_annotations: {summary: "2 shards of the keyspace users have no majority: requests for their keys fail.", runbook: docs/monitoring.md#quorateshardunavailable}
+  - eval_time: 1h
+    alertname: QuorateShardMoveStuck
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, keyspace: users}
+      exp_annotations: {summary: "3 shards of the keyspace users are moving, and none has finished for 30 minutes.", runbook: docs/monitoring.md#quorateshardmovestuck}
+  - eval_time: 1h
+    alertname: QuorateShardReplicaLimit
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, instance: n1}
+      exp_annotations: {summary: "n1 holds 231 shard replicas of at most 256.", runbook: docs/monitoring.md#quorateshardreplicalimit}
   - eval_time: 1h
     alertname: QuorateNoMajority
     exp_alerts:
