@@ -348,8 +348,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     hash = hash_bytes(hash_bytes(hash, op.key), op.value);
   point_ = {index.next(), epoch, at, hash};
   writes.put(std::string{store_keys::applied}, encode(point_));
-  const auto failed = store_.write(writes, point_.next);
-  ENSURE(!failed, "the state cannot be written: " + failed->message);
+  if (const auto failed = store_.write(writes, point_.next))
+    fatal_storage_error("the state cannot be written: " + failed->message);
   recent_.write(writes);
   once_.end_batch();
   return results;
