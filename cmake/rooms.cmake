@@ -118,6 +118,8 @@ quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
+# A program without an embedded node does not link the storage engine and the HTTP server.
+set_source_files_properties(quorate/node.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The program has the console's files in it.
 set(QUORATE_CONSOLE_LIBRARIES "" CACHE PATH "The console's libraries; by default where cmake/setup.sh puts them")

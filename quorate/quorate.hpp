@@ -9,6 +9,7 @@
 #include "quorate/codec.hpp"
 #include "quorate/errors.hpp"
 #include "quorate/messages.hpp"
+#include "quorate/node.hpp"
 #include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/state.hpp"

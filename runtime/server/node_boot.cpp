@@ -159,13 +159,13 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
 
   auto failed = count_files(node, setup.files_max, log);
   if (!failed)
+    failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
+  if (!failed)
     failed = lock_directory(node, setup.data_dir, log);
   if (!failed)
     failed = bind_ports(node);
   if (!failed)
     failed = open_databases(node, setup.verify_state, hooks);
-  if (!failed)
-    failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
   if (!failed)
     failed = join_if_requested(node, setup.join, hooks);
   if (!failed)

@@ -378,6 +378,10 @@ std::string_view running_node::restart_reason() const {
   return assembly_->restart_reason_.load();
 }
 
+std::string running_node::fence() const {
+  return assembly_->history_->fence();
+}
+
 caf::actor_system& running_node::system() {
   return *assembly_->system_;
 }

@@ -77,6 +77,8 @@ public:
   void reload_certificates();
   /// Why `node_hooks::restart` was called, as a log line; empty if it was not.
   [[nodiscard]] std::string_view restart_reason() const;
+  /// Why the node no longer serves, with the remedy, if its directory is an old copy or its cluster has split; else empty.
+  [[nodiscard]] std::string fence() const;
   [[nodiscard]] data_backend& data();
   [[nodiscard]] admin_backend& admin();
   /// The node's own actor system. Handles to its actors must not outlive the node.

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "quorate/node.hpp"
+
+#include "actors/access.hpp"
+#include "actors/wording.hpp"
+#include "runtime/client/in_process_backend.hpp"
+#include "runtime/client/replaceable_backend.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/server/supervised_node.hpp"
+#include "runtime/setup/registered_names.hpp"
+#include "runtime/sockets/ip_address.hpp"
+#include "runtime/spec/spec_check.hpp"
+
+#include <spdlog/logger.h>
+
+#include <sys/resource.h>
+
+#include <array>
+#include <stdexcept>
+#include <thread>
+
+namespace quorate {
+
+namespace {
+
+cluster_spec spec_or_throw(spec_result result) {
+  if (const auto* failed = std::get_if<failure>(&result))
+    throw std::invalid_argument{failed->message};
+  return std::get<cluster_spec>(std::move(result));
+}
+
+void check_node_options(const node_options& options, const cluster_spec& spec) {
+  const auto reject = [](const std::string& why) { throw std::invalid_argument{"node_options::" + why}; };
+  if (spec.find(options.name) == nullptr) {
+    std::vector<std::string> names;
+    names.reserve(spec.nodes.size());
+    for (const auto& node : spec.nodes)
+      names.push_back(node.name);
+    reject("name is " + quorate::quoted(options.name) + "; the spec's nodes are " + listed(names));
+  }
+  if (options.data_dir.empty())
+    reject("data_dir is empty; name a directory for the node's data");
+  if (!options.join.empty() && !split_endpoint(options.join))
+    reject("join is " + quorate::quoted(options.join) + "; it must be a member's HTTP address, host:port");
+  if (!options.join.empty() && !options.restore.empty())
+    reject("join and restore are both set; a restored node starts a cluster of its own");
+}
+
+running_node_setup setup_of(const cluster_spec& given, const node_options& options,
+                            std::vector<replicated_actor> actors) {
+  running_node_setup setup{.spec = spec_or_throw(check_spec(given, registered_names())),
+                           .node = options.name,
+                           .data_dir = options.data_dir,
+                           .join = options.join,
+                           .restore = options.restore};
+  check_node_options(options, setup.spec);
+  if (const auto failed = check_actors(actors))
+    throw std::invalid_argument{failed->message};
+  if (setup.spec.machine != actor_machine_name)
+    throw std::invalid_argument{"cluster.machine is " + quorate::quoted(setup.spec.machine) +
+                                "; an embedded node needs " + quorate::quoted(actor_machine_name)};
+  setup.machine = actor_machine(std::move(actors));
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
+    setup.files_max = files.rlim_cur;
+  return setup;
+}
+
+std::shared_ptr<node_logger> logger_of(const node_options& options) {
+  return callback_logger(options.level, [on_log = options.on_log,
+                                         logger = options.logger](severity level, const std::string& line) {
+    constexpr std::array<std::pair<log_level, spdlog::level::level_enum>, 5> levels{
+        {{log_level::trace, spdlog::level::trace},
+         {log_level::debug, spdlog::level::debug},
+         {log_level::info, spdlog::level::info},
+         {log_level::warn, spdlog::level::warn},
+         {log_level::error, spdlog::level::err}}};
+    const auto& [ours, theirs] = levels[static_cast<std::size_t>(level)];
+    if (logger)
+      logger->log(theirs, spdlog::string_view_t{line.data(), line.size()});
+    if (on_log)
+      on_log(ours, line);
+  });
+}
+
+}  // namespace
+
+embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
+                             std::vector<replicated_actor> actors)
+    : cluster_access(system) {
+  auto setup = setup_of(spec, options, std::move(actors));
+  const auto connection = std::make_shared<replaceable_backend>();
+  connect(connection, options.handles);
+  const auto logger = logger_of(options);
+  for (const auto& warning : setup.spec.warnings)
+    logger->write(severity::warning, "node", warning);
+
+  const in_process_backend::options client{
+      .cluster = setup.spec.name,
+      .limits = {.deadline = options.handles.timeout},
+      .principal = std::string{user_prefix} + options.user,
+      .on_warning = [logger](const std::string& line) { logger->write(severity::warning, "node", line); }};
+  supervised_node::events on;
+  // The session runs in the node's actor system, so that no actor handle crosses from one system to the other.
+  on.started = [connection, client](running_node& node) {
+    auto session = std::make_shared<in_process_backend>(node.system(), client);
+    session->attach(0, node.client_service());
+    connection->attach(std::move(session));
+  };
+  on.stopping = [connection] { connection->detach("the node is stopping or restarting"); };
+  on.failed = [connection, report = options.on_failure](const std::string& why) {
+    connection->detach("the node has failed: " + why);
+    if (report)
+      report(why);
+  };
+  node_ = std::make_unique<supervised_node>(std::move(setup), logger, options.join_timeout, std::move(on));
+
+  const auto failed = node_->start();
+  if (!failed)
+    return;
+  if (failed->code == errc::bad_config)
+    throw std::invalid_argument{failed->message};
+  if (failed->code == errc::shutting_down)
+    throw std::runtime_error{
+        "the cluster at " + options.join + " did not admit this node within join_timeout (" +
+        std::to_string(options.join_timeout.count()) + " ms); the node's log has the reason"};
+  throw std::runtime_error{failed->message};
+}
+
+embedded_node::embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
+                             const node_options& options, std::vector<replicated_actor> actors)
+    : embedded_node(system, spec_or_throw(load_spec(config_file, registered_names())), options,
+                    std::move(actors)) {}
+
+embedded_node::~embedded_node() {
+  disconnect();
+}
+
+bool embedded_node::wait_until_ready(std::chrono::milliseconds timeout) const {
+  using std::chrono::steady_clock;
+  for (const auto began = steady_clock::now();; std::this_thread::sleep_for(std::chrono::milliseconds{10})) {
+    auto ready = false;
+    node_->with_node([&](running_node& node) { ready = node.data().health().ok; });
+    if (ready || fatal_error() ||
+        std::chrono::floor<std::chrono::milliseconds>(steady_clock::now() - began) >= timeout)
+      return ready;
+  }
+}
+
+std::optional<std::string> embedded_node::fatal_error() const {
+  return node_->fatal_error();
+}
+
+void embedded_node::announce_stop() {
+  node_->with_node(&running_node::announce_stop);
+}
+
+void embedded_node::reload_certificates() {
+  node_->with_node(&running_node::reload_certificates);
+}
+
+}  // namespace quorate

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A durable, networked node inside your program.
+//
+//   quorate::embedded_node node{system, "cluster.conf", {.name = "n1", .data_dir = "data/n1"},
+//                               quorate::replicate<counter, Add, Get>("visits")};
+//   auto visits = node.actor<counter>("visits");
+//
+// It is the node of `node_runtime`, with the same storage, ports, TLS, HTTP API and console. It runs on its own
+// threads and leaves the process alone: no signal disposition or mask, umask, resource limit or global logger is
+// changed, and SIGPIPE is never raised. Several nodes may run in one process. Only a broken invariant
+// aborts the process.
+//
+// Handles send their requests to this node, which orders them with any majority of the members. They do not switch
+// to another node if this one is cut off or has failed; use quorate::remote_cluster for that.
+//
+// The node restarts by itself to repair a damaged state or to adopt a new node ID. Handles stay valid. Requests that
+// are open or sent meanwhile get an error, and subscriptions end with the cause "shutting_down".
+#pragma once
+
+#include "quorate/cluster_access.hpp"
+#include "runtime/log/logging.hpp"
+#include "runtime/spec/cluster_spec.hpp"
+
+#include <chrono>
+#include <concepts>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace spdlog {
+class logger;
+}  // namespace spdlog
+
+namespace quorate {
+
+class supervised_node;
+
+struct node_options {
+  std::string name = {};                ///< of one of the spec's nodes
+  std::filesystem::path data_dir = {};  ///< created if it is missing; one node can use it at a time
+
+  /// The HTTP address ("host:port") of a member. A node with an empty directory then joins that cluster. It may stay
+  /// set for later starts.
+  std::string join = {};
+  std::chrono::milliseconds join_timeout = std::chrono::minutes{1};
+  /// A snapshot file. The node then starts a cluster of its own with that state. The directory must be empty.
+  std::filesystem::path restore = {};
+
+  /// The user that handles act as when access control is on. The program owns the data, so it needs no credentials.
+  std::string user = "admin";
+  handle_options handles = {};
+
+  /// Lines from this level on go to `on_log` and to `logger`. Without either, nothing is logged.
+  log_level level = log_level::info;
+  /// Called on the node's threads, one line at a time. It must not block or call the node.
+  std::function<void(log_level level, std::string_view line)> on_log = {};
+  std::shared_ptr<spdlog::logger> logger = {};
+
+  /// Called at most once, on a thread of its own, after a fatal error such as a failed disk write. The node has
+  /// stopped by then and released its directory and ports, and no acknowledged write is lost. The function may
+  /// destroy the `embedded_node`, and must not throw. It may run before the constructor has returned.
+  std::function<void(const std::string& why)> on_failure = {};
+};
+
+/// All functions except the destructor are thread-safe.
+class embedded_node : public cluster_access {
+public:
+  /// Starts the node with the key-value store, the log and these actors. It does not wait for the other nodes,
+  /// except to join. `system` runs the handles, needs no network module, and must outlive the node.
+  ///
+  /// `spec` has the keys of a config file (docs/configuration.md) and gets the same checks. Each of its nodes needs
+  /// `name`, `host`, `port` and `http_port`; the other addresses default to these. As in a file, TLS turns on access
+  /// control; to prevent that, add "access" to `spec.named`.
+  ///
+  /// Throws std::invalid_argument for an invalid spec, option, actor or certificate. Throws std::runtime_error if a
+  /// port or the directory is in use, the data cannot be read, or the join times out. Nothing is left running then.
+  embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
+                std::vector<replicated_actor> actors);
+  /// The same with a config file.
+  embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
+                const node_options& options, std::vector<replicated_actor> actors);
+
+  template <std::derived_from<replicated_actor>... Actors>
+  embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
+                Actors... actors)
+      : embedded_node(system, spec, options, std::vector<replicated_actor>{std::move(actors)...}) {}
+  template <std::derived_from<replicated_actor>... Actors>
+  embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
+                const node_options& options, Actors... actors)
+      : embedded_node(system, config_file, options, std::vector<replicated_actor>{std::move(actors)...}) {}
+
+  /// Fails the handles' open requests, hands leadership over, completes HTTP requests in flight, and waits for the
+  /// node's threads. This takes up to about 5 s. To restart the node, construct another with the same options.
+  ~embedded_node();
+
+  /// Waits until the node belongs to the cluster and reaches a majority. Returns false after `timeout`, and at once
+  /// if the node has failed.
+  [[nodiscard]] bool wait_until_ready(std::chrono::milliseconds timeout) const;
+  /// The argument of `on_failure`; nothing while the node runs.
+  [[nodiscard]] std::optional<std::string> fatal_error() const;
+
+  /// Makes GET /readyz fail, so that load balancers move clients away before you destroy the node.
+  void announce_stop();
+  /// Loads changed certificate files now. Otherwise the node checks them every 5 s.
+  void reload_certificates();
+
+private:
+  std::unique_ptr<supervised_node> node_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/spec/spec_check.hpp"
+
+#include "runtime/sockets/ip_address.hpp"
+#include "runtime/spec/spec_reader.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace quorate {
+
+namespace {
+
+template <class T>
+void set_value(caf::settings& to, const std::string& key, T value) {
+  if constexpr (std::is_unsigned_v<T> && !std::is_same_v<T, bool>)
+    to[key] =
+        static_cast<std::int64_t>(std::min<std::uint64_t>(value, std::numeric_limits<std::int64_t>::max()));
+  else
+    to[key] = std::move(value);
+}
+
+/// For values whose zero means that the key is absent.
+template <class T>
+void set_if_given(caf::settings& to, const std::string& key, const T& value) {
+  if (value != T{})
+    set_value(to, key, value);
+}
+
+caf::config_value node_values(const node_spec& node) {
+  caf::settings out;
+  set_value(out, "name", node.name);
+  set_value(out, "host", node.host);
+  set_value(out, "port", node.port);
+  set_value(out, "listen",
+            endpoint(node.listen_host.empty() ? node.host : node.listen_host,
+                     node.listen_port == 0 ? node.port : node.listen_port));
+  set_value(out, "http", endpoint(node.http_host.empty() ? node.host : node.http_host, node.http_port));
+  set_value(out, "votes", node.votes && !node.standby);
+  set_value(out, "standby", node.standby);
+  return caf::config_value{std::move(out)};
+}
+
+/// Returns the values of an equivalent config file, except those that cannot be invalid.
+caf::settings cluster_values(const cluster_spec& spec) {
+  caf::settings out;
+  const auto section = [&out](const std::string& name) -> caf::settings& {
+    return out[name].as_dictionary();
+  };
+  // First, so that the name of an unknown plug-in cannot replace another key.
+  for (const auto& [plugin, options] :
+       {std::pair{&spec.protocol, &spec.protocol_options}, std::pair{&spec.balancer, &spec.balancer_options},
+        std::pair{&spec.sync, &spec.sync_options}})
+    for (const auto& [name, value] : *options)
+      set_value(section(*plugin), name, value);
+  set_value(out, "name", spec.name);
+  set_value(out, "protocol", spec.protocol);
+  set_value(out, "balancer", spec.balancer);
+  set_value(out, "sync", spec.sync);
+  set_value(out, "machine", spec.machine);
+  caf::config_value::list nodes;
+  std::ranges::transform(spec.nodes, std::back_inserter(nodes), node_values);
+  set_value(out, "nodes", std::move(nodes));
+
+  set_if_given(out, "replace_after", spec.timeouts.replace_after);
+  set_value(section("timeouts"), "request", spec.timeouts.request);
+  set_value(section("timeouts"), "heartbeat", spec.timeouts.heartbeat);
+  set_value(section("timeouts"), "suspect", spec.timeouts.suspect);
+
+  const auto& limits = spec.limits;
+  for (const auto& [key, value] :
+       {std::pair{"link-bytes", limits.link_bytes},
+        std::pair{"requests-in-flight", limits.requests_in_flight},
+        std::pair{"connections", limits.connections}, std::pair{"streams", limits.streams},
+        std::pair{"log-entries", limits.log_entries}, std::pair{"log-bytes", limits.log_bytes}})
+    set_value(section("limits"), key, value);
+  set_if_given(section("limits"), "disk-reserve", limits.disk_reserve);
+
+  const auto& tls = spec.tls;
+  for (const auto& [key, file] :
+       {std::pair{"ca", &tls.ca}, std::pair{"certificate", &tls.certificate}, std::pair{"key", &tls.key},
+        std::pair{"crl", &tls.crl}, std::pair{"users-ca", &tls.users_ca}})
+    if (!file->empty())
+      set_value(section("tls"), key, *file);
+  if (spec.users || spec.named.contains("access"))
+    set_value(out, "access", std::string{spec.users ? "users" : "open"});
+
+  set_value(section("observe"), "slow-request", spec.observe.slow_request);
+  set_value(section("observe"), "trace-ratio", spec.observe.trace_ratio);
+  set_value(section("observe"), "shutdown-delay", spec.observe.shutdown_delay);
+  set_if_given(section("observe"), "traces", spec.observe.traces);
+  return out;
+}
+
+}  // namespace
+
+spec_result check_spec(cluster_spec spec, const known_names& known) {
+  spec_text text;
+  set_value(text.values, "cluster", cluster_values(spec));
+  auto result = spec_reader{text, known, "spec"}.run();
+  auto* read = std::get_if<cluster_spec>(&result);
+  if (read == nullptr)
+    return result;
+  spec.protocol = std::move(read->protocol);
+  spec.balancer = std::move(read->balancer);
+  spec.sync = std::move(read->sync);
+  spec.machine = std::move(read->machine);
+  spec.protocol_options = std::move(read->protocol_options);
+  spec.balancer_options = std::move(read->balancer_options);
+  spec.sync_options = std::move(read->sync_options);
+  spec.nodes = std::move(read->nodes);
+  spec.limits = read->limits;
+  spec.users = read->users;
+  spec.warnings.insert(spec.warnings.end(), read->warnings.begin(), read->warnings.end());
+  return spec;
+}
+
+}  // namespace quorate

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Validates a spec that a program has filled in.
+#pragma once
+
+#include "runtime/spec/cluster_spec.hpp"
+
+namespace quorate {
+
+/// Applies the checks and defaults of a config file, and returns the completed spec or a bad_config failure that names the
+/// config key. It assigns node IDs. An empty `http_host` or `listen_host` means `host`, and a `listen_port` of 0 means `port`.
+/// As in a file, TLS turns on access control, unless `named` contains "access".
+[[nodiscard]] spec_result check_spec(cluster_spec spec, const known_names& known);
+
+}  // namespace quorate
