@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/disk_shard_stores.hpp"
 
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/recovery/shard_uploads.hpp"
 #include "runtime/recovery/state_check.hpp"
+#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/shard_map.hpp"
 
 namespace quorate {
@@ -15,6 +18,7 @@ disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> 
   sizes.shared =
       std::make_shared<store_resources>(sizes.scale, options_.shard_files / limits::replicas_of_node_max);
   directory_.remove_leftovers();
+  shard_uploads{site_.path}.remove_abandoned();
 }
 
 shard_stores::opened disk_shard_stores::open(const shards::Shard& row) {
@@ -25,6 +29,15 @@ shard_stores::opened disk_shard_stores::open(const shards::Shard& row) {
   if (auto* failed = std::get_if<failure>(&result))
     return std::move(*failed);
   const std::shared_ptr<rocks_store> state = std::get<std::unique_ptr<rocks_store>>(std::move(result));
+  if (row.upload() != 0 && find_disk(row.first(), site_.disk) != nullptr && !state->get(store_keys::epoch)) {
+    const shard_uploads uploads{site_.path};
+    if (!uploads.is_finished(row.upload()))
+      log_.write(severity::error, "storage",
+                 "the snapshot for shard " + std::to_string(row.shard()) + " of keyspace " + row.keyspace() +
+                     " is no longer on this node; repeat the restore");
+    else if (auto failed = uploads.load(row.upload(), *state))
+      return std::move(*failed);
+  }
   state->when_failed(hooks_.failed);
   if (state_restore::awaited_index(*state))
     state->when_replaced(hooks_.restored);
@@ -85,11 +98,17 @@ status disk_shard_stores::erase(group_id group, bool set_aside) {
 }
 
 std::uint64_t disk_shard_stores::disk_bytes() const {
+  // Keeps the cost of polling independent of the number of stores.
+  constexpr duration kept_per_store = std::chrono::milliseconds{50};
+  const auto now = std::chrono::steady_clock::now();
   const std::lock_guard lock{mutex_};
-  std::uint64_t bytes = 0;
-  for (const auto& [group, state] : stores_)
-    bytes += state->disk_bytes();
-  return bytes;
+  if (now >= disk_bytes_expire_) {
+    disk_bytes_expire_ = now + kept_per_store * std::ssize(stores_);
+    disk_bytes_ = 0;
+    for (const auto& [group, state] : stores_)
+      disk_bytes_ += state->disk_bytes();
+  }
+  return disk_bytes_;
 }
 
 }  // namespace quorate

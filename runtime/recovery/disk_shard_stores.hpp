@@ -38,7 +38,7 @@ public:
   [[nodiscard]] std::shared_ptr<store> find(group_id group) const override;
   [[nodiscard]] status erase(group_id group, bool set_aside) override;
 
-  /// Of all open stores, approximately.
+  /// Of all open stores. With many stores, the figure may be a few seconds old.
   [[nodiscard]] std::uint64_t disk_bytes() const;
   [[nodiscard]] const store_resources& resources() const { return *options_.sizes.shared; }
 
@@ -56,6 +56,8 @@ private:
 
   mutable std::mutex mutex_;  ///< guards the rest
   bool warned_of_files_ = false;
+  mutable std::uint64_t disk_bytes_ = 0;
+  mutable std::chrono::steady_clock::time_point disk_bytes_expire_;
   std::map<group_id, std::shared_ptr<rocks_store>> stores_;
   std::map<group_id, std::weak_ptr<const void>> closing_;  ///< see rocks_store::lifetime
 };

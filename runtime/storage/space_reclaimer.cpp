@@ -10,7 +10,7 @@ namespace {
 
 constexpr duration reclaim_tick = std::chrono::milliseconds{250};
 /// On a shared thread, a store without writes is looked at after this many ticks at most.
-constexpr std::size_t idle_ticks_max = 20;
+constexpr std::size_t idle_ticks_max = 120;
 /// On a shared thread, a compaction waits only this long for older views.
 constexpr duration shared_view_wait_max = std::chrono::milliseconds{200};
 constexpr duration reclaim_poll = std::chrono::milliseconds{5};
@@ -39,6 +39,8 @@ void space_reclaimer::wrote(const rocksdb::WriteBatch& changes) {
   changed_ = true;
   if (changes.HasDelete() || changes.HasDeleteRange())
     has_erasures_ = true;
+  if (resting_ && resting_.exchange(false))
+    job_.run_soon();
 }
 
 void space_reclaimer::erased(std::string from, std::string to) {
@@ -80,7 +82,9 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
   requests_served_ = request;
   wakeup_.notify_all();
   const auto idle = !was_written && !census_ && ranges_.empty();
-  return reclaim_tick * static_cast<duration::rep>(idle ? std::min(thread_->jobs(), idle_ticks_max) : 1);
+  const auto ticks = idle ? std::min(thread_->jobs(), idle_ticks_max) : 1;
+  resting_ = ticks > 1;
+  return reclaim_tick * static_cast<duration::rep>(ticks);
 }
 
 void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {

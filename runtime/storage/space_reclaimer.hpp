@@ -68,6 +68,7 @@ private:
   // An earlier process may have left garbage.
   std::atomic<bool> changed_ = true;       ///< since the last compaction below the reserve
   std::atomic<bool> has_erasures_ = true;  ///< since the last census began
+  std::atomic<bool> resting_ = false;      ///< in a long pause, which a write ends
 
   // Used by the writing thread: values of `written_bytes_`.
   std::uint64_t checked_at_bytes_ = 0;

@@ -132,6 +132,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.node.machine,
                                setup.node.make_machine,
                                setup.access};
+  service.shards = [board = shard_board_] { return board->view(); };
   const auto clients = spawn_client_service(system, setup.loop, std::move(service));
   setup.replies.add(external_clients, [clients, aside = aside_](std::vector<client_reply> list) {
     if (const auto done = std::erase_if(list, [](const client_reply& r) { return r.id == host_asks; })) {
