@@ -2,6 +2,7 @@
 // Every planted sharding bug is caught by the check that is meant for it.
 #include "protocols/registry.hpp"
 #include "tests/harness/sim/explore.hpp"
+#include "tests/harness/sim/script.hpp"
 #include "tests/harness/sim/shrink.hpp"
 #include "tests/known_seeds.hpp"
 #include "tests/shards/shard_mutants.hpp"
@@ -16,7 +17,10 @@ namespace quorate::testing::shard_mutants_test {
 
 namespace {
 
-/// Successive seeds take turns with the protocols.
+const protocol& protocol_of(std::uint64_t seed) {
+  return all_protocols()[seed % all_protocols().size()];
+}
+
 report run_seed(const shard_mutant& m, std::uint64_t seed, bool planted) {
   options how;
   how.trace = run_options_of_environment().steps ? stdout : nullptr;
@@ -24,7 +28,7 @@ report run_seed(const shard_mutant& m, std::uint64_t seed, bool planted) {
     how.verify_every = 0;  // the check must see it, not the role's own invariants
     m.plant(how);
   }
-  return run(m.shape(seed), all_protocols()[seed % all_protocols().size()], how);
+  return run(m.shape(seed), protocol_of(seed), how);
 }
 
 }  // namespace
@@ -48,7 +52,8 @@ TEST_CASE("every sharding mutant is caught") {
       // The failure must come from the mutant.
       if (const auto seed = known_seed("shards: " + name); caught && seed) {
         const auto sound = run_seed(m, *seed, false);
-        CHECK_MESSAGE(sound.ok, sound.failure);
+        CHECK_MESSAGE(sound.ok, sound.failure << "\nreplay with QUORATE_SCRIPT:\n"
+                                              << to_text({protocol_of(*seed).name, m.shape(*seed)}));
       }
     }
   }
@@ -69,7 +74,9 @@ TEST_CASE("the mutants' scenarios pass without a mutant") {
     const auto found =
         explore(what, [&](std::uint64_t seed, std::size_t) { return run_seed(m, seed, false); });
     for (const auto& f : found.failures)
-      FAIL_CHECK("the scenario of \"" << std::string{m.name} << "\", seed " << f.seed << ": " << f.failure);
+      FAIL_CHECK("the scenario of \"" << std::string{m.name} << "\", seed " << f.seed << ": " << f.failure
+                                      << "\nreplay with QUORATE_SCRIPT:\n"
+                                      << to_text({protocol_of(f.seed).name, m.shape(f.seed)}));
   }
 }
 

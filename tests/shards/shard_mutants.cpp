@@ -4,6 +4,7 @@
 #include "protocols/messages.hpp"
 #include "runtime/messages/clock_messages.hpp"
 #include "runtime/placement/reconciler.pb.h"
+#include "runtime/replica/replica.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/shard_scope.hpp"
