@@ -11,6 +11,8 @@ enable_testing()
 
 add_executable(counter main.cpp)
 target_link_libraries(counter PRIVATE quorate::quorate)
+add_executable(durable_counter durable.cpp)
+target_link_libraries(durable_counter PRIVATE quorate::quorate)
 add_executable(counter_test counter_test.cpp)
 target_link_libraries(counter_test PRIVATE quorate::testing doctest::doctest)
 add_test(NAME counter_test COMMAND counter_test)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the counter on a durable node inside this program, and counts one visit.
-#include "samples/counter/counter.hpp"
+#include "counter.hpp"
 
 #include <iostream>
 
