@@ -78,6 +78,9 @@ EXPECTED = {
     "GET /keyspaces/{keyspace}": (OBSERVERS, DATA),
     "PUT /keyspaces/{keyspace}": (ADMINS, DATA, {"shards": 0}),
     "DELETE /keyspaces/{keyspace}": (ADMINS, "/keyspaces/missing"),
+    "GET /keyspaces/{keyspace}/snapshot": (ADMINS, DATA + "/snapshot?shard=0"),
+    "PUT /keyspaces/{keyspace}/upload": (ADMINS, DATA + "/upload?upload=1", "x"),
+    "POST /keyspaces/{keyspace}/restore": (ADMINS, DATA + "/restore?upload=2"),
     "POST /append_log": (WRITE_SHOP, None, {"key": "shop/a", "value": 1}),
     "GET /log": (READ_ALL,),
     "GET /log/watch": (READ_SHOP, "/log/watch?key=shop/a"),
@@ -108,9 +111,11 @@ def in_keyspace(route, allowed, target=None, body=None):
     """In the keyspace, `tenant` has the rights that `shop` has outside; `shop` and `hr` have none."""
     method, path = route.split()
     target = target or path
-    allowed = allowed - {"shop", "hr"} | ({"tenant"} if "shop" in allowed else set())
-    row = (KNOWN if path.startswith("/leases") else allowed,
-           DATA + target + ("&" if "?" in target else "?") + "shard=0", body)
+    if allowed == KNOWN or path.startswith("/leases"):
+        allowed = KNOWN
+    else:
+        allowed = allowed - {"shop", "hr"} | ({"tenant"} if "shop" in allowed else set())
+    row = (allowed, DATA + target + ("&" if "?" in target else "?") + "shard=0", body)
     return f"{method} /keyspaces/{{keyspace}}{path}", row
 
 

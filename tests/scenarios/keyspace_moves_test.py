@@ -54,8 +54,9 @@ def is_even_over(count):
 
 
 class MovesTest(unittest.TestCase):
-    def start(self, shards, zones=()):
-        self.cluster = self.enterContext(Cluster())
+    def start(self, shards, timeouts, zones=()):
+        """On a busy machine, the default timeouts take slow nodes for dead, and shards refuse requests."""
+        self.cluster = self.enterContext(Cluster(settings=f"timeouts {{ {timeouts} }}"))
         for node, zone in zip(self.cluster.nodes, zones):
             node.settings["zone"] = zone
         self.n1, self.n2, self.n3 = self.cluster.start()
@@ -102,7 +103,7 @@ class MovesTest(unittest.TestCase):
         return sorted(node["name"] for node in view["members"] + view["observers"])
 
     def test_no_request_fails_while_nodes_fail_join_and_leave(self):
-        self.start(shards=4)
+        self.start(shards=4, timeouts="heartbeat = 250ms, suspect = 2s, rules = 1min")
         self.n3.kill()
         self.check_progress()
         self.n3.start().wait_until_ready()
@@ -126,8 +127,12 @@ class MovesTest(unittest.TestCase):
         self.n1.wait_until_stable("users", is_even_over(3))
         counts = self.finish_load()
 
-        for node in self.n1, self.n2, self.n3:
+        for node in self.n2, self.n3:
             node.kill()
+        wait_until("the loss", lambda: "available" in self.n1.ok("GET", USERS).json()["shards"][0])
+        self.assertEqual(self.n1.ok("GET", "/keyspaces").headers["X-Quorate-Consistency"], "local")
+        self.assertEqual(self.n1.request("GET", "/keyspaces/unknown/kv/a").status, 503)
+        self.n1.kill()
         del self.cluster.nodes[3:]
         for node in self.cluster.start():
             self.assertEqual(self.stored_counts(node), counts)
@@ -159,7 +164,7 @@ class MovesTest(unittest.TestCase):
 
     @full_run_only
     def test_growth_to_12_nodes_spreads_the_replicas_over_zones(self):
-        self.start(shards=12, zones="abc")
+        self.start(shards=12, timeouts="heartbeat = 1s, suspect = 60s, rules = 5min", zones="abc")
         for size in 6, 12:
             while len(self.cluster.nodes) < size:
                 self.cluster.join(zone="abc"[len(self.cluster.nodes) % 3])

@@ -2,6 +2,7 @@
 """The HTTP API of keyspaces. keyspace_moves_test.py covers failures and changes of the cluster."""
 import contextlib
 import json
+import signal
 import sys
 import unittest
 from urllib.parse import quote
@@ -259,6 +260,19 @@ class KeyspaceTest(unittest.TestCase):
                 self.assertEqual(node.request("PUT", path + "/kv/a", "1").json()["error"], "no_such_keyspace")
                 self.assertEqual(node.request("GET", path).status, 404)
 
+    def test_a_node_that_has_missed_a_creation_catches_up_before_it_responds(self):
+        with contextlib.closing(self.n3.connect()) as connection:
+            connection.request("GET", "/livez")
+            connection.getresponse().read()
+            self.n3.process.send_signal(signal.SIGSTOP)
+            try:
+                self.create("missed", shards=1, replicas=1)
+                connection.request("GET", "/keyspaces/missed/kv?wait&" + PATIENT)
+            finally:
+                self.n3.process.send_signal(signal.SIGCONT)
+            self.assertEqual(json.load(connection.getresponse()).get("entries"), [])
+        self.n3.wait_until_ready()
+
     def test_a_grant_covers_only_its_keyspace_and_service(self):
         self.create("other", shards=1)
         both = ["read", "write"]
@@ -311,6 +325,24 @@ class KeyspaceTest(unittest.TestCase):
         self.fails(429, "rate_limited", "", "PUT", USERS + "/kv/frank", "x", **user)
 
 
+class ActorTest(unittest.TestCase):
+    def test_the_key_of_a_message_selects_the_shard(self):
+        cluster = self.enterContext(Cluster(1))
+        [node] = cluster.start(program=BUILD / "tests/scenarios/actor_node/actor_node")
+        wait_until("the actor", lambda: node.ok("GET", "/actors").json()["actors"][0]["enabled_version"])
+        node.ok("PUT", f"/keyspaces/accounts?{PATIENT}", {"shards": 2, "replicas": 1, "machine": "services"})
+        bank = "/keyspaces/accounts/actors/bank/"
+        counts = [0, 0]
+        for account in "abcdefgh":
+            response = node.ok("POST", f"{bank}Deposit?{PATIENT}", {"account": account, "amount": 5})
+            counts[int(response.headers["X-Quorate-Shard"])] += 1
+        self.assertNotIn(0, counts)
+        self.assertEqual(node.ok("POST", bank + "GetBalance", {"account": "a"}).json()["amount"], 5)
+        self.assertEqual([node.ok("POST", f"{bank}Count?shard={shard}").json() for shard in (0, 1)], counts)
+        self.assertEqual(node.request("POST", bank + "Wipe").json()["error"], "cross_shard")
+        self.assertEqual(node.ok("POST", "/actors/bank/Count").json(), 0)
+
+
 class UpgradeTest(unittest.TestCase):
     def test_an_older_cluster_gets_keyspaces_with_level_5(self):
         cluster = self.enterContext(ArchivedCluster(BUILD, "4716c50/raft-stopped"))
@@ -322,7 +354,7 @@ class UpgradeTest(unittest.TestCase):
         settings = {"shards": 2, "replicas": len(cluster.members)}
         role = {"grants": [{"verbs": ["read"], "keyspace": "users"}]}
         self.assertEqual(send("PUT", "/cluster/level", {"level": 4})[0], 200)
-        self.assertEqual(send("GET", "/keyspaces"), (200, {"keyspaces": []}))
+        self.assertEqual(send("GET", "/keyspaces"), [200, {"keyspaces": []}])
         for status, *request in [(400, "PUT", USERS, settings), (400, "PUT", "/access/roles/r", role),
                                  (404, "GET", USERS + "/kv/a")]:
             response = send(*request)

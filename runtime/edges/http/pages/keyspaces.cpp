@@ -6,6 +6,7 @@
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/observe/shard_pages.hpp"
 #include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
@@ -93,7 +94,8 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
       continue;
     list.push_back(
         {{"shard", one.shard}, {"members", one.members}, {"target", one.target}, {"why", one.why}});
-    if (!one.available)
+    // Without a majority of group 0, the map no longer records which nodes are unheard.
+    if (!one.available || (!view.majority && !shard_available(*entry.shards[one.shard], view)))
       list.back()["available"] = false;
   }
   nlohmann::ordered_json out{{"name", described.name},

@@ -70,7 +70,8 @@ TEST_CASE("the table's rows are whole, and no two of them are for the same") {
     CHECK(page.path.starts_with('/'));
     CHECK_FALSE(page.methods.empty());
     CHECK((page.handle != nullptr));
-    CHECK((page.answer != nullptr) == (page.kind == page_class::write || page.kind == page_class::read));
+    CHECK((page.answer != nullptr || page.reconfigured != nullptr) ==
+          (page.kind == page_class::write || page.kind == page_class::read));
     CHECK((page.events != nullptr) == (page.kind == page_class::stream));
     somewhere |= with_implied(page.methods);
     for (const auto method : all_methods)
