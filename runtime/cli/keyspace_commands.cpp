@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that create, show and drop keyspaces.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_backup.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
@@ -52,7 +53,8 @@ std::string keyspace_progress(const keyspace_info& keyspace) {
          (shard == nullptr ? "" : "; " + shard->description());
 }
 
-/// Returns the response to GET `path` once all shards are stable and available.
+}  // namespace
+
 reply wait_until_stable(const invocation& args, endpoints& cluster, const std::string& path) {
   for (keyspace_poll poll{args};;) {
     auto response = ask(cluster, {"GET", path});
@@ -62,6 +64,8 @@ reply wait_until_stable(const invocation& args, endpoints& cluster, const std::s
     poll.pause(keyspace_progress(keyspace), "repeat the command to wait for it");
   }
 }
+
+namespace {
 
 table keyspace_rows(const std::vector<keyspace_info>& keyspaces) {
   table rows{{"KEYSPACE", "SHARDS", "REPLICAS", "MACHINE", "PROTOCOL", "STATE"}};
@@ -84,7 +88,7 @@ int run_keyspace_create(const invocation& args) {
   auto response = ask(cluster, resumable_change(args, {"PUT", path, settings.dump()}));
   if (args.has("--wait"))
     response = wait_until_stable(args, cluster, path);
-  else if (response.status != 200)
+  else if (!parse_object(response.body).contains("shards"))
     response = ask(cluster, {"GET", path});
   print_listing(args.as_json(), response.body, keyspace_rows({parse_keyspace(parse_object(response.body))}));
   return done;
@@ -133,11 +137,15 @@ bool begin_drop(const invocation& args, endpoints& cluster, const std::string& p
   try {
     const request drop{"DELETE", path + (args.has("--force") ? "?force=true" : "")};
     return ask(cluster, resumable_change(args, drop)).status == 200;
-  } catch (const unanswered&) {
+  } catch (const unanswered& unknown_outcome) {
     // A repeated request gets 404 if the first one has succeeded.
-    if (const auto probe = cluster.ask({"GET", path}); error_code_of(probe) != "no_such_keyspace")
-      throw;
-    return true;
+    try {
+      if (!find_keyspace(cluster, path))
+        return true;
+    } catch (const std::runtime_error&) {
+      throw unanswered{unknown_outcome.what()};
+    }
+    throw;
   }
 }
 
@@ -198,6 +206,7 @@ void add_keyspace_commands(command& root) {
                {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),
                 flag("--force", "Do not wait for the shards to end, for example if one has no majority")},
                run_keyspace_drop);
+  add_keyspace_backup_commands(keyspace);
 }
 
 }  // namespace quorate::cli

@@ -2,9 +2,11 @@
 // The subcommands that save and check backups.
 #include "runtime/cli/backup_file.hpp"
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_backup.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/recovery/snapshot_file.hpp"
+#include "runtime/shards/map_keys.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -25,6 +27,7 @@ using nlohmann::json;
 
 /// A transfer that breaks off starts over this often in total.
 constexpr int snapshot_transfers_max = 3;
+constexpr const char* local_snapshot = "/snapshot?consistency=local";
 
 json snapshot_summary(const wire::SnapshotHead& head) {
   json summary{{"cluster", head.founding().cluster()},
@@ -42,6 +45,8 @@ json snapshot_summary(const wire::SnapshotHead& head) {
   }
   if (head.revision() != 0)
     summary["revision"] = head.revision();
+  if (!head.keyspace().empty())
+    summary.update({{"keyspace", head.keyspace()}, {"shard", head.shard()}, {"shards", head.shards()}});
   return summary;
 }
 
@@ -53,13 +58,17 @@ json inspect_snapshot(const std::string& path, progress_line* progress) {
   auto& file = std::get<snapshot_file>(opened);
   std::uint64_t rows = 0;
   std::uint64_t bytes = 0;
+  std::string keyspaces;
   for (auto more = true; more;) {
     const auto next = file.next();
     if (const auto* error = std::get_if<failure>(&next))
       throw std::runtime_error{error->message};
     const auto& read = std::get<std::vector<snapshot_file::row>>(next);
-    for (const auto& [key, value] : read)
+    for (const auto& [key, value] : read) {
       bytes += key.size() + value.size();
+      if (key.starts_with(map_keys::keyspace))
+        keyspaces.append(keyspaces.empty() ? "" : ",").append(key, map_keys::keyspace.size());
+    }
     rows += read.size();
     more = !read.empty();
     if (progress != nullptr)
@@ -67,6 +76,8 @@ json inspect_snapshot(const std::string& path, progress_line* progress) {
   }
   auto summary = snapshot_summary(file.head());
   summary["rows"] = rows;
+  if (!keyspaces.empty())
+    summary["keyspaces_not_included"] = keyspaces;
   return summary;
 }
 
@@ -128,8 +139,9 @@ private:
   std::thread reader_;
 };
 
-/// Returns the summary of the verified snapshot.
-json download_snapshot(endpoints& from, bool local, backup_file& file) {
+}  // namespace
+
+json download_snapshot(endpoints& from, const std::string& target, backup_file& file) {
   std::optional<snapshot_verifier> verifier;
   progress_line progress;
   std::uint64_t bytes = 0;
@@ -152,11 +164,11 @@ json download_snapshot(endpoints& from, bool local, backup_file& file) {
     progress.show(size_text(bytes) + " received, " + size_text(bytes * 1'000 / (ms + 1)) + "/s");
     return true;
   };
-  request get{"GET", local ? "/snapshot?consistency=local" : "/snapshot"};
+  request get{"GET", target};
   get.long_answer = true;
   auto response = from.download(get, {begin, data});
   // Older nodes have only local snapshots, and reject the parameter.
-  if (local && error_code_of(response) == "bad_parameter") {
+  if (target == local_snapshot && error_code_of(response) == "bad_parameter") {
     get.target = "/snapshot";
     response = from.download(get, {begin, data});
   }
@@ -170,26 +182,6 @@ json download_snapshot(endpoints& from, bool local, backup_file& file) {
   return summary;
 }
 
-int run_snapshot_save(const invocation& args) {
-  const auto path = args.text("file");
-  auto from = args.settings().cluster();
-  backup_file file{path};
-  from.cancel_on(file.interrupt_descriptor());
-  json summary;
-  try {
-    summary = download_snapshot(from, args.has("--local"), file);
-  } catch (const std::runtime_error& e) {
-    print_note("no snapshot was saved: " + std::string{e.what()});
-    return failed;
-  }
-  file.commit();
-  summary["file"] = path;
-  std::fprintf(stderr, "%s bytes\n", text_of(summary, "bytes").c_str());
-  if (!file.is_standard_output())
-    print_fields(args.as_json(), summary);
-  return done;
-}
-
 json inspect_snapshot_file(const std::string& path) {
   const auto source = path == "-" ? "/dev/stdin" : path;
   if (::access(source.c_str(), R_OK) != 0)
@@ -201,6 +193,31 @@ json inspect_snapshot_file(const std::string& path) {
   if (const auto bytes = std::filesystem::file_size(source, no_size); !no_size)
     summary["bytes"] = bytes;
   return summary;
+}
+
+namespace {
+
+int run_snapshot_save(const invocation& args) {
+  const auto path = args.text("file");
+  auto from = args.settings().cluster();
+  backup_file file{path};
+  from.cancel_on(file.interrupt_descriptor());
+  json summary;
+  try {
+    summary = download_snapshot(from, args.has("--local") ? local_snapshot : "/snapshot", file);
+  } catch (const std::runtime_error& e) {
+    print_note("no snapshot was saved: " + std::string{e.what()});
+    return failed;
+  }
+  file.commit();
+  summary["file"] = path;
+  std::fprintf(stderr, "%s bytes\n", text_of(summary, "bytes").c_str());
+  if (summary.contains("keyspaces_not_included"))
+    print_note("the snapshot has no data of the keyspaces " + text_of(summary, "keyspaces_not_included") +
+               "; save each with quorate keyspace backup");
+  if (!file.is_standard_output())
+    print_fields(args.as_json(), summary);
+  return done;
 }
 
 int run_snapshot_status(const invocation& args) {

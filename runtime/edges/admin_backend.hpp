@@ -12,6 +12,8 @@
 
 namespace quorate {
 
+class shard_backups;
+
 /// A change of a node's log level.
 struct log_request {
   std::string level;
@@ -35,6 +37,8 @@ public:
   /// Returns a generator of a snapshot file of the current state (see http_answer::pieces), or null before the
   /// node has a cluster. The caller sets `head.current`; this function sets the other fields.
   [[nodiscard]] virtual std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const = 0;
+  /// Returns null if the node has no shards. The result lives as long as this object.
+  [[nodiscard]] virtual shard_backups* backups() { return nullptr; }
 
   [[nodiscard]] virtual status set_balancer(balancers::chosen_policy policy) = 0;
   [[nodiscard]] virtual status set_log(const log_request& request) = 0;

@@ -91,7 +91,7 @@ void group::start(node_identity& who) {
     }
     std::ranges::move(feature_entries(*machine), std::back_inserter(r.seat.protocols));
   }
-  r.protocol = node_.ordering->name;
+  r.protocol = setup_.shard ? setup_.shard->row->first().protocol() : node_.ordering->name;
   r.options = setup_.options;
   r.level = setup_.level;
   r.known = setup_.known;

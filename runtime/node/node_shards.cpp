@@ -30,7 +30,8 @@ void node::on(const start_shard& message) {
   const auto& first = row.first();
   auto& state = setup_.shard_host->open_store(id);
   // A restored group begins with a state. A node that does not have it must not serve an empty one.
-  const auto lacks_state = first.start() > 0 && !state.get(store_keys::applied);
+  const auto lacks_state =
+      first.start() > 0 && is_member(first, setup_.self) && !state.get(store_keys::applied);
   const auto retired_below = std::max(message.retired_below, epoch_id{lacks_state ? first.number() + 1 : 0});
   group_setup setup{id, epoch_id{first.number()}, members_of(first), options_of(first), {}, first.level()};
   for (const auto& holder : row.holders())

@@ -40,6 +40,17 @@ std::string fault_of(const wire::SnapshotHead& head, const std::optional<applied
   return {};
 }
 
+void describe_state(const std::shared_ptr<const store_view>& now, std::string_view machine,
+                    const node_storage& storage, wire::SnapshotHead& head) {
+  head.set_node(storage.disk->node());
+  head.set_taken_ms(wall_clock_ms());
+  if (machine.starts_with("services"))
+    head.set_revision(
+        kvs::head_of(*view_of_service(std::make_shared<machine_view>(now), key_value_service)).revision);
+  else if (machine == "key_value")
+    head.set_revision(kvs::head_of(machine_view{now}).revision);
+}
+
 }  // namespace
 
 std::function<bool(std::string&)> begin_backup(const node_storage& storage, std::string_view machine,
@@ -54,14 +65,28 @@ std::function<bool(std::string&)> begin_backup(const node_storage& storage, std:
     return {};
   *head.mutable_founding() = saved->founding();
   head.set_next(point->next.value);
-  head.set_node(storage.disk->node());
-  head.set_taken_ms(wall_clock_ms());
-  if (machine.starts_with("services"))
-    head.set_revision(
-        kvs::head_of(*view_of_service(std::make_shared<machine_view>(now), key_value_service)).revision);
-  else if (machine == "key_value")
-    head.set_revision(kvs::head_of(machine_view{now}).revision);
+  describe_state(now, machine, storage, head);
   return write_snapshot(now, head);
+}
+
+std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage, const shards::Shard& row,
+                                                     std::shared_ptr<const store_view> state,
+                                                     wire::SnapshotHead& head) {
+  // A shard that has executed nothing has neither row.
+  const auto applied = state->get(store_keys::applied);
+  const auto point = applied ? decode_applied_point(*applied) : applied_point{};
+  const auto record = state->get(store_keys::epoch).value_or(row.first().SerializeAsString());
+  if (!point || state->get(store_keys::placeholder) || point->next.value < row.first().start() ||
+      !head.mutable_epoch()->ParseFromString(record))
+    return {};
+  head.mutable_founding()->set_cluster(storage.disk->cluster());
+  head.mutable_founding()->set_machine(row.machine());
+  head.set_keyspace(row.keyspace());
+  head.set_shard(row.shard());
+  head.set_shards(row.shards());
+  head.set_next(point->next.value);
+  describe_state(state, row.machine(), storage, head);
+  return write_snapshot(std::move(state), head);
 }
 
 status restore_backup(const node_storage& storage, const std::string& cluster_name, const std::string& file,
@@ -77,6 +102,9 @@ status restore_backup(const node_storage& storage, const std::string& cluster_na
     return failure{errc::bad_config, "--restore: " + failed->message};
   auto& from = std::get<snapshot_file>(opened);
   const auto& head = from.head();
+  if (!head.keyspace().empty())
+    return failure{errc::bad_config, "--restore: " + file + " is a snapshot of one shard of the keyspace " +
+                                         quorate::quoted(head.keyspace()) + "; use quorate keyspace restore"};
   if (head.founding().cluster() != cluster_name)
     return failure{errc::bad_config, "--restore: " + file + " is a snapshot of the cluster " +
                                          quorate::quoted(head.founding().cluster()) +

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/shards/shards.pb.h"
 
 namespace quorate {
 
@@ -13,6 +14,12 @@ inline constexpr std::string_view restore_begun = "r";
 /// Sets all fields of `head` except `current`. `machine` is the name of the cluster's state machine.
 [[nodiscard]] std::function<bool(std::string&)>
 begin_backup(const node_storage& storage, std::string_view machine, wire::SnapshotHead& head);
+
+/// The same for `state`, a view of this node's replica of the shard. Null if that waits for a peer's state.
+[[nodiscard]] std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage,
+                                                                   const shards::Shard& row,
+                                                                   std::shared_ptr<const store_view> state,
+                                                                   wire::SnapshotHead& head);
 
 /// Makes an empty data directory the only member of a cluster with the state in `file`.
 /// Errors: bad_config if the directory is in use by a cluster or the file does not fit, io_failed.

@@ -12,6 +12,7 @@
 #include "runtime/migration/migrate.hpp"
 #include "runtime/recovery/overlay_store.hpp"
 #include "runtime/replica/forced_start.hpp"
+#include "runtime/shards/map_keys.hpp"
 #include "runtime/storage/data_directory.hpp"
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/rocks_store.hpp"
@@ -141,6 +142,10 @@ status force_new_epoch(const std::string& data_dir) {
     return failure{errc::bad_config, "this state is in quarantine: use another node's data directory"};
   const auto& name = node.disk->cluster();
   const auto at = node.log->stands_at();
+  if (node.state->get(map_keys::head))
+    std::puts("\nAll shards of all keyspaces will become unavailable. While their nodes still run, first "
+              "save each keyspace\n"
+              "with `quorate keyspace backup NAME DIR --local`, and restore it afterwards.");
   std::printf(
       "\nThe cluster will continue from this data directory alone. Writes that other nodes acknowledged "
       "beyond index %llu will be lost.\n"

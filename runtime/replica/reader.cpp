@@ -6,6 +6,8 @@
 #include "actors/limits.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/shards/shard_map.hpp"
+#include "runtime/shards/shard_position.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 namespace quorate {
 
@@ -16,6 +18,17 @@ const payload no_memory{
 const payload too_late{"the read's deadline has passed"};
 const payload unreadable{"the users in this node's store cannot be read"};
 const payload read_after_drop{"the keyspace has been dropped"};
+
+bool asks_for_position(const query& q) {
+  const auto parts = split_scope(q.request.view());
+  return parts && !parts->scope.key && parts->body == position_query;
+}
+
+payload position_of(log_index at) {
+  std::string bytes;
+  put_little(bytes, at.value);
+  return payload{std::move(bytes)};
+}
 
 bool has_end_mark(const store_view& state) {
   wire::Epoch record;
@@ -51,6 +64,8 @@ void reader::on(node_id from, const read_job& msg, out& o) {
       results.list.push_back({q.id, errc::no_quorum, too_late});
     else if (ended)
       results.list.push_back({q.id, errc::no_such_keyspace, read_after_drop});
+    else if (is_shard_ && asks_for_position(q))
+      results.list.push_back({q.id, errc::ok, position_of(msg.at)});
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
     else

@@ -87,7 +87,10 @@ void replica::recover(const journal_view& saved) {
     return;
   }
   quarantine_.recover(saved);
-  const auto forced = epoch_lifecycle::forced_epoch_in(saved);
+  // The first epoch of a restored shard follows the snapshot's state, as a forced one does.
+  const auto restored = setup_.shard && setup_.shard->row->first().start() > 0;
+  const auto forced =
+      restored ? std::optional{setup_.shard->row->first()} : epoch_lifecycle::forced_epoch_in(saved);
   force_where_due(forced);
   bool first = true;
   saved.scan(log_rows::prefix, log_rows::end, [&](journal_row&& row) {

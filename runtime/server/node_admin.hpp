@@ -6,6 +6,7 @@
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/node_shard_backups.hpp"
 
 #include <map>
 #include <mutex>
@@ -27,12 +28,13 @@ public:
     node_logger& log;
   };
 
-  explicit node_admin(parts given) : parts_(given) {}
+  explicit node_admin(parts given) : parts_(given), backups_(given.host, given.storage) {}
 
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
   [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const override;
   [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const override;
+  [[nodiscard]] shard_backups* backups() override { return &backups_; }
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] status set_log(const log_request& request) override;
   [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
@@ -51,6 +53,7 @@ private:
   void drain_and_remove(reconfiguration_request request, reconfiguration_handler done);
 
   parts parts_;
+  node_shard_backups backups_;
   std::mutex mutex_;
   std::map<token, reply_handler> pending_;
   std::uint64_t last_number_ = 0;

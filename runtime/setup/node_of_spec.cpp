@@ -7,6 +7,7 @@
 #include "balancers/registry.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/shards/shard_limits.hpp"
 #include "sync/registry.hpp"
 
 #include <utility>

@@ -35,6 +35,10 @@ public:
     out.stable = out.why.empty();
     if (!out.available && !row_.lost())
       out.why = "no majority of its members is reachable; waiting for " + listed(silent);
+    if (row_.upload() != 0) {
+      out.available = false;
+      out.why.insert(0, "being restored: ");
+    }
     return out;
   }
 
@@ -61,9 +65,8 @@ private:
   /// Empty if the shard is stable.
   [[nodiscard]] std::string obstacle() const {
     if (row_.lost())
-      return "its placement was lost in a forced recovery or restore of the cluster; restore the keyspace "
-             "from "
-             "a backup, or drop it with force=true";
+      return "it has no replicas after a forced recovery or a restore; restore the keyspace from a backup, "
+             "or drop it with force=true";
     if (row_.dropping())
       return row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending";
     if (!is_stable(row_))

@@ -6,6 +6,7 @@
 #include "actors/wording.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/shards/map_editor.hpp"
+#include "runtime/shards/map_restore.hpp"
 
 #include <algorithm>
 
@@ -90,6 +91,10 @@ status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
   editor.put(settings);
   if (!same_protocol)
     replan_keyspace(editor, settings.name());
+  // With fewer replicas, a restored shard may be complete.
+  for (const auto& row : std::vector{editor.map().find(settings.name())->shards})
+    if (row->upload() != 0)
+      editor.put(*row);
   return {};
 }
 
@@ -221,6 +226,8 @@ status dispatch_map_command(map_editor& editor, const shards::Command& command) 
     return apply_plan(editor, command.plan());
   case shards::Command::kDrain:
     return drain_nodes(editor, command.drain());
+  case shards::Command::kRestore:
+    return restore_shard(editor, command.restore());
   case shards::Command::kReports:
     editor.keep_plans_valid();
     for (const auto& report : command.reports().list())
@@ -322,6 +329,7 @@ void lose_all_shards(const shard_map& map, const wire::Epoch& record, store_batc
   for (const auto& before : map.rows()) {
     auto row = *before;
     row.set_lost(true);
+    row.clear_upload();
     row.clear_target();
     row.clear_holders();
     row.clear_stable_members();

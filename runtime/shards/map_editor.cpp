@@ -134,6 +134,8 @@ void map_editor::put(const shards::Keyspace& settings) {
 void map_editor::put(shards::Shard row) {
   auto& keyspace = map_.keyspaces_.at(row.keyspace());
   row.set_version(version_);
+  if (is_stable(row) && static_cast<std::uint32_t>(row.target_size()) >= keyspace.settings.replicas())
+    row.clear_upload();
   advertise_features(*row.mutable_target(), keyspace.settings);
   for (auto& holder : *row.mutable_holders())
     holder.clear_protocols();

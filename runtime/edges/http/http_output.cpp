@@ -28,6 +28,8 @@ std::string_view status_line(unsigned status) {
     return "HTTP/1.1 206 Partial Content\r\n";
   case 304:
     return "HTTP/1.1 304 Not Modified\r\n";
+  case 307:
+    return "HTTP/1.1 307 Temporary Redirect\r\n";
   case 308:
     return "HTTP/1.1 308 Permanent Redirect\r\n";
   case 400:

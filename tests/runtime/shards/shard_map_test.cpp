@@ -126,6 +126,40 @@ TEST_CASE("a row with a new group marks the old group as replaced") {
   CHECK_FALSE(map->was_replaced(group_id{2}));
 }
 
+TEST_CASE("a restore replaces only a shard without a majority, which serves once it has all replicas") {
+  stored_map m{3};
+  REQUIRE(m.run(creation("other", {{1}})) == errc::ok);
+  shards::Command command;
+  auto& restore = *command.mutable_restore();
+  *restore.mutable_keyspace() = creation("users", {{1, 2}, {1, 2}}).create().keyspace();
+  restore.set_node(2);
+  restore.set_upload(7);
+  restore.set_start(40);
+  const auto available = [&](std::size_t shard) {
+    return status_of(*m.map->find("users"), *m.map, m.record).shards[shard].available;
+  };
+  REQUIRE(m.run(command) == errc::ok);
+  const auto group = m.row("users")->group();
+  CHECK(m.row("users")->first().start() == 40);
+  CHECK(m.row("users", 1)->lost());
+  CHECK(m.run(command) == errc::ok);
+  CHECK(m.row("users")->group() == group);
+  REQUIRE(m.run(finishing(*m.row("users"))) == errc::ok);
+  CHECK_FALSE(available(0));
+  REQUIRE(m.run(moving(*m.map, *m.row("users"), {2, 3})) == errc::ok);
+  REQUIRE(m.run(finishing(*m.row("users"))) == errc::ok);
+  CHECK(available(0));
+
+  restore.set_upload(8);
+  CHECK(m.run(command) == errc::precondition_failed);
+  REQUIRE(m.run(unheard(*m.map, {3})) == errc::ok);
+  CHECK(m.run(command) == errc::ok);
+  CHECK(m.map->was_replaced(group_id{group}));
+  restore.set_upload(9);
+  restore.mutable_keyspace()->set_shards(3);
+  CHECK(m.run(command) == errc::keyspace_exists);
+}
+
 TEST_CASE("a shard map with a missing or damaged row does not load") {
   for (const auto erase : {true, false}) {
     stored_map m{3};

@@ -50,7 +50,7 @@ constexpr sentence sentences[] = {
     {http_method::get, "/cluster/welcome",
      "Get the cluster configuration for a joining node (used by nodes)."},
     {http_method::get, "/cluster/changes/{name}", "Get the result of a reconfiguration that returned 202."},
-    {http_method::get, "/snapshot", "Download a snapshot of the full state."},
+    {http_method::get, "/snapshot", "Download a snapshot of all state outside keyspaces."},
     {http_method::put, "/kv/{name}", "Set a key."},
     {http_method::get, "/kv/{name}", "Get the value of a key."},
     {http_method::del, "/kv/{name}", "Delete a key."},
@@ -86,6 +86,10 @@ constexpr sentence sentences[] = {
      "Get a keyspace and the placement of its shards, or of one key's shard."},
     {http_method::put, "/keyspaces/{keyspace}", "Create a keyspace, or change its replicas or protocol."},
     {http_method::del, "/keyspaces/{keyspace}", "Drop a keyspace and delete its data."},
+    {http_method::get, "/keyspaces/{keyspace}/snapshot", "Download a snapshot of one shard."},
+    {http_method::put, "/keyspaces/{keyspace}/upload", "Upload a piece of a shard's snapshot to this node."},
+    {http_method::post, "/keyspaces/{keyspace}/restore",
+     "Restore a shard from a snapshot that was uploaded to this node."},
     {http_method::get, "/openapi.json", "Get this OpenAPI description."},
 };
 

@@ -43,6 +43,10 @@ constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> keyspace_parameters{"key", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> drop_parameters{"force", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> shard_snapshot_parameters{"shard", "consistency", "timeout_ms",
+                                                                    "wait"};
+constexpr std::array<std::string_view, 2> upload_parameters{"upload", "offset"};
+constexpr std::array<std::string_view, 4> restore_parameters{"upload", "replicas", "timeout_ms", "wait"};
 
 constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
@@ -344,6 +348,33 @@ constexpr auto table = std::to_array<http_page>({
      write,
      drop_parameters,
      delete_keyspace,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::admin},
+    {{get},
+     "/keyspaces/{keyspace}/snapshot",
+     read,
+     shard_snapshot_parameters,
+     get_shard_snapshot,
+     bytes_answer,
+     nullptr,
+     nullptr,
+     page_right::admin},
+    {{put},
+     "/keyspaces/{keyspace}/upload",
+     write,
+     upload_parameters,
+     put_shard_upload,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::admin},
+    {{post},
+     "/keyspaces/{keyspace}/restore",
+     write,
+     restore_parameters,
+     post_shard_restore,
      access_done,
      nullptr,
      nullptr,

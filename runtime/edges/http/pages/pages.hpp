@@ -116,6 +116,9 @@ handler get_keyspaces;
 handler get_keyspace;
 handler put_keyspace;
 handler delete_keyspace;
+handler get_shard_snapshot;
+handler put_shard_upload;
+handler post_shard_restore;
 /// Returns the rows under /keyspaces/{keyspace}/ that correspond to the data routes among `rows`.
 [[nodiscard]] std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows);
 

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// /keyspaces/{keyspace}/snapshot, /upload and /restore: the backup and the restore of a shard.
+#include "actors/bytes.hpp"
+#include "actors/limits.hpp"
+#include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/keyspace_lookup.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/edges/shard_backups.hpp"
+#include "runtime/shards/shard_position.hpp"
+
+namespace quorate::pages {
+
+namespace {
+
+using slow_result = std::variant<own_request, http_answer>;
+
+shard_backups* backups_of(const edge_backend& node) {
+  return node.admin != nullptr ? node.admin->backups() : nullptr;
+}
+
+http_answer without_shard_backups() {
+  return error_answer(errc::not_founded, "This node has not joined a cluster yet.");
+}
+
+http_answer replica_not_ready(const shards::Shard& row) {
+  return error_answer(errc::no_quorum, "This node's replica of shard " + std::to_string(row.shard()) +
+                                           " is not ready; retry, or use another member.");
+}
+
+/// A snapshot can be of any size, so it is not passed on from node to node.
+http_answer redirect_to_member(const shards::Shard& row, const shard_view& view, bool local) {
+  const auto nodes = nodes_in(*view.record);
+  for (const auto id : row.stable_members()) {
+    const auto node = nodes.find(node_id{id});
+    if (node == nodes.end() || view.map->is_unheard(node->first) || !is_field_value(node->second->http()))
+      continue;
+    const auto shard = std::to_string(row.shard());
+    http_answer answer{.status = 307, .body = R"({"status":"redirect","node":)"};
+    append_json_string(answer.body, node->second->name());
+    answer.body += '}';
+    answer.fields.add("Location", "//" + node->second->http() + "/keyspaces/" + row.keyspace() +
+                                      "/snapshot?shard=" + shard + (local ? "&consistency=local" : ""));
+    answer.fields.add(shard_header, shard);
+    return answer;
+  }
+  return error_answer(errc::no_quorum,
+                      "No member of shard " + std::to_string(row.shard()) + " is reachable.");
+}
+
+/// `position`: a barrier has shown that a state at this index has every acknowledged write.
+http_answer stream_shard(const shard_backups& backups, const shards::Shard& row,
+                         std::optional<std::uint64_t> position) {
+  wire::SnapshotHead head;
+  head.set_current(position.has_value());
+  auto pieces = backups.snapshot(row, head);
+  if (std::holds_alternative<failure>(pieces) || head.next() < position.value_or(0))
+    return replica_not_ready(row);
+  http_answer answer;
+  answer.type = "application/octet-stream";
+  answer.pieces = std::get<0>(std::move(pieces));
+  answer.fields.add("X-Quorate-Index", std::to_string(head.next()));
+  answer.fields.add("X-Quorate-Revision", std::to_string(head.revision()));
+  answer.fields.add("X-Quorate-Consistency", position ? "linearizable" : "local");
+  return answer;
+}
+
+/// Returns the response if the node or the request does not allow an upload.
+std::optional<http_answer> read_upload_id(const page_request& asked, const edge_backend& node,
+                                          std::uint64_t& id) {
+  if (backups_of(node) == nullptr)
+    return without_shard_backups();
+  if (!is_access_name(asked.keyspace))
+    return error_answer(http_error::wrong_field,
+                        in_quotes(asked.keyspace) +
+                            " is not a valid keyspace name: use 1 to 32 characters from a-z, 0-9, - and _.");
+  if (const auto fault = asked.query.read("upload", 1, UINT64_MAX, id))
+    return bad_parameter(*fault);
+  if (id == 0)
+    return bad_parameter("The parameter \"upload\" is missing: name the upload by a random positive number.");
+  return std::nullopt;
+}
+
+}  // namespace
+
+page_result get_shard_snapshot(const page_request& asked, const edge_backend& node) {
+  const auto* backups = backups_of(node);
+  if (backups == nullptr)
+    return without_shard_backups();
+  auto found = find_keyspace(asked, node);
+  const auto* known = std::get_if<found_keyspace>(&found);
+  if (known == nullptr)
+    return std::get<page_result>(std::move(found));
+  std::optional<std::uint32_t> shard;
+  client_request barrier;
+  barrier.kind = request_kind::read;
+  if (auto wrong = read_shard(asked, *known->entry, shard))
+    return std::move(*wrong);
+  if (auto wrong = read_consistency(asked.query, barrier.kind))
+    return std::move(*wrong);
+  const auto& keyspace = known->entry->settings;
+  if (!shard)
+    return error_answer(http_error::cross_shard, "A snapshot is of one shard. Add shard=N with N from 0 to " +
+                                                     std::to_string(keyspace.shards() - 1) +
+                                                     ", or run quorate keyspace backup.");
+  const auto& row = known->entry->shards[*shard];
+  const auto local = barrier.kind == request_kind::read_local;
+  if (local)
+    if (auto answer = stream_shard(*backups, *row, std::nullopt); answer.pieces) {
+      answer.fields.add(shard_header, std::to_string(*shard));
+      return answer;
+    }
+  if (local || !backups->serves(group_id{row->group()})) {
+    // The view may be outdated, and a member whose replica is starting must not redirect to itself.
+    if (!asked.keyspace_lookup)
+      return look_up_keyspaces{true};
+    return backups->holds(*row) ? replica_not_ready(*row) : redirect_to_member(*row, *known->view, local);
+  }
+  barrier.body = payload{std::string{position_query}};
+  barrier.shards = {keyspace.name(), shard_selector::scope::shard, *shard, keyspace.machine()};
+  return own_request{std::move(barrier), [&node, backups, row](std::string_view position) {
+                       // If a restore has replaced the group meanwhile, the position is the new group's.
+                       const auto replaced = !node.data->shards()->map->find(group_id{row->group()});
+                       return replaced ? replica_not_ready(*row)
+                                       : stream_shard(*backups, *row,
+                                                      byte_reader{position}.little<std::uint64_t>());
+                     }};
+}
+
+page_result put_shard_upload(const page_request& asked, const edge_backend& node) {
+  std::uint64_t id = 0;
+  std::uint64_t offset = 0;
+  if (auto wrong = read_upload_id(asked, node, id))
+    return std::move(*wrong);
+  if (const auto fault = asked.query.read("offset", 0, INT64_MAX, offset))
+    return bad_parameter(*fault);
+  if (asked.body.size() > shard_backups::piece_bytes_max)
+    return too_large_answer("piece", "piece_bytes_max", shard_backups::piece_bytes_max);
+  return slow_page{[backups = backups_of(node), id, offset,
+                    piece = std::string{asked.body}]() -> slow_result {
+    if (const auto failed = backups->upload(id, offset, piece))
+      return error_answer(failed->code, failed->message);
+    return http_answer{.body =
+                           R"({"status":"success","bytes":)" + std::to_string(offset + piece.size()) + "}"};
+  }};
+}
+
+page_result post_shard_restore(const page_request& asked, const edge_backend& node) {
+  std::uint64_t id = 0;
+  std::uint64_t replicas = 0;
+  if (auto wrong = read_upload_id(asked, node, id))
+    return std::move(*wrong);
+  if (const auto fault = asked.query.read("replicas", 1, limits::members_max, replicas))
+    return bad_parameter(*fault);
+  // The node checks the request against its view of the keyspace, which may have just been dropped.
+  if (!asked.keyspace_lookup)
+    return look_up_keyspaces{};
+  if (asked.keyspace_lookup != errc::ok)
+    return error_answer(*asked.keyspace_lookup, {});
+  return slow_page{
+      [backups = backups_of(node), name = std::string{asked.keyspace}, id, replicas]() -> slow_result {
+        const auto prepared = backups->prepare_restore(name, id, static_cast<std::uint32_t>(replicas));
+        if (const auto* failed = std::get_if<failure>(&prepared))
+          return error_answer(failed->code, failed->message);
+        const auto& command = std::get<shards::Command>(prepared);
+        client_request request;
+        request.body = payload{command.SerializeAsString()};
+        request.about_keyspaces = true;
+        return own_request{std::move(request), [shard = command.restore().shard()](std::string_view) {
+                             return http_answer{.body = R"({"status":"success","shard":)" +
+                                                        std::to_string(shard) + "}"};
+                           }};
+      }};
+}
+
+}  // namespace quorate::pages

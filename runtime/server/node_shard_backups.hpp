@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A node's part in the backup and the restore of shards.
+#pragma once
+
+#include "runtime/edges/shard_backups.hpp"
+#include "runtime/node/shell/node_host.hpp"
+#include "runtime/recovery/node_storage.hpp"
+#include "runtime/recovery/shard_uploads.hpp"
+
+namespace quorate {
+
+class node_shard_backups final : public shard_backups {
+public:
+  /// Both must outlive the object.
+  node_shard_backups(const node_host& host, const node_storage& storage)
+      : host_(host), storage_(storage), uploads_(storage.disk->shards_path()) {}
+
+  [[nodiscard]] std::variant<std::function<bool(std::string&)>, failure>
+  snapshot(const shards::Shard& row, wire::SnapshotHead& head) const override;
+  [[nodiscard]] bool serves(group_id group) const override;
+  [[nodiscard]] bool holds(const shards::Shard& row) const override;
+  [[nodiscard]] status upload(std::uint64_t id, std::uint64_t offset, std::string_view piece) override;
+  [[nodiscard]] std::variant<shards::Command, failure>
+  prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) override;
+
+private:
+  /// Nothing if the group does not run here or is quarantined.
+  [[nodiscard]] std::optional<replica_stats> healthy_replica(group_id group) const;
+  /// Fails if this node cannot be the first replica of a restored shard.
+  [[nodiscard]] status check_holder(const shard_view* view) const;
+
+  const node_host& host_;
+  const node_storage& storage_;
+  shard_uploads uploads_;
+};
+
+}  // namespace quorate
