@@ -40,10 +40,12 @@ foreach(what program IN ZIP_LISTS whats programs)
   set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
 endforeach()
 
-add_test(NAME bench_growth_smoke
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" growth --smoke
-          --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
-set_tests_properties(bench_growth_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+foreach(what IN ITEMS growth scale)
+  add_test(NAME bench_${what}_smoke
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
+            --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
+  set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+endforeach()
 
 # Two pairs of these very programs; the arithmetic is tested by itself.
 add_test(NAME bench_versus_smoke

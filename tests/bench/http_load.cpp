@@ -3,6 +3,10 @@
 //
 //   http_load --addresses=127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103 --connections=64 --seconds=10
 //   --bytes=100 --service=quorate|etcd
+//   --keys=N           put random values to N keys, instead of appending to the log
+//   --keyspace=NAME    put into this keyspace; needs --keys
+//   --until-eof        run until standard input ends, instead of for --seconds
+//   --json             print the result as JSON
 //
 // Each connection has one request in flight and stays with its address; one thread, one epoll.
 
@@ -13,6 +17,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <random>
 
 namespace {
 
@@ -33,6 +38,39 @@ bool read_nodes(const std::vector<std::string>& words, load_plan& plan) {
   return !plan.nodes.empty();
 }
 
+/// Returns a source of PUT requests below `root`, for one thread.
+auto random_puts(std::string root, std::size_t keys, std::size_t bytes) {
+  return
+      [root = std::move(root), keys, bytes, random = std::mt19937_64{}](std::size_t, std::uint64_t) mutable {
+        std::string value;
+        while (value.size() < bytes)
+          for (auto bits = random(), left = std::uint64_t{8}; left > 0; --left, bits >>= 8U)
+            value.push_back(static_cast<char>(bits));
+        value.resize(bytes);
+        return http_request("PUT", root + "/kv/load" + std::to_string(random() % keys), value);
+      };
+}
+
+load_results run_until_eof(const load_plan& plan) {
+  http_load load{plan};
+  while (std::getchar() != EOF) {
+  }
+  return load.stop();
+}
+
+void print_as_json(const load_results& seen) {
+  // Includes the responses that arrived after the last request was sent, which may be the slowest.
+  const auto all = seen.between(seen.start, steady::time_point::max());
+  std::string errors;
+  for (const auto& [status, count] : seen.errors)
+    errors += (errors.empty() ? "\"" : ",\"") + std::to_string(status) + "\":" + std::to_string(count);
+  std::printf(
+      R"({"acknowledged":%zu,"per_second":%.1f,"p50_ms":%.3f,"p99_ms":%.3f,"max_ms":%.3f,"errors":{%s}})"
+      "\n",
+      seen.acknowledged.size(), seen.between(seen.start, seen.end).per_second, in_ms(all.p50), in_ms(all.p99),
+      in_ms(all.max), errors.c_str());
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -43,14 +81,26 @@ int main(int argc, char** argv) {
   plan.bytes = given.number("--bytes", plan.bytes);
   plan.what = given.word("--service", "quorate") == "etcd" ? service::etcd : service::quorate;
   const std::chrono::seconds length{given.number("--seconds", 10)};
+  const auto keys = given.number("--keys", 0);
+  const auto keyspace = given.word("--keyspace", "");
+  const auto until_eof = given.flag("--until-eof");
+  const auto as_json = given.flag("--json");
   if (!given.understood())
     return 2;
-  if (!good) {
-    std::fprintf(stderr, "usage: http_load --addresses=IP:PORT,... [--connections=64] [--seconds=10] "
-                         "[--bytes=100] [--service=quorate|etcd]\n");
+  if (!good || (keys == 0 && !keyspace.empty()) || (keys > 0 && plan.what == service::etcd)) {
+    std::fprintf(
+        stderr,
+        "usage: http_load --addresses=IP:PORT,... [--connections=64] [--seconds=10] "
+        "[--bytes=100] [--service=quorate|etcd | --keys=N [--keyspace=NAME]] [--until-eof] [--json]\n");
     return 2;
   }
-  const auto seen = run_load(plan, length);
+  if (keys > 0)
+    plan.question = random_puts(keyspace.empty() ? "" : "/keyspaces/" + keyspace, keys, plan.bytes);
+  const auto seen = until_eof ? run_until_eof(plan) : run_load(plan, length);
+  if (as_json) {
+    print_as_json(seen);
+    return seen.acknowledged.empty() ? 1 : 0;
+  }
   const auto all = seen.between(seen.start, seen.end);
   nanoseconds gap{};
   for (std::uint32_t node = 0; node < plan.nodes.size(); ++node)

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|growth|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
@@ -19,6 +19,8 @@ Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|gr
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
   typed      a typed handle compared with the byte API, at 256 outstanding commands
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
+  scale      a keyspace on 3, 6 and 12 nodes: cost per node, throughput under a CPU quota, idle shards, growth and
+             failures under load; fails if a goal is missed. Select parts with -- --only=cost,quota,idle,faults
   micro      microbenchmarks of the actor shell, journal and batches (Google Benchmark)
   versus     check for a regression against REV by running compare and client on both builds in alternating pairs
              (Quorate protocols only). REV is built in a worktree under build/versus/. Reports the median ratio of
@@ -51,7 +53,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    compare | failover | client | kv | sync | length | steady | typed | growth | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -175,6 +177,7 @@ case "$what" in
   steady) programs=(steady_load) ;;
   typed) programs=(typed_load) ;;
   growth) programs=(quorate_command) ;;
+  scale) programs=(quorate_command http_load) ;;
   sync) programs=(sync_load sync_costs) ;;
   versus) programs=(compare client_load) ;;
   *) programs=("$what"); find_etcd ;;
@@ -194,8 +197,8 @@ if [[ $what == micro ]]; then
   done
 elif [[ $what == typed ]]; then
   "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
-elif [[ $what == growth ]]; then
-  PYTHONUNBUFFERED=1 QUORATE_BUILD=$built tests/bench/growth.py $smoke "$@" | tee "$output/growth.md"
+elif [[ $what == growth || $what == scale ]]; then
+  PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
 else
   # What each strategy sends is simulated, and has options of its own.
   [[ $what != sync ]] || "$built/tests/bench/sync_costs" $smoke --output="$output"
