@@ -29,8 +29,8 @@ struct watch_options {
 /// Prints changes as they happen, until it is ended.
 void watch(const common& c, const watch_options& o);
 
-/// Deletes all keys with a prefix, however many there are: one command takes only so many. In a keyspace, it goes
-/// through the shards one after another. \returns how many there were
+/// Deletes all keys with a prefix, however many there are: one command takes only so many. In a keyspace,
+/// it goes through the shards one after another. \returns how many there were
 [[nodiscard]] std::uint64_t delete_prefix(const common& c, const std::string& prefix);
 
 /// What the key-value store keeps of its past; changed first, where something is not 0.
