@@ -100,6 +100,7 @@ class RunningCluster(Commands):
             self.assertEqual(node.process.wait(TIMEOUT_SECONDS), 2)
             self.assertIn("quorate keyspace restore", node.log())
 
+    @full_run_only
     def test_only_a_shard_without_a_majority_is_replaced(self):
         n1, n2, n3 = self.nodes
         shards = self.create("single", shards=3, replicas=1)
@@ -125,7 +126,27 @@ class RunningCluster(Commands):
         self.assertEqual([self.get(n3, "single", key) for key in KEYS], expected)
 
 
-class ForcedRecovery(Commands):
+class Disasters(Commands):
+    @full_run_only
+    def test_shards_that_lost_two_of_three_replicas_are_rebuilt(self):
+        self.cluster = self.enterContext(Cluster())
+        n1, *_ = self.cluster.start()
+        n4, n5 = self.cluster.join(), self.cluster.join()
+        n1.ok("PUT", "/keyspaces/users" + WAIT, {"shards": 20})
+        lost = [one["shard"] for one in n1.wait_until_stable("users") if {"n4", "n5"} <= set(one["members"])]
+        self.assertTrue(lost)
+        keys = [f"k{number}" for number in range(60)]
+        for key in keys:
+            self.put(n4, "users", key, key)
+        self.cli("keyspace", "backup", "users", "saved")
+        n4.wipe()
+        n5.wipe()
+        wait_until("the loss",
+                   lambda: "available" in n1.ok("GET", "/keyspaces/users").json()["shards"][lost[0]])
+        restored = json.loads(self.cli("keyspace", "restore", "users", "saved").stdout)["restored"]
+        self.assertEqual([one["shard"] for one in restored], lost)
+        self.assertEqual([self.get(n1, "users", key).decode() for key in keys], keys)
+
     @full_run_only
     def test_a_local_backup_survives_a_forced_recovery(self):
         self.cluster = self.enterContext(Cluster())
