@@ -2,7 +2,6 @@
 #include "tests/shards/shard_mutants.hpp"
 
 #include "protocols/messages.hpp"
-#include "runtime/messages/clock_messages.hpp"
 #include "runtime/placement/reconciler.pb.h"
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/store_keys.hpp"
@@ -84,14 +83,17 @@ void new_plan_undoes_the_last(options& how) {
   });
 }
 
+/// A report is relabelled with the newest plan that any node knows.
 void any_report_counts(options& how) {
-  plant_in(how, role_kind::planner, [](const role_identity&) {
-    return defect{nullptr, [map = shared_map{}](node_id&, box& message) mutable {
-                    if (const auto* now = message.get<planner_view>())
-                      map = now->view->map;
+  auto newest = std::make_shared<shared_map>(std::make_shared<const shard_map>());
+  plant_in(how, role_kind::planner, [newest](const role_identity&) {
+    return defect{nullptr, [newest](node_id&, box& message) {
+                    if (const auto* now = message.get<planner_view>();
+                        now != nullptr && now->view->map->version() > (*newest)->version())
+                      *newest = now->view->map;
                     change<shard_reports>(message, [&](shard_reports& due) {
                       for (auto& report : *due.reports.mutable_list())
-                        if (const auto row = map ? map->find(group_id{report.group()}) : nullptr)
+                        if (const auto row = (*newest)->find(group_id{report.group()}))
                           report.set_plan(row->plan());
                     });
                     return true;
@@ -314,7 +316,11 @@ void sleeps_with_ttl(options& how) {
       [](replica_facts& facts, node_id, const box& message) {
         const auto wakes = message.get<submission>() != nullptr || message.get<queries>() != nullptr ||
                            message.get<shard_assignment>() != nullptr;
-        facts.clock_steps = wakes ? 0 : facts.clock_steps + (message.get<node_command>() != nullptr ? 1 : 0);
+        if (wakes)
+          facts.clock_steps = 0;
+        const auto* batch = message.get<delivered>();
+        if (const auto commands = batch != nullptr ? decode_commands(batch->value.body.view()) : std::nullopt)
+          facts.clock_steps = commands->front().kind == command_kind::node ? facts.clock_steps + 1 : 0;
         return true;
       },
       [](replica_facts& facts, const role_identity& who, effect_list& list) {
@@ -415,7 +421,7 @@ std::span<const shard_mutant> shard_mutants() {
       {"a read without a barrier", "barrier", reads_without_barrier, lossy_traffic},
       {"a name is freed before the end mark", "placement", ends_without_mark, dropping},
       {"a dead member is work", "sleep", dead_members_are_work, dead_node},
-      {"an unstable row is no work", "moves", sleeps_through_plans, moves_while_idle},
+      {"an unstable row is no work", "moves", sleeps_through_plans, grows_while_idle},
       {"a pending TTL is no work", "sleep", sleeps_with_ttl, restarts},
       {"a retry has a new command ID", "refusal", retry_has_new_id, lossy_traffic},
       {"a write that has left the node is refused", "refusal", doubt_is_refusal, lossy_traffic},

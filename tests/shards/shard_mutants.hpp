@@ -28,6 +28,7 @@ namespace shard_shapes {
 [[nodiscard]] scenario wandering_replica(std::uint64_t seed);
 [[nodiscard]] scenario moves_by_snapshot(std::uint64_t seed);
 [[nodiscard]] scenario moves_while_idle(std::uint64_t seed);
+[[nodiscard]] scenario grows_while_idle(std::uint64_t seed);
 [[nodiscard]] scenario dead_node(std::uint64_t seed);
 [[nodiscard]] scenario dead_node_removed(std::uint64_t seed);
 [[nodiscard]] scenario dropping(std::uint64_t seed);

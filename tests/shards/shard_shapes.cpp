@@ -96,6 +96,15 @@ scenario moves_while_idle(std::uint64_t seed) {
   return s;
 }
 
+scenario grows_while_idle(std::uint64_t seed) {
+  auto s = brief(seed, 0, 2, 4s);
+  s.clients.operations_max = 3;
+  s.keyspaces[0].replicas = seed % 2 == 0 ? 1 : 2;
+  s.network.loss = 20;
+  add_fault(s, 3s, fault_kind::set_replicas, {1}, {}, 3);
+  return s;
+}
+
 scenario dead_node(std::uint64_t seed) {
   auto s = brief(seed, 1, 1, 2s);
   add_fault(s, 1500ms, fault_kind::kill, {static_cast<std::uint32_t>(1 + seed % 4)});

@@ -4,6 +4,8 @@
 #include "runtime/members/epoch_record.hpp"
 #include "tests/harness/checks/checks.hpp"
 
+#include <algorithm>
+
 namespace quorate::testing {
 
 namespace {
@@ -14,8 +16,10 @@ public:
       : check(result), ordered_(ordered), members_(members) {}
   [[nodiscard]] std::string_view name() const override { return "forget"; }
 
-  void durable(node_id node, log_index index) override { durable_[node] = index; }
-  void erased(node_id node, disk_id) override { durable_.erase(node); }
+  void durable(node_id node, log_index index) override {
+    // A dropped shard's members may erase their replicas while one of them still forgets.
+    durable_[node] = std::max(durable_[node], index);
+  }
 
   void taken(const role_start& from, node_id, const box& message) override {
     const auto* m = message.get<forget>();

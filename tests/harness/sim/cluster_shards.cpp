@@ -104,6 +104,8 @@ bool cluster::strike_shards(const fault& f) {
       node_lost_ = true;
       ++around_.rare["shards: a node is killed"];
       shut_down(place);
+    } else if (!around_.shards->all_created()) {
+      during(100ms, [this, &f] { static_cast<void>(strike_shards(f)); });
     }
     return true;
   case fault_kind::upgrade: {
