@@ -40,6 +40,39 @@ reconfiguration_reply draining_reply(const std::string& name, const shard_view& 
           .epoch = *view.record};
 }
 
+bool was_removed(std::string_view name, const wire::Epoch& record) {
+  return std::ranges::any_of(record.former(), [&](const wire::Member& node) { return node.name() == name; });
+}
+
+/// Bounds a `removal_watch`. The planner needs about half a second.
+constexpr std::chrono::seconds removal_follows_within{2};
+
+/// Reports a drained node as removed once it has left the epoch record, or else as still draining.
+struct removal_watch {
+  std::string name;
+  node_host& host;
+  std::function<token(std::function<void(const client_reply&)>)> expect_reply;
+  std::function<void(reconfiguration_reply)> done;
+
+  /// Checks the record again behind one barrier after another, since this code has no timer.
+  void run(std::chrono::steady_clock::time_point deadline) const {
+    const auto view = host.shard_view();
+    if (!replicas_on(name, *view))
+      return done({.state = "closed", .epoch = *view->record});
+    const auto left = deadline - std::chrono::steady_clock::now();
+    if (left <= duration{0})
+      return done(draining_reply(name, *view));
+    std::vector<client_request> barrier(1);
+    barrier[0].kind = request_kind::read;
+    barrier[0].about_keyspaces = true;
+    barrier[0].timeout = left;
+    barrier[0].id = expect_reply([watch = *this, deadline](const client_reply& reply) {
+      watch.run(reply.code == errc::ok ? deadline : std::chrono::steady_clock::now());
+    });
+    host.submit(std::move(barrier));
+  }
+};
+
 }  // namespace
 
 void node_admin::reconfigure(reconfiguration_request request,
@@ -88,23 +121,27 @@ void node_admin::drain_and_remove(reconfiguration_request request, reconfigurati
                        .who = request.who,
                        .timeout = request.timeout};
   const auto deadline = std::chrono::steady_clock::now() + request.timeout;
-  const auto replicas = replicas_on(drain.node, *parts_.host.shard_view());
+  const auto was_known = replicas_on(drain.node, *parts_.host.shard_view()).has_value();
   // Once the drain has begun, the node is removed in whichever epoch it ends.
-  if (replicas > 0U)
+  if (was_known)
     request.change.expect.reset();
+  const removal_watch watch{drain.node, parts_.host,
+                            [this](reply_handler next) { return expect_reply(std::move(next)); }, done};
   administer(std::move(drain), [this, request = std::move(request), done = std::move(done), deadline,
-                                was_known = replicas.has_value()](const client_reply& reply) mutable {
+                                was_known, watch](const client_reply& reply) mutable {
     if (reply.code != errc::ok)
       return done({reply.code, std::string{reply.body.view()}});
     if (reply.body.view() == keyspace_change_continues)
-      return done(draining_reply(request.change.node.name, *parts_.host.shard_view()));
+      return done(draining_reply(watch.name, *parts_.host.shard_view()));
     request.timeout =
         std::max<duration>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds{1});
-    change(std::move(request), [this, done = std::move(done), was_known](reconfiguration_reply result) {
-      // A planner removes a drained node by itself, and may have been faster.
-      if (result.code == errc::no_such_node && was_known)
-        result = {.state = "closed", .epoch = *parts_.host.shard_view()->record};
-      done(std::move(result));
+    change(std::move(request), [watch, deadline, was_known](reconfiguration_reply result) {
+      // A member's planner removes a drained node by itself. It may have been faster, and a node without a vote
+      // depends on it.
+      const auto left_to_planner = result.code == errc::moved || result.code == errc::no_such_node;
+      if (left_to_planner && (was_known || was_removed(watch.name, *watch.host.shard_view()->record)))
+        return watch.run(std::min(deadline, std::chrono::steady_clock::now() + removal_follows_within));
+      watch.done(std::move(result));
     });
   });
 }

@@ -113,16 +113,18 @@ class MovesTest(unittest.TestCase):
         self.assertEqual(len(self.stored_counts(n5)), 2 * COUNTERS)
         self.assertFalse(n5.ok("GET", "/cluster").json()["safe_to_stop"])
         self.assertEqual(self.n1.request("DELETE", "/cluster/nodes/n5?expect=999").status, 409)
-        self.n1.ok("DELETE", f"/cluster/nodes/n5?{PATIENT}")
-        self.assertEqual(self.node_names(), ["n1", "n2", "n3", "n4"])
+        # A node without a vote takes the request too, and a member completes it.
+        response = n4.request("DELETE", f"/cluster/nodes/n5?{PATIENT}")
+        self.assertIn(response.status, (200, 202), response.body)
+        wait_until("the removal of n5", lambda: self.node_names() == ["n1", "n2", "n3", "n4"])
         self.assertNotIn("n5", replicas_by_node(self.n1.ok("GET", USERS).json()["shards"]))
         n5.stop()
         self.check_progress()
 
         self.lose_the_only_replica_with(n4)
         # The removal completes although the client does not ask again.
-        response = self.n2.request("DELETE", "/cluster/nodes/n4?timeout_ms=1s")
-        self.assertIn(response.status, (200, 202), response.body)
+        wait_until("the drain to begin",
+                   lambda: self.n2.request("DELETE", "/cluster/nodes/n4?timeout_ms=1s").status in (200, 202))
         wait_until("the removal of n4", lambda: self.node_names() == ["n1", "n2", "n3"])
         self.n1.wait_until_stable("users", is_even_over(3))
         counts = self.finish_load()

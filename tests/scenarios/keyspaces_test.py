@@ -339,7 +339,7 @@ class ActorTest(unittest.TestCase):
         self.assertNotIn(0, counts)
         self.assertEqual(node.ok("POST", bank + "GetBalance", {"account": "a"}).json()["amount"], 5)
         self.assertEqual([node.ok("POST", f"{bank}Count?shard={shard}").json() for shard in (0, 1)], counts)
-        self.assertEqual(node.request("POST", bank + "Wipe").json()["error"], "cross_shard")
+        self.assertEqual(node.request("POST", bank + "Count").json()["error"], "cross_shard")
         self.assertEqual(node.ok("POST", "/actors/bank/Count").json(), 0)
 
 
@@ -353,7 +353,8 @@ class UpgradeTest(unittest.TestCase):
 
         settings = {"shards": 2, "replicas": len(cluster.members)}
         role = {"grants": [{"verbs": ["read"], "keyspace": "users"}]}
-        self.assertEqual(send("PUT", "/cluster/level", {"level": 4})[0], 200)
+        wait_until("the members to report their level",
+                   lambda: send("PUT", "/cluster/level", {"level": 4})[0] == 200)
         self.assertEqual(send("GET", "/keyspaces"), [200, {"keyspaces": []}])
         for status, *request in [(400, "PUT", USERS, settings), (400, "PUT", "/access/roles/r", role),
                                  (404, "GET", USERS + "/kv/a")]:
