@@ -12,11 +12,10 @@ namespace quorate {
 disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> saved,
                                      storage_options options, node_logger& log)
     : site_(std::move(where)), directory_(site_.path), journal_(std::move(saved)),
+      resources_(options.sizes.scale, options.shard_files / limits::replicas_of_node_max),
       options_(std::move(options)), log_(log) {
-  auto& sizes = options_.sizes;
-  sizes.memory = store_resources::memtable_bytes;
-  sizes.shared =
-      std::make_shared<store_resources>(sizes.scale, options_.shard_files / limits::replicas_of_node_max);
+  options_.sizes.memory = store_resources::memtable_bytes;
+  options_.sizes.shared = &resources_;
   directory_.remove_leftovers();
   shard_uploads{site_.path}.remove_abandoned();
 }

@@ -40,7 +40,7 @@ public:
 
   /// Of all open stores. With many stores, the figure may be a few seconds old.
   [[nodiscard]] std::uint64_t disk_bytes() const;
-  [[nodiscard]] const store_resources& resources() const { return *options_.sizes.shared; }
+  [[nodiscard]] const store_resources& resources() const { return resources_; }
 
 private:
   [[nodiscard]] rocks_store::opened open_checked(const shards::Shard& row) const;
@@ -50,6 +50,7 @@ private:
   const site site_;
   const shard_directory directory_;
   const std::shared_ptr<const journal> journal_;
+  const store_resources resources_;
   storage_options options_;
   node_logger& log_;
   hooks hooks_;

@@ -65,7 +65,10 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
     return failed;
   if (auto failed = disk.begin())
     return failed;
-  storage_options options{.verify_files = verify, .on_damage = hooks.damaged, .on_repair = hooks.repairing};
+  storage_options options;
+  options.verify_files = verify;
+  options.on_damage = hooks.damaged;
+  options.on_repair = hooks.repairing;
   options.shard_files = node.files.shards;
   options.sizes.memory = staggered(options.sizes.memory, node.self.id);
   if (auto failed = open_storage(node.storage, node.spec, options, *hooks.log))

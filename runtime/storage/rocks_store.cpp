@@ -77,7 +77,7 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   auto options = rocks_database::small_options();
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
   options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
-  const auto* shared = sizes.shared.get();
+  const auto* shared = sizes.shared;
   auto family = shared != nullptr ? state_family_options(sizes.memory, shared->cache(), sizes.scale)
                                   : state_family_options(sizes.memory, sizes.cache, sizes.scale);
   if (shared != nullptr) {

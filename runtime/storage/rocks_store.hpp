@@ -41,7 +41,7 @@ public:
     std::uint64_t scale = store_scale_max;  ///< see state_family_options
     scrub_pace scrub = {};
     /// Budgets and threads shared with other stores, in place of `cache`. Null: the store has its own.
-    std::shared_ptr<const store_resources> shared = {};
+    const store_resources* shared = nullptr;  ///< used only during `open`
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
