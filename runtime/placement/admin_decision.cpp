@@ -224,7 +224,11 @@ private:
                               [&](const shard_row& row) { return is_target(*row, node.id); }))
         return {failure{errc::not_spoken, node.described->name() + " runs a program that does not have " +
                                               quoted(after.protocol()) + "; upgrade it first"}};
-    if (grows && !place_alone(after))
+    // Placement falls back on leaving members, which could then never be removed.
+    const auto staying = std::ranges::count_if(nodes_, [&](const node_state& node) {
+      return node.standing != node_standing::leaving && node.can_run(after);
+    });
+    if (grows && (static_cast<std::uint32_t>(staying) < after.replicas() || !place_alone(after)))
       return too_few(after);
     shards::Command command;
     *command.mutable_change()->mutable_keyspace() = after;

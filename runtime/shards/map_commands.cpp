@@ -83,6 +83,12 @@ status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
                              std::ranges::equal(settings.options(), wanted.options(), is_same);
   if (same_protocol && settings.replicas() == wanted.replicas())
     return {};
+  // A drain that was ordered just before needs the nodes that stay to suffice.
+  const auto staying = std::ranges::count_if(editor.nodes(), [&](const auto& node) {
+    return node.second->holds_shards() && !editor.map().is_draining(node.first);
+  });
+  if (wanted.replicas() > std::max(settings.replicas(), static_cast<std::uint32_t>(staying)))
+    return outdated_map();
   settings.set_replicas(wanted.replicas());
   settings.set_protocol(wanted.protocol());
   *settings.mutable_options() = wanted.options();

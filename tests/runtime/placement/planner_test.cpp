@@ -378,6 +378,17 @@ TEST_CASE("a node that is drained right after joining gets no replicas") {
   CHECK(c.targets_on(4) == 0);
 }
 
+TEST_CASE("more replicas cannot count on a node that is being drained") {
+  cluster c{4};
+  REQUIRE(c.put("users", 1).code == errc::ok);
+  shards::Command change;
+  *change.mutable_change()->mutable_keyspace() = c.map->find("users")->settings;
+  change.mutable_change()->mutable_keyspace()->set_replicas(4);
+  REQUIRE(c.drain(c.row("users")->target(0).name()).body.view() == keyspace_change_continues);
+  CHECK(fails(c.put("users", 0, 4), errc::too_few_nodes, "is being removed"));
+  CHECK(c.run(change) == errc::epoch_changed);
+}
+
 TEST_CASE("a configured keyspace is created once there are enough nodes, and never again") {
   shard_settings settings;
   settings.keyspaces.resize(2);
