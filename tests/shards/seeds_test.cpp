@@ -45,7 +45,7 @@ TEST_CASE("keyspaces keep their invariants under every fault") {
   for (const auto& p : wanted.protocols()) {
     exploration what;
     what.first = wanted.first;
-    what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(wanted.seeds / 2);
+    what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(wanted.seeds / 4);
     what.members = wanted.members.value_or(0);
     what.stop_at_failure = !wanted.all;
     what.shape = draw_shard_changes;

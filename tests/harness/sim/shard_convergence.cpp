@@ -156,7 +156,8 @@ void shard_convergence::probe_shard(const keyspace_spec& keyspace, std::uint32_t
   // A sleeping shard notices a dead member or leader only when it wakes.
   const auto timeout = around_.plan.answer_within + 2s;
   auto nodes = live_nodes();
-  // The first write in an evicted session has an unknown outcome, so each node gets a second try.
+  // The first write in an evicted session has an unknown outcome, and the first barrier after a node's death may take longer
+  // than a scenario's short `rules_valid_for`. So each node gets a second try.
   for (const auto last_try : {false, true}) {
     std::erase_if(nodes, [&](std::size_t i) {
       auto call = load_.probe(keyspace, shard, read, prng_, cluster_.operations().list().size());
@@ -172,8 +173,10 @@ void shard_convergence::probe_shard(const keyspace_spec& keyspace, std::uint32_t
       return;
     std::erase_if(nodes, [&](std::size_t i) {
       const auto& op = cluster_.operations()[cluster_.client_of(i).last_probe()];
-      const auto again = !last_try && !read && op.code == errc::unknown_outcome && op.returned &&
-                         *op.returned - op.invoked < timeout / 2;
+      const auto evicted = !read && op.code == errc::unknown_outcome;
+      const auto rules_expired = around_.plan.users > 0 && op.code == errc::no_quorum;
+      const auto again =
+          !last_try && (evicted || rules_expired) && op.returned && *op.returned - op.invoked < timeout / 2;
       if (op.code != errc::ok && !again)
         fail("termination", "operation " + std::to_string(op.number) + " on " + quorate::text(op.at) +
                                 " for shard " + std::to_string(shard) + " of " + keyspace.name +
