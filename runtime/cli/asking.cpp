@@ -25,8 +25,16 @@ std::string sentence_of(const reply& r) {
   if (!body.is_object() || !body.contains("message"))
     return "the server returned HTTP status " + std::to_string(r.status);
   const auto message = text_of(body, "message");
-  if (text_of(body, "error") == "cross_shard" && message.find("shard=") != std::string::npos)
-    return message + " (on the command line: --shard=N)";
+  // The node words its remedies for HTTP.
+  const auto mentions = [&](const char* text) { return message.find(text) != std::string::npos; };
+  if (text_of(body, "error") == "cross_shard" && mentions("shard="))
+    return message + " (on the command line: " +
+           (mentions("omit shard=") ? "omit --shard)"
+            : mentions("key=KEY")   ? "--key=KEY or --shard=N)"
+                                    : "--shard=N)");
+  if (text_of(body, "error") == "no_such_keyspace" && mentions("Create it with PUT"))
+    return message.substr(0, message.find("Create it with PUT")) +
+           "Create it with quorate keyspace create, or see quorate keyspace list.";
   return message + (r.status == 401 ? " Check the credentials of -K, --identity or --token-file." : "");
 }
 

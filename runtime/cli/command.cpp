@@ -30,6 +30,28 @@ parameter changed(parameter copy, bool parameter::*field) {
   return copy;
 }
 
+/// Returns a name such as "lease grant", or an empty string if `wanted` is not below `parent`.
+std::string full_name(const command& parent, const command& wanted) {
+  for (const auto& child : parent.subcommands) {
+    if (&child == &wanted)
+      return std::string{child.name};
+    if (const auto rest = full_name(child, wanted); !rest.empty())
+      return std::string{child.name}.append(" ").append(rest);
+  }
+  return {};
+}
+
+std::string misplaced_option_text(const std::string& option, const std::string& subcommand) {
+  const auto text = option + " does not apply to " + subcommand;
+  if (option == "--shard" && subcommand == "keyspace create")
+    return text + "; did you mean --shards?";
+  if (subcommand.starts_with("lease ") || subcommand == "lock" || subcommand == "elect")
+    return text + ": leases and locks exist only outside keyspaces";
+  if (subcommand.starts_with("snapshot "))
+    return text + "; use quorate keyspace backup";
+  return text + ": it selects the data of key, log and actor commands";
+}
+
 }  // namespace
 
 parameter parameter::required() const {
@@ -160,9 +182,7 @@ void invocation::check_keyspace_options() const {
       std::ranges::any_of(chosen->accepts, [](const parameter& p) { return p.name == "--keyspace"; });
   for (const std::string name : {"--keyspace", "--shard"})
     if (has(name) && !chosen->is_data_command && !(has_own_option && name == "--keyspace"))
-      throw std::invalid_argument{name + " does not apply to " + std::string{chosen->name} +
-                                  ": it selects the data of key, log and actor commands; leases and locks "
-                                  "exist only outside keyspaces (see --help)"};
+      throw std::invalid_argument{misplaced_option_text(name, full_name(*root, *chosen)) + " (see --help)"};
   // An unset shell variable must not select the data outside keyspaces.
   if (has("--keyspace") && text("--keyspace").empty())
     throw std::invalid_argument{"--keyspace must not be empty"};

@@ -162,7 +162,11 @@ int run_keyspace_backup(const invocation& args) {
   if (previous && previous->keyspace != keyspace.name)
     throw std::runtime_error{directory.string() + " holds a backup of the keyspace " + previous->keyspace +
                              "; use another directory"};
-  std::filesystem::create_directories(directory);
+  std::error_code not_created;
+  std::filesystem::create_directories(directory, not_created);
+  if (not_created)
+    throw std::runtime_error{"the directory " + directory.string() +
+                             " cannot be created: " + not_created.message() + "; name another one"};
 
   backup_manifest manifest{keyspace.name, keyspace.machine, keyspace.replicas};
   // New names leave the previous backup intact until the manifest is replaced.

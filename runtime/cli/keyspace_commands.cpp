@@ -61,7 +61,12 @@ reply wait_until_stable(const invocation& args, endpoints& cluster, const std::s
     const auto keyspace = parse_keyspace(parse_object(response.body));
     if (keyspace.state() == "stable")
       return response;
-    poll.pause(keyspace_progress(keyspace), "repeat the command to wait for it");
+    auto status = keyspace_progress(keyspace);
+    if (status.find("a node that can take one") != std::string::npos)
+      status.append("; add nodes, or run quorate keyspace create ")
+          .append(keyspace.name)
+          .append(" --replicas=N");
+    poll.pause(status, "keep waiting with quorate keyspace show " + keyspace.name + " --wait=10m");
   }
 }
 

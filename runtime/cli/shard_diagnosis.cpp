@@ -106,14 +106,21 @@ private:
     }
     if (stopped.empty())
       return;
+    auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace backup " +
+                  keyspace_ + " DIR --local, then quorate keyspace restore " + keyspace_ + " DIR.";
+    if (missing.empty() && why.starts_with("being restored"))
+      remedy = "A restored shard serves once it has all its replicas. If there are too few nodes, add some, "
+               "or run quorate keyspace create " +
+               keyspace_ + " --replicas=N.";
+    else if (missing.empty() && why.find("backup") != std::string::npos)
+      remedy = "Run quorate keyspace restore " + keyspace_ + " DIR.";
     fail("shard_majority", "",
          "there is no majority in " + shards_text(stopped, keyspace_) +
              ", so requests for those keys fail: " +
              (missing.empty() ? why
                               : listed(std::vector<std::string>(missing.begin(), missing.end())) +
                                     (missing.size() == 1 ? " is" : " are") + " unreachable"),
-         "Start the missing nodes. If their disks are lost for good, run quorate keyspace backup " +
-             keyspace_ + " DIR --local, then quorate keyspace restore " + keyspace_ + " DIR.");
+         remedy);
   }
 
   void check_tolerance(const keyspace_info& keyspace) {

@@ -78,7 +78,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertEqual(watch.wait(TIMEOUT_SECONDS), 3)
         for command in ["keyspace", "show", "small"], ["keyspace", "drop", "small"]:
             self.fails(3, "small", *command)
-        self.fails(3, "does not exist", "--keyspace=small", "get", "k")
+        self.fails(3, "quorate keyspace create", "--keyspace=small", "get", "k")
 
     def test_cli_keys_stay_in_their_keyspace(self):
         self.cli("put", "a", "outside")
@@ -86,7 +86,8 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertEqual(self.plain("incr", "a", "--keyspace=users"), [["6"]])
         self.assertEqual(self.plain("get", "a"), [["outside"]])
         self.assertIn(["shard", "1"], self.data("get", "a", "--details"))
-        self.fails(1, "belongs to shard 1", "--keyspace=users", "--shard=0", "get", "a")
+        for text in "belongs to shard 1", "omit --shard":
+            self.fails(1, text, "--keyspace=users", "--shard=0", "get", "a")
         self.fails(1, "shard", "--keyspace=users", f"--shard={SHARDS}", "scan")
 
         puts = [{"put": {"key": key, "value": "1"}} for key in ("{cli}/x", "{cli}/y", "{other}/z")]
@@ -224,10 +225,10 @@ class ScriptedNode(unittest.TestCase):
 
     def test_a_keyspace_option_is_never_ignored(self):
         with scripted_server(response(200, {})) as (address, seen):
-            for message, *arguments in [("does not apply to grant", "--keyspace=k", "lease", "grant", "5s"),
+            for message, *arguments in [("lease grant: leases", "--keyspace=k", "lease", "grant", "5s"),
                                         ("does not apply to lock", "--keyspace=k", "lock", "a", "--", "true"),
-                                        ("does not apply to save", "--keyspace=k", "snapshot", "save", "-"),
-                                        ("--shard does not apply", "keyspace", "create", "k", "--shard=4"),
+                                        ("keyspace backup", "--keyspace=k", "snapshot", "save", "-"),
+                                        ("mean --shards", "keyspace", "create", "k", "--shard=4"),
                                         ("must not be empty", "--keyspace=", "del", "--prefix", "a"),
                                         ("must not be empty", "keyspace", "drop", ""),
                                         ("needs --keyspace", "--shard=1", "scan"),
@@ -268,6 +269,19 @@ class ScriptedNode(unittest.TestCase):
             with Terminal(f"--endpoints={address}", "--timeout=60s", "member", "remove", "n4") as terminal:
                 self.assertEqual(terminal.finish(), 0)
         self.assertIn(b"1 replica left on n4; users shard 0 (n1,n4 -> n1,n2)", terminal.screen)
+
+    def test_a_restore_that_lacks_nodes_gets_the_remedy(self):
+        users = placement(("n1", "n1", "being restored: waiting for a node that can take one"))
+        users["shards"][0]["available"] = False
+        with scripted_server(response(200, users)) as (address, _):
+            code, output = self.run_at(address, "keyspace", "show", "users", "--wait=0")
+        self.assertEqual(code, 4)
+        self.assertIn("add nodes, or run quorate keyspace create users --replicas=N", output)
+        view = {"node": "n1", "disk": "1", "founded": True, "log": {}, "storage": {}, "shards": [],
+                "members": [{"name": "n1", "disk": "1", "reachable": True}]}
+        pages = view, {}, b"", {"keyspaces": [users]}, {}
+        with scripted_server(*(response(200, page) for page in pages)) as (address, _):
+            self.assertRegex(self.run_at(address, "doctor")[1], r"shard_majority\t.*--replicas=N")
 
     def test_doctor_explains_each_kind_of_shard_problem(self):
         nodes = [{"name": f"n{number}", "disk": str(number), "zone": zone, "reachable": number < 5}
