@@ -20,8 +20,8 @@ namespace quorate {
 /// Whether a process has one role of this kind, for all its groups. Their addresses have group 0.
 [[nodiscard]] constexpr bool lives_in_process(role_kind role) {
   return role == role_kind::node || role == role_kind::founding || role == role_kind::gateway ||
-         role == role_kind::client_service || role == role_kind::router ||
-         role == role_kind::shard_service || role == role_kind::planner || role == role_kind::reconciler;
+         role == role_kind::client_service || role == role_kind::router || role == role_kind::shard_service ||
+         role == role_kind::planner || role == role_kind::reconciler;
 }
 
 /// A role within a node: what messages are addressed to, and whose key space in the journal it is.

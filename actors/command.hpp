@@ -19,7 +19,7 @@ enum class command_kind : std::uint8_t {
   change_cluster = 2,  ///< a wire::Change; id.number is a nonce, as above
   node =
       3,  ///< for the state machine, from a role of a node; of no session: it may be executed twice; from level 2 on
-  access = 4,  ///< an access::Change: users, roles and tokens; from level 2 on
+  access = 4,     ///< an access::Change: users, roles and tokens; from level 2 on
   shard_map = 5,  ///< a shards::Command, in group 0; from level 5 on
 };
 

@@ -174,6 +174,7 @@ private:
   struct registry;
 
   template <class Handle>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved, which the check misses in a template
   Handle typed(const std::string& name, std::vector<handle_operation> operations,
                const std::string& keyspace = {}) {
     return caf::actor_cast<Handle>(

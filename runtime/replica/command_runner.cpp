@@ -3,8 +3,8 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
-#include "actors/probe_view.hpp"
 #include "actors/partial_access.hpp"
+#include "actors/probe_view.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>

@@ -190,8 +190,8 @@ reconfiguration_planner::decision reconfiguration_planner::include(reconfigurati
     p.members.push_back(observer->id());
     return p;
   }
-  if (node.disk != disk_id{} || blank != nullptr) {
-    p.newcomer = node.disk != disk_id{} ? node : *blank;
+  if (const auto* newcomer = node.disk != disk_id{} ? &node : blank) {
+    p.newcomer = *newcomer;
     return p;
   }
   if (observer != nullptr) {

@@ -52,7 +52,7 @@ QUORATE_LOCAL_MESSAGE(keyspace_credit, router)
 struct keyspace_admin {
   static constexpr std::string_view name = "keyspace_admin";
   enum class action : std::uint8_t {
-    put,    ///< creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults
+    put,  ///< creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults
     drop,   ///< the keyspace `keyspace.name()`
     drain,  ///< moves all replicas away from `node`, so that it can be removed
   };

@@ -29,7 +29,8 @@ using health_by_node = std::map<node_id, node_health>;
 /// An immutable copy of what the shard roles need from group 0. No pointer in it is null.
 struct shard_view {
   shared_map map;
-  std::shared_ptr<const wire::Epoch> record;  ///< of group 0: its members and observers are the cluster's nodes
+  std::shared_ptr<const wire::Epoch>
+      record;  ///< of group 0: its members and observers are the cluster's nodes
   shared_rules rules;
   health_by_node health;
   bool majority = true;  ///< of group 0 is reachable

@@ -56,8 +56,8 @@ public:
     if (++depth_ > struct_depth_max || !read_bytes(rest_, fields))
       return false;
     open_.push_back({fields, rest_});
-    for (std::string_view skipped; !fields.empty();)
-      if (!read_bytes(fields, skipped) || !read_bytes(fields, skipped))
+    for (std::string_view field_name, field_value; !fields.empty();)
+      if (!read_bytes(fields, field_name) || !read_bytes(fields, field_value))
         return false;
     return true;
   }
