@@ -58,18 +58,19 @@ errc edge::in_vain() const {
   return founded_ ? errc::no_quorum : errc::not_founded;
 }
 
-void edge::flush(client_replies& replies, node_id self, out& o) {
+void edge::flush(client_replies& replies, node_id self, out& o) const {
   // send_now, as everywhere here: an edge saves nothing.
   router_replies for_router;
   planner_replies for_planner;
-  std::erase_if(replies.list, [&](const client_reply& one) {
-    const auto to = edge_of(one.id);
-    if (to == router_edge)
-      for_router.list.push_back(one);
-    else if (to == planner_edge)
-      for_planner.list.push_back(one);
-    return to == router_edge || to == planner_edge;
-  });
+  if (has_shard_roles_)
+    std::erase_if(replies.list, [&](const client_reply& one) {
+      const auto to = edge_of(one.id);
+      if (to == router_edge)
+        for_router.list.push_back(one);
+      else if (to == planner_edge)
+        for_planner.list.push_back(one);
+      return to == router_edge || to == planner_edge;
+    });
   if (!replies.list.empty())
     o.send_now(self, std::exchange(replies, {}));
   if (!for_router.list.empty())

@@ -37,13 +37,14 @@ public:
   static constexpr role_kind kind = role_kind::edge;
 
   /// `session_window`: sequences that the replicas remember of a session. `make_machine`: see command_classifier.
+  /// `has_shard_roles`: replies for `router_edge` and `planner_edge` go to those roles; otherwise gateways may use the IDs.
   edge(node_id self, boot_id boot, edge_limits limits = {},
        std::uint64_t session_window = limits::session_window,
        std::shared_ptr<const link_account> account = std::make_shared<instant_links>(),
-       machine_factory make_machine = {})
+       machine_factory make_machine = {}, bool has_shard_roles = false)
       : self_(self), boot_(boot), limits_(limits),
         writes_(self, limits.patience, session_window, std::move(account)),
-        classifier_(std::move(make_machine)) {}
+        classifier_(std::move(make_machine)), has_shard_roles_(has_shard_roles) {}
 
   void start(out& o);
   void on(node_id from, const client_requests& msg, out& o);
@@ -81,7 +82,7 @@ private:
   /// What is said of a request whose deadline has passed before it got anywhere.
   [[nodiscard]] errc in_vain() const;
   void reply(client_replies& replies, token id, errc code, payload body);
-  static void flush(client_replies& replies, node_id self, out& o);
+  void flush(client_replies& replies, node_id self, out& o) const;
 
   node_id self_;
   boot_id boot_;
@@ -91,6 +92,7 @@ private:
   pending_writes writes_;
   pending_queries reads_;
   command_classifier classifier_;
+  bool has_shard_roles_;
   std::optional<payload> quarantine_;  ///< why this node serves nobody
   std::optional<payload> moved_;       ///< why it orders nothing now: it is no member
   bool founded_ = false;               ///< its replica has been there

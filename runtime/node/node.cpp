@@ -52,7 +52,7 @@ void node::start() {
   f.disk = setup_.disk;
   f.hello_every = setup_.timings.hello_every;
   run(std::make_unique<role_host<edge>>(setup_.self, setup_.boot, setup_.clients, setup_.sessions.window,
-                                        setup_.account, setup_.make_machine));
+                                        setup_.account, setup_.make_machine, setup_.shard_host != nullptr));
   run(std::make_unique<role_host<founding>>(std::move(f)));
 }
 

@@ -35,7 +35,14 @@ outcomes result_of(const command_id& id, errc code = errc::ok, std::string body 
 
 /// An edge of node 1 in its third boot.
 struct fixture : lone_role<edge> {
-  explicit fixture(edge_limits limits = {}) : lone_role{n1, boot_id{3}, limits} {}
+  explicit fixture(edge_limits limits = {}, bool has_shard_roles = false)
+      : lone_role{n1,
+                  boot_id{3},
+                  limits,
+                  quorate::limits::session_window,
+                  std::make_shared<instant_links>(),
+                  machine_factory{},
+                  has_shard_roles} {}
   [[nodiscard]] std::vector<command> submitted() const {
     const auto found = sent<submission>();
     return found.empty() ? std::vector<command>{} : found.front().commands;
@@ -44,7 +51,8 @@ struct fixture : lone_role<edge> {
 
 /// One that has opened session 8.
 struct desk_in_session : fixture {
-  explicit desk_in_session(edge_limits limits = {}) : fixture{limits} {
+  explicit desk_in_session(edge_limits limits = {}, bool has_shard_roles = false)
+      : fixture{limits, has_shard_roles} {
     start();
     on(n1, opened(submitted().at(0), 8));
   }
@@ -360,7 +368,7 @@ TEST_CASE("no more commands are under way than the session's window holds") {
 }
 
 TEST_CASE("an edge passes on requests about keyspaces, and responds to the role that sent each") {
-  desk_in_session d;
+  desk_in_session d{{}, true};
   auto change = write_of(request_token(planner_edge, 1).value);
   change.list[0].about_keyspaces = true;
   d.on(n1, change);
