@@ -25,8 +25,7 @@ def subcommands(*words):
 
 class Offline(unittest.TestCase):
     def test_every_subcommand_has_an_example_and_a_test(self):
-        source = "".join(path.read_text() for pattern in ("cli_*test.py", "keyspace*_test.py")
-                         for path in Path(__file__).parent.glob(pattern))
+        source = "".join(path.read_text() for path in Path(__file__).parent.glob("*_test.py"))
         source = source.replace('cert("', '"cert", "')
         for words, text in subcommands():
             self.assertRegex(text, r"Example:\n  .*quorate " + " ".join(words))

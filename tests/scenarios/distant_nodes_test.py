@@ -63,11 +63,19 @@ class DistantNodesTest(unittest.TestCase):
         with Cluster(size=2) as cluster:
             move_far_away(cluster.nodes[1])
             near, far = cluster.start()
-            cluster.spawn("tail", BUILD / "samples/tail", "k", f"127.0.0.1:{far.peer_port}",
-                          QUORATE_IDENTITY="certs/admin")
-            # The watch sees only writes after its start.
-            wait_until("the client to see a write",
-                       lambda: near.request("PUT", "/kv/k", "afar") and "k = afar" in cluster.log("tail"))
+            tail = None
+
+            def client_sees_a_write():
+                nonlocal tail
+                # Over this link the watch's first read can time out, which ends the program.
+                if tail is None or tail.poll() is not None:
+                    tail = cluster.spawn("tail", BUILD / "samples/tail", "k", f"127.0.0.1:{far.peer_port}",
+                                         QUORATE_IDENTITY="certs/admin")
+                # The watch sees only writes after its start.
+                near.request("PUT", "/kv/k", "afar")
+                return "k = afar" in cluster.log("tail")
+
+            wait_until("the client to see a write", client_sees_a_write)
 
     def test_a_failing_dial_is_logged_with_its_reason(self):
         with Cluster(size=3) as cluster:

@@ -301,9 +301,14 @@ TEST_CASE("every kind of fault is drawn") {
   std::map<fault_kind, int> drawn;
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     auto s = scenario::from_seed(seed, 3);
+    auto sharded = s;
     draw_changes(s, 2);
+    draw_shard_changes(sharded);
     for (const auto& f : s.faults)
       ++drawn[f.kind];
+    for (const auto& f : sharded.faults)
+      if (f.kind >= fault_kind::join)
+        ++drawn[f.kind];
   }
   for (auto kind = fault_kind::crash; to_string(kind) != "unknown";
        kind = static_cast<fault_kind>(static_cast<int>(kind) + 1))
