@@ -39,16 +39,26 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       listen  "host:port" to bind for peers; defaults to host and port
       votes   false: replicate the data without voting
       standby true: replicate without voting until promoted to replace an unreachable member
+      zone    failure domain; a shard's replicas are spread over zones; defaults to the name
+      shards  false: route keyspace requests, but hold no shard replicas
+  cluster.keyspaces                   list of sharded state machines, created once there are enough nodes:
+      name*     keyspace name
+      shards    number of shards; default 12
+      replicas  nodes per shard; default 3
+      machine   state machine; default "key_value"
+      protocol  consensus protocol; defaults to the cluster's
   cluster.replace_after               minimum downtime before a standby replaces a member; default never
   cluster.timeouts.request            timeout for requests that do not set one; default 5s
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms
   cluster.timeouts.suspect            silence after which a node is considered unreachable; default 1s
+  cluster.timeouts.rules              maximum age of the access rules for keyspace requests; default 10s
   cluster.limits.link-bytes           maximum bytes in flight to one peer; default 16777216
   cluster.limits.requests-in-flight   maximum concurrent client requests; default 4096
   cluster.limits.connections          maximum client connections; default 4096
   cluster.limits.streams              maximum watches over HTTP; default 2048
   cluster.limits.log-entries          batches retained for lagging nodes; default 20000
   cluster.limits.log-bytes            bytes retained for lagging nodes; default 268435456
+  cluster.limits.move-bytes           bytes per second that shard moves copy into a node; default 67108864
   cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
   cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
   cluster.tls.clients                 false: serve HTTP without TLS
