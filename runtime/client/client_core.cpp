@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
+#include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 
 #include <algorithm>
@@ -155,7 +156,7 @@ bool client_core::fill_some(time_point now) {
     queue_.pop_front();
     e.node = nobody;
     e.attempts = e.possible = 0;
-    e.held_by = e.held_twice = 0;
+    e.held_by = e.held_twice = e.denied_by = 0;
     e.in_doubt = e.withdrawing = false;
     fresh.push_back(&e);
   }
@@ -260,10 +261,16 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
         if (std::ranges::any_of(nodes_, [](const peer& other) { return other.connected && !other.silent; }))
           ask_others.push_back(one.id.number);
       }
+    } else if (is_stored_denial(one)) {
+      complete(*e, one.code, one.body);
     } else if (one.code == errc::forbidden && e->possible > 1) {
       // A node may deny a copy without consulting the log, where an earlier copy may be. Only the last response decides.
       e->refusal = one.code;
       --e->possible;
+      const auto denied_before = std::exchange(e->denied_by, e->denied_by | bit_of(node));
+      // A lost copy gets no response, but another node may admit the command and find it in the log.
+      if (e->in_doubt && e->denied_by != denied_before && !is_undecidable(*e))
+        ask_others.push_back(one.id.number);
     } else if (one.code == errc::unknown_outcome) {
       // This node has skipped the place where it may stand; another one knows.
       ask_others.push_back(one.id.number);
@@ -345,9 +352,28 @@ void client_core::withdraw_late(time_point now) {
     effects_.withdrawals.push_back({node, std::move(ids)});
 }
 
+bool client_core::is_undecidable(const entry& e) const {
+  if (!e.in_doubt || e.denied_by == 0)
+    return false;
+  auto any_connected = false;
+  for (std::size_t node = 0; node < nodes_.size(); ++node) {
+    if (nodes_[node].connected && (e.denied_by & bit_of(node)) == 0)
+      return false;
+    any_connected = any_connected || nodes_[node].connected;
+  }
+  return any_connected;
+}
+
 void client_core::expire(time_point now) {
   // Both are in the order of their deadlines, but for those of an expired session, which come first.
   window_.each([&](entry& e) {
+    // Only as the oldest: the next command's `done_below` then keeps a lost copy from running after it.
+    if (e.possible > 0 && is_undecidable(e)) {
+      complete(e, errc::unknown_outcome,
+               payload{"a node was lost after it had received the command, and the others deny this client's "
+                       "retry; check its credentials and permissions"});
+      return true;
+    }
     if (e.deadline > now)
       return false;
     complete(e, e.possible > 0 ? errc::unknown_outcome : e.refusal, {});

@@ -89,6 +89,7 @@ private:
     errc refusal = errc::no_quorum;  ///< the last such word
     std::uint64_t held_by = 0;       ///< nodes that may hold copies, a bit each
     std::uint64_t held_twice = 0;    ///< of them, those that were handed several
+    std::uint64_t denied_by = 0;     ///< nodes that have denied a copy without consulting the log
     bool in_doubt = false;           ///< a copy may be anywhere: it cannot be taken back
     bool withdrawing = false;        ///< nobody is handed it any more
   };
@@ -114,6 +115,8 @@ private:
   void retry(const std::vector<sequence>& numbers, std::size_t but, time_point now);
   void retry_overdue(time_point now);
   void expire(time_point now);
+  /// Whether a copy was lost with its connection, and every connected node has denied the command since.
+  [[nodiscard]] bool is_undecidable(const entry& e) const;
   /// Asks those who hold what is about to miss its deadline to take it back.
   void withdraw_late(time_point now);
   void complete(entry& e, errc code, payload body);

@@ -90,6 +90,8 @@ void client_keyspaces::submit(token id, backend::request& request, time_point no
   routed.wait = true;
   routed.idempotency = std::move(request.idempotency);
   routed.shards = std::move(request.shards);
+  if (!request.is_query)
+    unfinished_[id] = &writes_.emplace_back();
   router_.submit(std::move(routed), now);
 }
 
@@ -223,6 +225,19 @@ void client_keyspaces::finish_lookup(const std::string& keyspace, lookup& state,
 
 // --- output --------------------------------------------------------------------------------------
 
+void client_keyspaces::respond(token id, backend::response response) {
+  const auto write = unfinished_.extract(id);
+  if (write)
+    write.mapped()->finished = true;
+  if (write && response.code == errc::unknown_outcome)
+    write.mapped()->withheld.emplace(id, std::move(response));
+  else
+    effects_.responses.emplace_back(id, std::move(response));
+  for (; !writes_.empty() && writes_.front().finished; writes_.pop_front())
+    if (auto& withheld = writes_.front().withheld)
+      effects_.responses.push_back(std::move(*withheld));
+}
+
 void client_keyspaces::collect(std::size_t responder, time_point now) {
   auto todo = router_.take(now);
   for (auto& [node, calls] : todo.calls)
@@ -231,9 +246,8 @@ void client_keyspaces::collect(std::size_t responder, time_point now) {
       effects_.calls.emplace_back(*to, std::move(calls));
     }
   for (auto& reply : todo.replies)
-    effects_.responses.emplace_back(reply.id,
-                                    backend::response{reply.code, std::move(reply.body),
-                                                      std::move(reply.shown), reply.shown_before, responder});
+    respond(reply.id,
+            {reply.code, std::move(reply.body), std::move(reply.shown), reply.shown_before, responder});
   // The follower gets the rows in this turn, before the credit leaves.
   for (auto& part : todo.parts) {
     std::size_t taken = 0;

@@ -8,13 +8,17 @@
 #include "runtime/client/keyspace_client.hpp"
 #include "runtime/routing/shard_router.hpp"
 
+#include <deque>
 #include <map>
 #include <set>
+#include <unordered_map>
 
 namespace quorate {
 
 /// Connects a `shard_router` to a client's connections, which are numbered from 0: it fetches routes from any
 /// node, fetches them again when they seem outdated, and says which nodes to dial.
+/// Invariant: a write gets `unknown_outcome` only when all earlier writes have their response. The next
+/// write's `done_below` is then above it, so it cannot be executed after that one.
 class client_keyspaces {
 public:
   struct setup {
@@ -81,6 +85,12 @@ private:
     std::vector<node_address> nodes = {};
   };
 
+  struct open_write {
+    bool finished = false;
+    std::optional<std::pair<token, backend::response>> withheld = std::nullopt;
+  };
+
+  void respond(token id, backend::response response);
   void collect(std::size_t responder, time_point now);
   void begin_lookup(lookup& state, time_point now);
   void continue_lookup(const std::string& keyspace, lookup& state, time_point now);
@@ -95,6 +105,8 @@ private:
   std::size_t asked_last_ = 0;  ///< the connection of the latest lookup
   std::map<std::string, lookup, std::less<>> lookups_;
   std::uint64_t lookups_begun_ = 0;
+  std::deque<open_write> writes_;                      ///< from the oldest without a response on
+  std::unordered_map<token, open_write*> unfinished_;  ///< point into `writes_`
   effects effects_;
 };
 

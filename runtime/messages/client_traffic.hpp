@@ -15,6 +15,17 @@ inline constexpr std::size_t clients_max = 64;                        ///< conne
 
 }  // namespace limits
 
+/// Marks a `forbidden` outcome as the one that the command's session has stored, so that it holds for every
+/// copy of the command. Without the mark it may be one node's denial of one copy. The mark is `shown_before`,
+/// which clients of release 4716c50 ignore in an error.
+inline void mark_if_stored_denial(outcome& stored) {
+  if (stored.code == errc::forbidden)
+    stored.shown_before = true;
+}
+[[nodiscard]] inline bool is_stored_denial(const outcome& received) {
+  return received.code == errc::forbidden && received.shown_before;
+}
+
 /// client_service -> replica: like `submission`, and the outcomes go back to it.
 struct client_submission {
   static constexpr std::string_view name = "client_submission";

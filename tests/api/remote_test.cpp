@@ -46,10 +46,10 @@ TEST_CASE("remote handles use TLS and tokens, and keep order and subscriptions w
   const caf::scoped_actor sender{system};
   int written = 0;
   int notified = 0;
-  // In round 0 no node dies, and one command in the middle is forbidden.
+  // In round 0 no node dies. One command in the middle is forbidden, and its first copy may go to the victim.
   for (std::size_t victim = 0; victim <= 3; ++victim) {
     constexpr int burst = 100;
-    const auto forbidden = victim == 0 ? burst / 2 : -1;
+    constexpr int forbidden = burst / 2;
     for (int i = 0; i < burst; ++i)
       sender->send(store,
                    i == forbidden ? kv_put{"secret", ""} : kv_put{"jobs/1", std::to_string(written++)});

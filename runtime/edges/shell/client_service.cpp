@@ -260,6 +260,7 @@ void client_service::on(const client_outcomes& msg) {
   for (auto& [number, outcomes] : lists)
     if (const auto c = clients_.find(number); c != clients_.end()) {
       audit(c->second, outcomes);
+      std::ranges::for_each(outcomes, mark_if_stored_denial);
       answer(c->second, std::move(outcomes));
     }
 }

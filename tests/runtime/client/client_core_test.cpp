@@ -2,6 +2,7 @@
 #include "runtime/client/client_core.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/sessions.hpp"
 
@@ -112,6 +113,46 @@ TEST_CASE("a node's denial of a retry does not decide a command that another nod
     d.tick(1s);
     CHECK(d.answers.codes.at(token{1}) == first);
   }
+}
+
+TEST_CASE("a denial from the log decides a command whose first copy was lost with its node") {
+  fixture d;
+  d.open(77);
+  d.submit(1);
+  d.core.lost(d.handed.at(0).node, 1ms);
+  d.turn();
+  outcome denial{d.handed.at(0).list.at(0).id, errc::forbidden, payload{"denied"}};
+  mark_if_stored_denial(denial);
+  d.core.on(d.handed.at(0).node, {denial}, 2ms);
+  d.turn();
+  CHECK(d.answers.codes == std::map<token, errc>{{token{1}, errc::forbidden}});
+}
+
+TEST_CASE("a lost command that all other nodes deny ends early, but not before older commands") {
+  fixture d;
+  d.open(77);
+  d.submit(1);
+  d.submit(2);
+  d.core.lost(d.handed.at(0).node, 1ms);
+  d.turn();
+  const auto older = d.handed.at(0).list.at(0).id;
+  const auto denied = d.handed.at(0).list.at(1).id;
+  std::set<std::size_t> asked;
+  for (int i = 0; i < 2; ++i) {
+    asked.insert(d.handed.at(0).node);
+    d.core.on(d.handed.at(0).node, {{denied, errc::forbidden, payload{"denied"}}}, 2ms);
+    d.turn();
+  }
+  REQUIRE(asked.size() == 2);
+  CHECK(d.handed.empty());
+  d.tick(10ms);
+  CHECK(d.answers.codes.empty());
+
+  d.core.on(*asked.begin(), {{older, errc::ok, {}}}, 11ms);
+  d.tick(20ms);
+  CHECK(d.answers.codes == std::map<token, errc>{{token{1}, errc::ok}, {token{2}, errc::unknown_outcome}});
+  d.submit(3);
+  CHECK(d.handed.at(0).list.at(0).done_below > denied.number.value);
 }
 
 TEST_CASE("a command without an outcome is asked of another node under the same id") {

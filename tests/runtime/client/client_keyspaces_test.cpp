@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client_keyspaces.hpp"
 
+#include "actors/bytes.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/machines/kv/requests.hpp"
@@ -45,6 +46,37 @@ TEST_CASE("a client dials a shard's holders, and fetches the routes again after 
   const auto again = keyspaces.take(0s).calls.at(0);
   CHECK(again.first == 1);
   CHECK(again.second.list.at(0).queries.size() == 1);
+}
+
+TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes have their responses") {
+  const group_id group{1};
+  const std::vector<node_id> holders{node_id{1}, node_id{2}};
+  client_keyspaces keyspaces{{.client = 1, .limits = {}}};
+  for (const std::size_t i : {0U, 1U}) {
+    keyspaces.connected(i, holders[i], true, 0s);
+    backend::request put{.routing_key = "a", .body = payload{"v"}, .done = {}, .shards = {"users"}};
+    keyspaces.submit(token{i}, put, 0s);
+  }
+  const keyspace_routes routes{"users", "m", 0, 1, false, {{group, 1, holders, 2}}};
+  keyspaces.on({1, keyspaces.take(0s).lookups.at(0).second.id, errc::ok, {}, routes, {}}, 0s);
+  const auto [first, opening] = keyspaces.take(0s).calls.at(0);
+  std::string session;
+  put_little(session, std::uint64_t{77});
+  const outcome opened{opening.list.at(0).commands.at(0).what.id, errc::ok, payload{session}};
+  keyspaces.on(first, {1, {{.group = group, .outcomes = {opened}}}}, 0s);
+  REQUIRE(keyspaces.take(0s).calls.size() == 1);
+
+  keyspaces.lost(first, 1ms);
+  const auto [second, retry] = keyspaces.take(1ms).calls.at(0);
+  const auto& writes = retry.list.at(0).commands;
+  keyspaces.on(second, {1, {{.group = group, .refusals = {{writes.at(1).what.id, errc::forbidden, {}}}}}},
+               2ms);
+  CHECK(keyspaces.take(2ms).responses.empty());
+  keyspaces.on(second, {1, {{.group = group, .outcomes = {{writes.at(0).what.id, errc::ok, {}}}}}}, 3ms);
+  const auto responses = keyspaces.take(3ms).responses;
+  REQUIRE(responses.size() == 2);
+  CHECK(responses[0].second.code == errc::ok);
+  CHECK(responses[1].second.code == errc::unknown_outcome);
 }
 
 TEST_CASE("a client inside one node reaches the shards of other nodes through it") {
