@@ -41,7 +41,8 @@ struct subscription {
 };
 
 /// The last message of a subscription. The cause is "compacted" if undelivered changes were discarded,
-/// "forbidden" if the permission was revoked, and "shutting_down" if the cluster object was destroyed.
+/// "forbidden" if the permission was revoked ("invalid_command" if the user may still read other keys), and
+/// "shutting_down" if the cluster object was destroyed.
 struct subscription_ended {
   std::uint64_t subscription = 0;
   caf::error reason = {};

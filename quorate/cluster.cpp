@@ -47,6 +47,7 @@ cluster::cluster(caf::actor_system& system, const cluster_options& options,
 cluster::cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
                  std::vector<replicated_actor> actors)
     : cluster_access(system), size_(options.nodes) {
+  check(options.handles);
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
   spec.protocol = options.protocol;

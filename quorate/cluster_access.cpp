@@ -27,10 +27,17 @@ cluster_access::~cluster_access() {
   disconnect();
 }
 
-void cluster_access::connect(std::shared_ptr<backend> connection, const handle_options& options,
-                             std::uint64_t seed) {
+void cluster_access::check(const handle_options& options) {
   if (options.timeout.count() <= 0 || options.requests_max == 0 || options.bytes_max == 0)
     throw std::invalid_argument{"handle_options: timeout, requests_max and bytes_max must be positive"};
+  // Deadlines are counted in nanoseconds, and must not overflow.
+  if (options.timeout > std::chrono::days{365})
+    throw std::invalid_argument{"handle_options::timeout is " + std::to_string(options.timeout.count()) +
+                                " ms; it must be at most 365 days"};
+}
+
+void cluster_access::connect(std::shared_ptr<backend> connection, const handle_options& options,
+                             std::uint64_t seed) {
   registry_->connection = std::move(connection);
   registry_->options = options;
   registry_->seeds = prng{seed != 0 ? seed : random_seed()};

@@ -26,6 +26,7 @@
 #include <caf/scoped_actor.hpp>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -36,7 +37,8 @@ namespace quorate {
 
 /// The settings of each handle. The limits must be positive.
 struct handle_options {
-  /// How long a request is retried. It may wait as long again behind earlier requests of its sender.
+  /// How long a request is retried, at most 365 days. It may wait as long again behind earlier requests of
+  /// its sender.
   std::chrono::milliseconds timeout = std::chrono::seconds{5};
   /// Open requests, and their encoded size. Beyond either, a request fails at once with not_executed.
   std::size_t requests_max = 4'096;
@@ -147,12 +149,12 @@ public:
   /// Sends a request and blocks until its response or error. For `main` and other threads; not for actors.
   template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
   caf::expected<Response> call(const Handle& handle, Message message) {
-    caf::expected<Response> result{caf::error{caf::sec::runtime_error}};
-    caf::scoped_actor {
-      system_
-      } -> request(handle, caf::infinite, std::move(message))
-          .receive(detail::store_response<Response>(&result),
-                   [&](caf::error& error) { result = std::move(error); });
+    caf::expected<Response> result{caf::error{caf::sec::request_timeout}};
+    const caf::scoped_actor self{system_};
+    auto pending = self->request(handle, caf::infinite, std::move(message));
+    if (!drive_ || drive_([&] { return self->has_next_message(); }))
+      pending.receive(detail::store_response<Response>(&result),
+                      [&](caf::error& error) { result = std::move(error); });
     return result;
   }
 
@@ -163,12 +165,18 @@ protected:
   explicit cluster_access(caf::actor_system& system);
   ~cluster_access();
 
-  /// A subclass calls this once, in its constructor. Throws std::invalid_argument for a limit that is not
-  /// positive. A `seed` other than 0 makes the handles deterministic.
+  /// Throws std::invalid_argument for an option that is out of range.
+  static void check(const handle_options& options);
+  /// A subclass calls this once, in its constructor, with options that it has checked.
+  /// A `seed` other than 0 makes the handles deterministic.
   void connect(std::shared_ptr<backend> connection, const handle_options& options = {},
                std::uint64_t seed = 0);
   /// Closes the backend. A subclass calls it before it stops its nodes.
   void disconnect();
+
+  /// Set if the actor system runs only when it is driven. It runs the system until `done` returns true, and
+  /// returns false if it gives up.
+  std::function<bool(const std::function<bool()>& done)> drive_;
 
 private:
   struct registry;

@@ -87,6 +87,7 @@ std::shared_ptr<node_logger> logger_of(const node_options& options) {
 embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
                              std::vector<replicated_actor> actors)
     : cluster_access(system) {
+  check(options.handles);
   auto setup = setup_of(spec, options, std::move(actors));
   const auto connection = std::make_shared<replaceable_backend>();
   connect(connection, options.handles);

@@ -14,7 +14,8 @@
 // to another node if this one is cut off or has failed; use quorate::remote_cluster for that.
 //
 // The node restarts by itself to repair a damaged state or to adopt a new node ID. Handles stay valid. Requests that
-// are open or sent meanwhile get an error, and subscriptions end with the cause "shutting_down".
+// are open or sent meanwhile get an error, and subscriptions end with the cause "shutting_down". A command
+// that gets unknown_outcome in such a restart is not ordered with its sender's later commands.
 #pragma once
 
 #include "quorate/cluster_access.hpp"

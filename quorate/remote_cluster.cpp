@@ -7,6 +7,7 @@ namespace quorate {
 
 remote_cluster::remote_cluster(caf::actor_system& system, const remote_options& options)
     : cluster_access(system) {
+  check(options.handles);
   auto settings = client_options::from(
       {{.curl_config = options.curl_config, .token_file = options.token_file, .identity = options.identity},
        options.nodes,

@@ -134,15 +134,23 @@ private:
     setup_.connection->submit(std::move(requests));
   }
 
+  [[nodiscard]] message_or_failure decode(const open_request& done, const backend::response& response) {
+    if (response.code != errc::ok)
+      return failure{response.code, std::string{response.body.view()}};
+    // The user's `inspect` may throw, which must not end the handle for its other senders.
+    try {
+      return done.operation->decode(
+          {done.request, done.promise, response.body.view(), system(), setup_.connection});
+    } catch (const std::exception&) {
+      return unreadable_result();
+    }
+  }
+
   void respond(const request_pipeline::result& result) {
     auto done = std::exchange(open_[result.id.value], {});
     free_.push_back(result.id);
     open_bytes_ -= done.bytes;
-    const auto body = result.response.body.view();
-    auto decoded =
-        result.response.code == errc::ok
-            ? done.operation->decode({done.request, done.promise, body, system(), setup_.connection})
-            : message_or_failure{failure{result.response.code, std::string{body}}};
+    auto decoded = decode(done, result.response);
     if (const auto* failed = std::get_if<failure>(&decoded))
       done.promise.deliver(setup_.make_error(*failed));
     else

@@ -6,6 +6,22 @@
 
 namespace api_test::handles {
 
+/// A response that can be encoded, but throws when it is decoded.
+struct Brittle {
+  template <class Inspector>
+  friend bool inspect(Inspector& f, Brittle& x) {
+    if constexpr (Inspector::is_loading)
+      throw std::length_error{"brittle"};
+    return f.object(x).fields();
+  }
+};
+
+}  // namespace api_test::handles
+
+QUORATE_MESSAGE_BLOCK(7, api_test::handles::Brittle)
+
+namespace api_test::handles {
+
 using namespace quorate;
 using namespace std::chrono_literals;
 
@@ -91,6 +107,26 @@ TEST_CASE("a handle survives a sender that fails") {
   });
   fixture.run_for(2s);
   CHECK(value_of(fixture.call(a, Last{1})) == 1);
+}
+
+TEST_CASE("a handle survives a response that throws when it is decoded") {
+  struct workshop {
+    [[nodiscard]] Brittle on(const Clear&, state&) const { return {}; }
+    [[nodiscard]] std::int64_t on(const Last& last, const state&) const { return last.writer; }
+  };
+  test_cluster fixture{{.nodes = 1}, replicate<workshop, Clear, Last>("w")};
+  const auto w = fixture.actor<workshop, Clear, Last>("w");
+  CHECK(error_cause(error_of(fixture.call(w, Clear{}))) == "unknown_outcome");
+  CHECK(value_of(fixture.call(w, Last{4})) == 4);
+}
+
+TEST_CASE("code written for any cluster can call through a test cluster") {
+  test_cluster fixture{{.nodes = 1}, journal_named("a")};
+  cluster_access& any = fixture;
+  const auto a = any.actor<journal>("a");
+  CHECK(value_of(any.call(a, Write{1, 7})) == 0);
+  CHECK((error_of(any.call(a, Write{1, -1})) == request_error::rejected));
+  CHECK(value_of(any.call(a, Last{1})) == 7);
 }
 
 TEST_CASE("256 commands of one sender share a few round trips") {
@@ -179,6 +215,8 @@ TEST_CASE("an in-memory cluster runs on threads, and its handles outlive it") {
   CHECK_THROWS_AS(quorate::cluster(system, {.nodes = 0}), std::invalid_argument);
   CHECK_THROWS_AS(quorate::cluster(system, {.protocol = "zab"}), std::invalid_argument);
   CHECK_THROWS_AS(quorate::cluster(system, {.handles = {.requests_max = 0}}), std::invalid_argument);
+  CHECK_THROWS_AS(quorate::cluster(system, {.handles = {.timeout = std::chrono::milliseconds::max()}}),
+                  std::invalid_argument);
   CHECK_THROWS_AS(quorate::cluster(system, {}, journal_named("a"), journal_named("a")),
                   std::invalid_argument);
 

@@ -63,7 +63,9 @@ test_cluster::test_cluster(const test_options& options, std::vector<replicated_a
                                           parts_->node_options(), parts_->scheduler.system(),
                                           {options.nodes, options.protocol, options.handles, options.shards},
                                           std::move(actors)),
-      response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {}
+      response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
+  drive_ = [this](const std::function<bool()>& done) { return run_until(done, response_time_max_); };
+}
 
 void test_cluster::run_for(std::chrono::nanoseconds time) {
   static_cast<void>(run_until([] { return false; }, time));
