@@ -159,6 +159,9 @@ endforeach()
 # The name that this library had in earlier releases.
 quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
 
+# The second release had its running_node in this library.
+target_link_libraries(quorate_program PUBLIC quorate_runtime_legacy)
+
 # Everything that a node is run with.
 quorate_library(runtime LINK ${quorate_parts_of_runtime})
 

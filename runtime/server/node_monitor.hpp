@@ -63,8 +63,9 @@ public:
   void sample(const http_traffic& traffic) override;
   void report(const request_report& request) override;
 
-private:
   [[nodiscard]] page_facts facts() const;
+
+private:
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
 
   const page_facts facts_;

@@ -17,6 +17,13 @@
 
 namespace quorate {
 
+struct booted_node;
+class http_gateway;
+class links;
+class node_host;
+class node_monitor;
+class transport;
+
 struct running_node_setup {
   cluster_spec spec;  ///< validated; the settings fixed at bootstrap override it
   std::string node;   ///< a name in `spec`
@@ -63,7 +70,11 @@ public:
   /// Registers the CAF types of a node's messages. Call it before the process creates any actor system.
   static void register_messages();
 
-  /// Opens the data directory, joins or restores if requested, and starts serving. It does not wait for a quorum.
+  /// The first half of `start`: opens the data directory, and joins or restores if requested. Optional.
+  [[nodiscard]] status open();
+  /// The spec with the settings fixed at bootstrap. \pre `open` or `start` has succeeded
+  [[nodiscard]] const cluster_spec& spec() const;
+  /// Opens the node unless `open` has, and starts serving. It does not wait for a quorum.
   /// Errors: bad_config, in_use, corrupt, io_failed, and shutting_down if `node_hooks::wait` gave up.
   [[nodiscard]] status start();
   /// Hands leadership over, completes requests in flight and ends all roles. Does nothing the second time.
@@ -85,6 +96,18 @@ public:
   [[nodiscard]] caf::actor_system& system();
   /// The actor that serves the native client protocol.
   [[nodiscard]] caf::strong_actor_ptr client_service() const;
+
+  /// For `legacy_node`. `boot` is complete after `open`; the others are null until `start`.
+  struct part_list {
+    const booted_node* boot;
+    caf::actor_system* system;
+    std::shared_ptr<quorate::links> links;
+    transport* network;
+    node_host* host;
+    http_gateway* http;
+    node_monitor* monitor;
+  };
+  [[nodiscard]] part_list parts();
 
 private:
   class assembly;

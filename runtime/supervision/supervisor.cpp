@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/supervision/supervisor.hpp"
 
+#include <csignal>
 #include <cstddef>
 #include <cstdlib>
 
@@ -9,6 +10,16 @@
 #include <unistd.h>
 
 namespace quorate {
+
+bool sleep_unless_stopped(std::chrono::nanoseconds time) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time);
+  const timespec limit{seconds.count(), (time - seconds).count()};
+  return sigtimedwait(&signals, nullptr, &limit) < 0;
+}
 
 void tell_supervisor(std::string_view state) {
   const auto* given = std::getenv("NOTIFY_SOCKET");

@@ -81,6 +81,7 @@ build_fetched() {
 
 install_and_move
 project first_release "$here/first_release"
+project released_paths "$here/released_paths"
 project outside "$here/outside"
 for sample in testing_kit afternoon map_reduce; do
   project "$sample" "$root/samples/$sample"

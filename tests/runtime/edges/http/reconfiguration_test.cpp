@@ -2,6 +2,7 @@
 // Reconfigurations between the HTTP routes and the replica.
 #include "runtime/edges/reconfiguration.hpp"
 #include "tests/runtime/edges/http/parsed_call.hpp"
+#include "tests/runtime/edges/http/served_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -46,6 +47,18 @@ TEST_CASE("a handler and a backend written for an earlier release still work") {
   REQUIRE(call.reconfiguration);
   CHECK(call.reconfiguration->what == cluster_wish::kind::level);
   CHECK(pages::change_answer("closed\n", "n1").status == 200);
+}
+
+TEST_CASE("a backend without an administration interface gets a reconfiguration as a request") {
+  served_gateway node{{}, false};
+  auto client = node.client();
+  REQUIRE(client.send("DELETE /cluster/nodes/n2 HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"));
+  const auto request = node.await(1).at(0);
+  REQUIRE(static_cast<bool>(request.change));
+  CHECK(request.change->node.name == "n2");
+  node.gateway().answer({{request.id, errc::ok, payload{"closed\n"}}});
+  const auto reply = client.receive();
+  CHECK((reply && reply->status == 200));
 }
 
 }  // namespace reconfiguration_test

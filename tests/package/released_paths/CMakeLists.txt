@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Includes every header path of the earlier releases, and runs a node through the interface of the second.
+cmake_minimum_required(VERSION 3.25)
+project(released_paths CXX)
+find_package(quorate 0.1 REQUIRED)
+
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS paths.txt)
+file(STRINGS paths.txt includes REGEX "^[a-z]")
+list(TRANSFORM includes REPLACE ".+" "#include <\\0>")
+list(JOIN includes "\n" text)
+file(CONFIGURE OUTPUT all_paths.hpp CONTENT "@text@\n" @ONLY)
+
+add_executable(own_process own_process.cpp)
+target_compile_options(own_process PRIVATE -include "${PROJECT_BINARY_DIR}/all_paths.hpp")
+target_link_libraries(own_process PRIVATE quorate::testing quorate::runtime)
