@@ -2,6 +2,7 @@
 #include "runtime/process.hpp"
 
 #include "actors/fatal_storage_error.hpp"
+#include "actors/wording.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/library_output.hpp"
@@ -41,17 +42,6 @@ std::atomic<unsigned> confirmed_at_restart = 0;
 int fail(const failure& f) {
   say_last(f.message, line_form::of_program);
   return static_cast<int>(f.code == errc::bad_config ? exit_code::bad_config : exit_code::could_not_start);
-}
-
-/// Sleeps for `time`. Returns false at once on SIGTERM or SIGINT.
-bool sleep_unless_stopped(duration time) {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time);
-  const timespec limit{seconds.count(), std::chrono::nanoseconds{time - seconds}.count()};
-  return sigtimedwait(&signals, nullptr, &limit) < 0;
 }
 
 /// The failed read has no result, and its thread cannot go on. Only a new process is sure to use nothing of this state.
@@ -103,12 +93,36 @@ int await_stop(running_node& node) {
   }
 }
 
+/// Fails if the program has replicated actors that the machine `name` would not run. `source` says where the
+/// name comes from, and `remedy` how to change it.
+status check_machine_runs_actors(const std::string& name, const std::string& source,
+                                 const std::string& remedy) {
+  const auto hosting = find_machine(actor_machine_name)->make();
+  const auto actors = actors_of(*hosting);
+  if (actors.empty() || !actors_of(*find_machine(name)->make()).empty())
+    return std::nullopt;
+  return failure{errc::bad_config, source + " " + quorate::quoted(name) +
+                                       ", but this program's replicated actor " +
+                                       quorate::quoted(actors.front().name) + " runs only in the machine " +
+                                       quorate::quoted(actor_machine_name) + "; " + remedy};
+}
+
+status start_node(running_node& node, const std::string& data_dir) {
+  auto failed = node.open();
+  // A data directory, a cluster that is joined or a backup overrides the config file.
+  if (!failed)
+    failed = check_machine_runs_actors(node.spec().machine,
+                                       data_dir + ": the cluster was bootstrapped with the machine",
+                                       "run it with a program without actors, or bootstrap a new cluster");
+  return failed ? failed : node.start();
+}
+
 /// \returns the exit code; nothing where the node has to start anew, with a restored state or under the number that its
 /// disk has got
 std::optional<int> run_once(const running_node_setup& setup) {
   std::atomic<bool> stopping = false;
   running_node node{setup, process_hooks(stopping)};
-  if (const auto failed = node.start()) {
+  if (const auto failed = start_node(node, setup.data_dir)) {
     node.stop();
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
@@ -193,6 +207,9 @@ int run_command(int argc, const char* const* argv) {
   auto& spec = std::get<cluster_spec>(loaded);
   spec.machine = founded_machine(spec.machine);
   if (const auto failed = check_node(spec, opts.node))
+    return fail(*failed);
+  if (const auto failed = check_machine_runs_actors(spec.machine, "cluster.machine is",
+                                                    "remove that key from the config file"))
     return fail(*failed);
   // Keys, passwords and tokens are in memory.
   if (!spec.tls.ca.empty() && !opts.core_dumps)

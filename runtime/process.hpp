@@ -23,7 +23,7 @@ struct program_parts {
   std::vector<protocol> protocols = {};    ///< `register_messages` of each is called
   std::vector<balancer_policy> balancers = {};
   std::vector<http_page> pages = {};  ///< of the HTTP interface
-  /// Results of quorate::replicate. They run in clusters whose state machine is "services".
+  /// Results of quorate::replicate. With any, the node starts only if the cluster's machine is "services".
   std::vector<replicated_actor> actors = {};
 };
 

@@ -97,6 +97,27 @@ class CallTest(unittest.TestCase):
         self.assertIn("bank\tstd::string\tquery\tstring\tc++-only", listed)
 
 
+class MachineTest(unittest.TestCase):
+    def assert_refuses(self, node, cause):
+        earlier = len(node.log()) if node.process else 0
+        self.assertEqual(node.start(program=PROGRAM).process.wait(TIMEOUT_SECONDS), 2)
+        last_line = node.log()[earlier:].splitlines()[-1]
+        for text in (cause, '"key_value"', 'actor "bank"', '"services"'):
+            self.assertIn(text, last_line)
+
+    def test_a_program_with_actors_refuses_another_machine(self):
+        cluster = self.enterContext(Cluster(1, settings='machine = "key_value"', tls=False))
+        [node] = cluster.nodes
+        self.assert_refuses(node, "cluster.machine is")
+        self.assertFalse(node.directory.exists())
+
+        node.start().wait_until_ready().ok("PUT", "/kv/kept", "1")
+        node.stop()
+        cluster.settings = ""
+        self.assert_refuses(node, "bootstrapped with the machine")
+        node.start().wait_until_ready().ok("GET", "/kv/kept")
+
+
 def deposit(node, actor="bank"):
     return node.request("POST", f"/actors/{actor}/Deposit?wait=true&timeout_ms=60000",
                         {"account": "a", "amount": 1})
