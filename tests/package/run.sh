@@ -37,6 +37,7 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 
 "$work/first_release/parts"
 "$work/first_release/cluster"
+"$work/released_paths/own_process"
 "$work/outside/outside_test"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   "$work/testing_kit/testing_kit"
@@ -78,6 +79,8 @@ buy() {
 [[ $(buy bob) == "seat 7 belongs to bob" ]]
 kill -9 "${nodes[0]}"
 [[ $(buy carol) == $'seat 7 is sold\nseat 7 belongs to bob' ]]
+[[ $(curl -fsS "http://127.0.0.1:${ports[3]}/actors/seats/Refund?wait=true" -d '{"seat":7}') == '"bob"' ]]
+[[ $(buy carol) == "seat 7 belongs to carol" ]]
 
 "$here/wrong_message.sh" -isystem "$work/moved/include/quorate" \
   -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
