@@ -144,6 +144,8 @@ private:
   using changed = std::function<void(client_reply, const wire::Epoch& record)>;
   void ask_for(cluster_wish wish, changed done);
   void enter(const node_spec& node, cluster_wish::kind as, answer done);
+  /// Drains the node that `wish` names, and removes it.
+  void drain_and_remove(const cluster_wish& wish, int attempts, answer done);
   /// Hands the request to the planner of a member that runs.
   void administer(keyspace_admin request, answer done);
   /// Gives a disk that the cluster has admitted what its node begins with. \returns its number

@@ -11,6 +11,7 @@ namespace quorate {
 namespace {
 
 constexpr duration change_timeout = std::chrono::minutes{5};
+constexpr int local_removal_attempts_max = 3;
 
 auto tell(local_cluster::answer done) {
   return [done = std::move(done)](client_reply reply, const wire::Epoch&) { done(std::move(reply)); };
@@ -123,18 +124,26 @@ void local_cluster::remove(const std::string& name, answer done) {
   cluster_wish wish;
   wish.what = cluster_wish::kind::remove;
   wish.node.name = name;
-  if (!options_.keyspaces) {
+  if (options_.keyspaces)
+    drain_and_remove(wish, local_removal_attempts_max, std::move(done));
+  else
     ask_for(std::move(wish), tell(std::move(done)));
-    return;
-  }
+}
+
+void local_cluster::drain_and_remove(const cluster_wish& wish, int attempts, answer done) {
   keyspace_admin drain;
   drain.what = keyspace_admin::action::drain;
-  drain.node = name;
-  administer(std::move(drain), [this, wish, done = std::move(done)](client_reply reply) {
-    if (reply.code == errc::ok)
-      ask_for(wish, tell(done));
-    else
-      done(std::move(reply));
+  drain.node = wish.node.name;
+  administer(std::move(drain), [this, wish, attempts, done = std::move(done)](client_reply drained) {
+    if (drained.code != errc::ok)
+      return done(std::move(drained));
+    ask_for(wish, [this, wish, attempts, done](client_reply reply, const wire::Epoch&) {
+      // The node may have become a holder since it was found to need no drain.
+      if (reply.code == errc::bad_members && attempts > 1)
+        drain_and_remove(wish, attempts - 1, done);
+      else
+        done(std::move(reply));
+    });
   });
 }
 
