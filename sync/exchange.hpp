@@ -4,6 +4,7 @@
 
 #include "sync/contract.hpp"
 #include "sync/options.hpp"
+#include "sync/rate_limit.hpp"
 #include "sync/state_copy.hpp"
 
 #include <deque>
@@ -148,12 +149,9 @@ private:
   /// Silence that means something, as this peer's chunks come in.
   [[nodiscard]] duration patience(node_id peer) const;
   void give_credit(out& o);
-  /// Counts received bytes against the rate limit.
-  void charge(std::size_t bytes, time_point now);
   /// Whether the rate limit forbids requesting more now. If so, a timer resumes the transfer.
   [[nodiscard]] bool throttled(out& o) const;
   void resume(out& o);
-  /// Keeps one window of chunks below a quarter of a second of the rate limit.
   void limit_window(transfer& t) const;
   [[nodiscard]] static std::uint32_t window_max(const transfer& t) {
     return t.question > 0 ? credits_max : entries_max;
@@ -198,8 +196,7 @@ private:
   std::map<node_id, std::uint32_t> burdens_;  ///< as the replica has told last
   std::optional<node_id> silent_;             ///< was given up last
   std::uint64_t transfers_ = 0;
-  std::uint64_t bytes_per_second_ = 0;  ///< see catch_up
-  time_point throttled_until_{};
+  rate_limit rate_;  ///< see catch_up
   time_point ticked_{};
   log_index stands_;                 ///< the replica, as it last said
   std::optional<catch_up> offered_;  ///< by one who was not asked

@@ -76,7 +76,7 @@ std::vector<node_id> exchange::sources(const catch_up& msg) const {
 void exchange::on(node_id, const catch_up& msg, out& o) {
   stands_ = std::max(stands_, msg.next);
   burdens_ = msg.burdens;
-  bytes_per_second_ = msg.bytes_per_second;
+  rate_.set(msg.bytes_per_second);
   if (getting_ && msg.whole && !getting_->whole)
     getting_.reset();  // what it brings would go into a state that is wrong
   if (getting_)
@@ -238,19 +238,11 @@ bool exchange::is_quick(duration transfer) const {
   return transfer <= setup_.again / 4;
 }
 
-void exchange::charge(std::size_t bytes, time_point now) {
-  if (bytes_per_second_ == 0)
-    return;
-  const std::chrono::duration<double> cost{static_cast<double>(bytes) /
-                                           static_cast<double>(bytes_per_second_)};
-  throttled_until_ = std::max(throttled_until_, now) + std::chrono::duration_cast<duration>(cost);
-}
-
 bool exchange::throttled(out& o) const {
-  if (throttled_until_ <= time_point{} || o.now() >= throttled_until_)
-    return false;
-  o.set_timer(throttle_ends, throttled_until_ - o.now());
-  return true;
+  const auto wait = rate_.wait(o.now());
+  if (wait > duration{0})
+    o.set_timer(throttle_ends, wait);
+  return wait > duration{0};
 }
 
 void exchange::resume(out& o) {
@@ -264,11 +256,7 @@ void exchange::resume(out& o) {
 }
 
 void exchange::limit_window(transfer& t) const {
-  if (bytes_per_second_ == 0)
-    return;
-  const auto chunk = t.question > 0 ? part_bytes(t.chunk_bytes) : t.chunk_bytes;
-  t.window =
-      static_cast<std::uint32_t>(std::clamp<std::uint64_t>(bytes_per_second_ / 4 / chunk, 1, t.window));
+  t.window = rate_.cap(t.window, t.question > 0 ? part_bytes(t.chunk_bytes) : t.chunk_bytes);
 }
 
 void exchange::give_credit(out& o) {
@@ -338,7 +326,7 @@ void exchange::take_entries(node_id from, const with_payload<wire::Entries>& msg
   }
   figures_.received_bytes += msg.body.size();
   figures_changed_ = true;
-  charge(msg.body.size(), o.now());
+  rate_.charge(msg.body.size(), o.now());
   if (getting_) {
     auto& t = *getting_;
     entries.transfer = t.id;
@@ -443,7 +431,7 @@ void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& m
   }
   figures_.received_bytes += msg.body.size();
   figures_changed_ = true;
-  charge(msg.body.size(), o.now());
+  rate_.charge(msg.body.size(), o.now());
   t.heard = o.now();
   pace(t, from);
   ++t.part;
