@@ -4,49 +4,15 @@ import base64
 import json
 import unittest
 
-from cli_support import QUORATE, Terminal, rows
+from cli_support import CommandLine, Terminal
 from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, wait_until
 
 
-class Subcommands(unittest.TestCase):
+class Subcommands(CommandLine, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster())
         cls.nodes = cls.cluster.start()
-
-    def run_cli(self, *arguments, code=0, **options):
-        result = self.cluster.cli("--timeout=60s", *arguments, **options)
-        self.assertEqual(result.returncode, code, (arguments, result.stdout, result.stderr))
-        return result
-
-    def plain(self, *arguments, **options):
-        output = self.run_cli(*arguments, **options).stdout
-        self.assertTrue(output == b"" or output.endswith(b"\n"), output)
-        return rows(output)
-
-    def number(self, *arguments, **options):
-        [[value]] = self.plain(*arguments, **options)
-        return int(value)
-
-    def json(self, *arguments, **options):
-        output = self.run_cli("--json", *arguments, **options).stdout
-        self.assertEqual(output.count(b"\n"), 1, output)
-        return json.loads(output)
-
-    def fails(self, code, message, *arguments, **options):
-        result = self.run_cli(*arguments, code=code, **options)
-        self.assertIn(message, result.stderr.decode())
-        self.assertEqual(result.stderr.count(b"\n"), 1, result.stderr)
-
-    def stream(self, name, *arguments):
-        process = self.cluster.spawn(name, QUORATE, "--timeout=60s", *arguments,
-                                     **self.cluster.client_environment())
-        self.addCleanup(process.kill)
-        return process
-
-    def lines(self, name, count):
-        wait_until(f"{count} lines of {name}", lambda: self.cluster.log(name).count("\n") >= count)
-        return self.cluster.log(name).splitlines()
 
     def test_put_get_incr_del(self):
         revision = self.number("put", "k/a", "1")

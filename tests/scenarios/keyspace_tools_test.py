@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from cli_support import QUORATE, Terminal, error, quorate, response, rows, scripted_server
+from cli_support import CommandLine, Terminal, error, quorate, response, rows, scripted_server
 from cluster import ROOT, TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
 
 sys.path.insert(0, str(ROOT / "samples/python"))
@@ -15,26 +15,10 @@ import quorate as client  # noqa: E402
 SHARDS = 3
 
 
-class CommandLine:
-    def cli(self, *arguments, code=0):
-        result = self.cluster.cli("--timeout=60s", *arguments)
-        self.assertEqual(result.returncode, code, (arguments, result.stdout, result.stderr))
-        return result
-
-    def plain(self, *arguments, **options):
-        return rows(self.cli(*arguments, **options).stdout)
-
-    def json(self, *arguments, **options):
-        return json.loads(self.cli("--json", *arguments, **options).stdout)
-
-    def fails(self, code, message, *arguments):
-        self.assertIn(message, self.cli(*arguments, code=code).stderr.decode())
-
-
 class RunningCluster(CommandLine, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster())
+        cls.cluster = cls.enterClassContext(Cluster(settings='keyspaces = [{ name = "wide", replicas = 4 }]'))
         cls.nodes = cls.cluster.start()
         cls.client = cls.enterClassContext(client.Cluster(
             *(node.address for node in cls.nodes), config=str(cls.cluster.path / "certs/curl.conf"),
@@ -43,16 +27,6 @@ class RunningCluster(CommandLine, unittest.TestCase):
 
     def data(self, *arguments, **options):
         return self.plain("--keyspace=users", *arguments, **options)
-
-    def follow(self, name, *arguments):
-        process = self.cluster.spawn(name, QUORATE, "--timeout=60s", *arguments,
-                                     **self.cluster.client_environment())
-        self.addCleanup(process.kill)
-        return process
-
-    def lines(self, name, count):
-        wait_until(f"{count} lines of {name}", lambda: self.cluster.log(name).count("\n") >= count)
-        return self.cluster.log(name).splitlines()
 
     def test_cli_creates_shows_and_drops(self):
         create = ["keyspace", "create", "small", "--shards=1", "--replicas=1"]
@@ -71,8 +45,8 @@ class RunningCluster(CommandLine, unittest.TestCase):
             self.assertEqual(tty.finish(), 0)
         self.assertRegex(tty.screen, rb"replicas by node: n1 3, n2 3, n3 3\s+SHARD +STATE +MEMBERS")
 
-        self.cli("--keyspace=small", "put", "k", "v")
-        watch = self.follow("dropped", "--keyspace=small", "watch", "--key=k", "--from=1")
+        self.run_cli("--keyspace=small", "put", "k", "v")
+        watch = self.stream("dropped", "--keyspace=small", "watch", "--key=k", "--from=1")
         self.lines("dropped", 1)
         self.assertEqual(self.plain("keyspace", "drop", "small"), [["small"]])
         self.assertEqual(watch.wait(TIMEOUT_SECONDS), 3)
@@ -81,7 +55,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.fails(3, "quorate keyspace create", "--keyspace=small", "get", "k")
 
     def test_cli_keys_stay_in_their_keyspace(self):
-        self.cli("put", "a", "outside")
+        self.run_cli("put", "a", "outside")
         self.data("put", "a", "5")
         self.assertEqual(self.plain("incr", "a", "--keyspace=users"), [["6"]])
         self.assertEqual(self.plain("get", "a"), [["outside"]])
@@ -112,8 +86,8 @@ class RunningCluster(CommandLine, unittest.TestCase):
     def test_cli_streams_and_whole_shards(self):
         [[revision]] = self.data("put", "{w}/a", "1")
         [[index]] = self.data("append", "{}x", "7")
-        self.follow("watch", "--keyspace=users", "watch", "{w}/", f"--from={revision}")
-        self.follow("log", "--keyspace=users", "--shard=0", "log", "--follow", f"--from={index}")
+        self.stream("watch", "--keyspace=users", "watch", "{w}/", f"--from={revision}")
+        self.stream("log", "--keyspace=users", "--shard=0", "log", "--follow", f"--from={index}")
         self.data("del", "{w}/a")
         self.data("append", "{}x", "8")
         self.assertEqual(self.lines("watch", 2), ["put\t{w}/a\t1", "delete\t{w}/a"])
@@ -133,11 +107,11 @@ class RunningCluster(CommandLine, unittest.TestCase):
                           for shard in range(SHARDS)], [False, False, True])
 
     def test_cli_grants_name_a_keyspace(self):
-        self.cli("role", "add", "carts", "--verbs=read,write", "--keyspace=users", "--prefix={bob}/")
+        self.run_cli("role", "add", "carts", "--verbs=read,write", "--keyspace=users", "--prefix={bob}/")
         self.assertEqual([row[4] for row in self.plain("role", "grant", "carts", "--verbs=read", "--key=k")],
                          ["keyspace users prefix {bob}/", "key k"])
         self.cluster.run_cert("user", "demo", "bob")
-        self.cli("user", "add", "bob", "--role=carts")
+        self.run_cli("user", "add", "bob", "--role=carts")
         bob = ["--identity=certs/bob"]
         wait_until("the grant", lambda: self.cluster.cli(*bob, "--keyspace=users", "put", "{bob}/a",
                                                          "1").returncode == 0)
@@ -154,6 +128,18 @@ class RunningCluster(CommandLine, unittest.TestCase):
         wait_until("a healthy cluster", lambda: self.cluster.cli("doctor").returncode == 0)
         self.assertIn(["info", "placement", "-", "keyspace users: " + summary, "-"],
                       rows(self.cluster.cli("doctor").stdout))
+
+    def test_a_configured_keyspace_that_lacks_nodes_is_shown_as_waiting(self):
+        [waiting] = self.json("keyspace", "list")["waiting"]
+        why = waiting.pop("why")
+        self.assertIn("needs 4 nodes", why)
+        self.assertEqual(waiting, {"name": "wide", "machine": "key_value", "protocol": "mencius",
+                                   "replicas": 4, "shards": 12})
+        self.assertRegex(" ".join(self.plain("keyspace", "list")[-1]),
+                         "^wide 12 4 key_value mencius waiting: .*needs 4 nodes")
+        warnings = json.loads(self.cluster.cli("--json", "doctor").stdout)["warnings"]
+        self.assertEqual([one["keyspace"] for one in warnings if one["check"] == "keyspace_waiting"],
+                         ["wide"])
 
     def test_python_keys_transactions_and_scans(self):
         users = self.users
@@ -326,8 +312,8 @@ class ChangingCluster(CommandLine, unittest.TestCase):
     def test_losing_and_removing_nodes(self):
         with Cluster() as self.cluster:
             first, second, third = self.cluster.start()
-            self.cli("keyspace", "create", "users", "--shards=4")
-            self.cli("--keyspace=users", "put", "a", "kept")
+            self.run_cli("keyspace", "create", "users", "--shards=4")
+            self.run_cli("--keyspace=users", "put", "a", "kept")
             self.fails(1, "add nodes", "member", "remove", "n3")
             for lost in False, True:
                 node = self.cluster.join(zone="b")
@@ -336,8 +322,8 @@ class ChangingCluster(CommandLine, unittest.TestCase):
                 if lost:
                     node.kill()
                     self.wait_for_problems(("shard_replica", node.name))
-                self.cli("member", "remove", node.name)
-                shown = self.cli("keyspace", "show", "users", "--wait=80s").stdout.decode()
+                self.run_cli("member", "remove", node.name)
+                shown = self.run_cli("keyspace", "show", "users", "--wait=80s").stdout.decode()
                 self.assertNotIn(node.name, shown)
                 node.kill()
                 self.wait_for_problems()
