@@ -5,7 +5,9 @@
 #include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/map_commands.hpp"
 
+#include <algorithm>
 #include <array>
+#include <utility>
 
 namespace quorate {
 
@@ -69,6 +71,16 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   const auto members = editor.resolve(std::array{command.node()});
   if (const auto* wrong = std::get_if<failure>(&members))
     return *wrong;
+  const auto is_other_replica = [&](const shard_row& row) {
+    return is_target(*row, node_id{command.node()}) &&
+           (row->keyspace() != backup.name() || row->shard() != command.shard());
+  };
+  if (std::cmp_greater_equal(std::ranges::count_if(editor.map().rows(), is_other_replica),
+                             limits::replicas_of_node_max))
+    return failure{errc::too_few_nodes,
+                   std::get<0>(members).front().name() + " holds " +
+                       std::to_string(limits::replicas_of_node_max) +
+                       " shard replicas, which is the limit; add nodes, and repeat the restore"};
   if (existing == nullptr)
     create_without_data(editor, backup);
 

@@ -196,4 +196,19 @@ TEST_CASE("a keyspace's status says why a move waits") {
   CHECK_FALSE(status().shards[0].available);
 }
 
+TEST_CASE("a restore gives no node more than its limit of replicas") {
+  stored_map m{3};
+  REQUIRE(m.run(creation("full", std::vector<ids>(limits::replicas_of_node_max, ids{1}))) == errc::ok);
+  shards::Command command;
+  auto& restore = *command.mutable_restore();
+  *restore.mutable_keyspace() = creation("users", {{1}}).create().keyspace();
+  restore.set_upload(7);
+  restore.set_start(1);
+  restore.set_node(1);
+  CHECK(m.run(command) == errc::too_few_nodes);
+  CHECK(m.map->find("users") == nullptr);
+  restore.set_node(2);
+  CHECK(m.run(command) == errc::ok);
+}
+
 }  // namespace quorate::testing::shard_map_test
