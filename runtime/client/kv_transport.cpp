@@ -7,6 +7,7 @@
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
+#include <memory>
 
 namespace quorate {
 
@@ -42,24 +43,32 @@ std::string kv_request_for(const keyspace_description& keyspace, const kvs::msg:
   return std::string{keyspace.body_for(key_value_service, query.SerializeAsString()).view()};
 }
 
-void read_merged(const keyspace_client& place, const keyspace_description& keyspace,
-                 const kvs::msg::Range& whole, const client::callback& done) {
-  if (const auto wrong = kvs::check_mergeable(whole)) {
-    done({wrong->code, payload{wrong->message}});
-    return;
-  }
-  const auto merge = [whole, done](const client::answer& all) {
+void continue_scan(const keyspace_client& place, const keyspace_description& keyspace,
+                   const std::shared_ptr<kvs::merged_scan>& scan, const client::callback& done) {
+  using step = kvs::merged_scan::step;
+  const auto merge = [place, keyspace, scan, done](const client::answer& all) {
     if (all.code != errc::ok) {
       done(all);
       return;
     }
     const auto responses = split_responses(all.body.view());
-    const auto merged = responses ? kvs::merge_ranges(whole, *responses) : std::nullopt;
-    done(merged ? client::answer{errc::ok, payload{merged->SerializeAsString()}}
-                : client::answer{errc::corrupt, payload{"a shard's response cannot be parsed"}});
+    const auto next = responses ? scan->take(*responses) : step::unreadable;
+    if (next == step::again)
+      continue_scan(place, keyspace, scan, done);
+    else if (next == step::done)
+      done({errc::ok, payload{scan->page().SerializeAsString()}});
+    else
+      done({errc::corrupt, payload{"a shard's response cannot be parsed"}});
   };
-  const auto each = query_of_range(kvs::range_for_each_shard(whole, keyspace.shards));
-  place.every_shard().query({}, kv_request_for(keyspace, each), merge);
+  place.every_shard().query({}, kv_request_for(keyspace, scan->query()), merge);
+}
+
+void read_merged(const keyspace_client& place, const keyspace_description& keyspace,
+                 const kvs::msg::Range& whole, const client::callback& done) {
+  if (const auto wrong = kvs::check_mergeable(whole))
+    done({wrong->code, payload{wrong->message}});
+  else
+    continue_scan(place, keyspace, std::make_shared<kvs::merged_scan>(whole, keyspace.shards), done);
 }
 
 }  // namespace

@@ -203,6 +203,16 @@ class KeyspaceTest(unittest.TestCase):
         self.assertGreater(len(pages), 1)
         self.assertEqual(sum(pages, []), sorted(values))
 
+    def test_a_scan_returns_values_that_exceed_a_shards_share(self):
+        values = {f"huge/{n}": str(n) * 1_200_000 for n in range(2)}
+        self.put_all(values)
+        first = self.n3.ok("GET", f"{USERS}/kv?prefix=huge/&{PATIENT}").json()
+        second = self.n3.ok("GET", f"{USERS}/kv?prefix=huge/&after={first['next']}&{PATIENT}").json()
+        self.assertNotIn("next", second)
+        for page, (key, value) in zip((first, second), values.items()):
+            [entry] = page["entries"]
+            self.assertEqual((entry["key"], entry["value"] == value), (key, True))
+
     def test_a_watch_resumes_at_another_node(self):
         target = USERS + "/watch?prefix={carol}/"
         watch = Watch(self.n2, target)

@@ -153,6 +153,7 @@ void adopt(http_call& call, own_request made) {
     call.audited->principal = made.request.who.name;
   call.request = std::move(made.request);
   call.answer = std::move(made.answer);
+  call.follow_up = std::move(made.follow_up);
 }
 
 }  // namespace quorate

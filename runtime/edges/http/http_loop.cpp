@@ -335,11 +335,20 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
   to.who = call.request.who;
   to.answer = std::move(call.answer);
   const auto begun = to.audited = call.audited;
-  if ((call.reconfiguration || call.keyspace) && backend_.admin == nullptr)
+  // A table that a program has filled itself gets a reconfiguration through `submit`.
+  if (call.reconfiguration && backend_.admin == nullptr) {
+    const auto kind = std::exchange(call.reconfiguration, nullptr)->what;
+    if (const auto respond = call.page->reconfigured)
+      to.answer = [respond, kind](std::string_view body) {
+        return respond(reconfiguration_reply::decode(kind, errc::ok, body));
+      };
+  }
+  if (call.keyspace && backend_.admin == nullptr)
     return audited(begun,
                    error_answer(http_error::not_implemented, "This node does not support reconfiguration."));
   const auto verdict = call.reconfiguration ? reconfigure(std::move(call), std::move(to))
                        : call.keyspace      ? administer(std::move(call), to)
+                       : call.follow_up     ? read_in_rounds(std::move(call), std::move(to))
                                             : admit(std::move(call.request), std::move(to));
   publish_counts();
   if (verdict != admission_verdict::admitted)

@@ -154,6 +154,8 @@ private:
 
   /// Passes the call's change of a keyspace to the node. \pre the backend has an `admin`
   [[nodiscard]] admission_verdict administer(http_call call, const asker& from);
+  /// Sends the call's query, and then each one that its `follow_up` returns.
+  [[nodiscard]] admission_verdict read_in_rounds(http_call call, asker from);
   /// Calls `done` in a later turn: with errc::ok once the node's view of the keyspaces includes every change that is
   /// acknowledged by now, or with the reason why that is unknown. Returns the error instead if it cannot begin.
   [[nodiscard]] std::optional<errc> update_keyspaces(guarded_routes::update_keyspaces how,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The part of the HTTP event loop that changes keyspaces and keeps the node's view of them current.
+// The part of the HTTP event loop that changes, looks up and scans keyspaces.
 #include "actors/bytes.hpp"
 #include "runtime/edges/http/http_loop.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -68,6 +69,32 @@ admission_verdict http_loop::administer(http_call call, const asker& from) {
     answer({{id, reply.code, reply.body}});
   });
   return verdict;
+}
+
+admission_verdict http_loop::read_in_rounds(http_call call, asker from) {
+  const auto now = now_here();
+  if (from.handed == time_point{})
+    from.handed = now;
+  from.reads = true;
+  auto request = call.request;
+  asker step;
+  step.next_step = [this, deadline = now + request.timeout, call = std::move(call),
+                    from = std::move(from)](const client_reply& reply) {
+    if (from.connection->closed())
+      return audit_reply(reply, from, to_string(reply.code));
+    auto last = reply;
+    if (auto query = reply.code == errc::ok ? call.follow_up(reply.body.view()) : std::nullopt) {
+      auto next = call;
+      next.request.body = std::move(*query);
+      next.request.timeout = std::max<duration>(deadline - now_here(), std::chrono::milliseconds{1});
+      if (read_in_rounds(std::move(next), from) == admission_verdict::admitted)
+        return;
+      last = {reply.id, errc::overloaded, {}};
+    }
+    deliver_one(std::move(last), from);
+    from.connection->resume();
+  };
+  return admit(std::move(request), std::move(step));
 }
 
 }  // namespace quorate

@@ -71,10 +71,14 @@ struct stream_wish {
   std::string routing_key = {};  ///< see feed_subscribe::key
 };
 
+/// Gets a successful response to a query. Returns the body of a further query, or nothing if it was the last.
+using next_query = std::function<std::optional<payload>(std::string_view body)>;
+
 /// A request for the node, and what is made of its answer: for pages whose answer has more in it than the node says.
 struct own_request {
   client_request request;
   std::function<http_answer(std::string_view body)> answer;
+  next_query follow_up = {};  ///< for a read of several rounds, which share one timeout and one authorization
 };
 
 /// Makes the gateway update the node's view of the keyspaces behind a barrier, and call the handler again.

@@ -67,11 +67,12 @@ http_answer redirect_to_directory(std::string_view path) {
   return answer;
 }
 
-/// "/a, /b or /c".
-std::string listed(std::span<const http_page> pages) {
+/// "/a, /b or /c": the endpoints below a keyspace, or all others.
+std::string listed(std::span<const http_page> pages, bool in_keyspace) {
   std::vector<std::string_view> paths;
   for (const auto& page : pages)
-    if (std::ranges::find(paths, page.path) == paths.end())
+    if (page.path.starts_with("/keyspaces/{keyspace}/") == in_keyspace &&
+        std::ranges::find(paths, page.path) == paths.end())
       paths.push_back(page.path);
   std::string out;
   for (std::size_t i = 0; i < paths.size(); ++i)
@@ -115,6 +116,7 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   if (auto* own = std::get_if<own_request>(&result)) {
     out.request = std::move(own->request);
     out.answer = std::move(own->answer);
+    out.follow_up = std::move(own->follow_up);
   } else if (auto* slow = std::get_if<slow_page>(&result)) {
     out.slow = std::move(*slow);
   } else if (auto* change = std::get_if<cluster_wish>(&result)) {
@@ -127,9 +129,11 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     ENSURE(page.kind != page_class::at_once, "a page that is answered at once has no answer");
     out.request = std::get<client_request>(std::move(result));
   }
-  // Handlers written for earlier releases put a reconfiguration into the request.
+  // Handlers and backends written for earlier releases have a reconfiguration in the request.
   if (out.request.change)
-    out.reconfiguration = std::static_pointer_cast<const cluster_wish>(std::exchange(out.request.change, {}));
+    out.reconfiguration = out.request.change;
+  else if (out.reconfiguration)
+    out.request.change = out.reconfiguration;
   const auto& how = std::get<patience>(read);
   out.request.timeout = how.timeout;
   out.request.wait = how.wait;
@@ -234,6 +238,7 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
   // The answer to HEAD is that to GET; whoever sends it leaves the body out.
   const auto method = asked == http_method::head ? http_method::get : *asked;
   auto found = find_row(wanted.segments, method);
+  const auto in_keyspace = wanted.segments.size() > 2 && wanted.segments[0] == "keyspaces";
   if (found.allow.empty() && !wanted.segments.empty()) {
     if (wanted.segments.back().empty()) {
       auto other = find_without_slash(wanted, method);
@@ -248,8 +253,8 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
     }
   }
   if (found.allow.empty())
-    return error_answer(http_error::not_found,
-                        "Unknown endpoint " + in_quotes(wanted.path) + "; try " + listed(pages_) + ".");
+    return error_answer(http_error::not_found, "Unknown endpoint " + in_quotes(wanted.path) + "; try " +
+                                                   listed(pages_, in_keyspace) + ".");
   if (asked == http_method::options)
     return options_answer(found.allow);
   if (found.row == nullptr)

@@ -33,6 +33,7 @@ struct http_call {
   std::shared_ptr<const cluster_wish> reconfiguration = {};
   std::shared_ptr<const keyspace_change> keyspace = {};  ///< likewise
   std::optional<look_up_keyspaces> lookup = {};          ///< if set, `request` supplies only the timeout
+  next_query follow_up = {};                             ///< see own_request
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.

@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/needs.hpp"
+#include "runtime/machines/kv/range_merge.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -275,8 +276,11 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
     if (auto wrong = check_revision(asked.range().revision(), h))
       return refused(*wrong);
     auto at = moment_of_query(rows, h, asked.range().revision(), nullptr);
-    answer_room room{read_bytes_max, false};
-    return answered(read_range(at, asked.range(), h, room));
+    const auto read_entries = [&](const msg::Range& range) {
+      answer_room room{read_bytes_max, false};
+      return read_range(at, range, h, room);
+    };
+    return answered(asked.has_merge() ? read_for_merge(asked, read_entries) : read_entries(asked.range()));
   }
   case msg::Query::kTxn: {
     if (auto wrong = check_shape(asked.txn()))

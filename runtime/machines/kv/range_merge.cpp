@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/range_merge.hpp"
 
-#include "runtime/machines/kv/limits.hpp"
-
 #include <algorithm>
 #include <vector>
 
@@ -13,10 +11,19 @@ namespace {
 /// The shards together return this many times a page, so that an uneven distribution of keys still fills one.
 constexpr std::uint64_t merge_overfetch = 4;
 constexpr std::uint64_t merge_entry_overhead = 64;  ///< as `read_range` counts it
+constexpr std::uint64_t merge_page_bytes_max = 8U << 20;
+/// The shards together may exceed their shares by this much, which spares most scans a second round.
+constexpr std::uint64_t merge_spare_bytes = 8U << 20;
+/// A page ends with the earliest last key of any shard, so with one key of each it would have one entry.
+constexpr std::int64_t merge_entries_min = 4;
 
 std::uint64_t merged_bytes_max(const msg::Range& whole) {
-  constexpr std::uint64_t most = read_bytes_max / merge_overfetch;
-  return whole.bytes_max() > 0 ? std::min(whole.bytes_max(), most) : most;
+  return whole.bytes_max() > 0 ? std::min(whole.bytes_max(), merge_page_bytes_max) : merge_page_bytes_max;
+}
+
+std::uint64_t merged_size(const msg::KeyValue& entry) {
+  return entry.key().size() + entry.value().size() + entry.content_type().size() + entry.withheld_bytes() +
+         merge_entry_overhead;
 }
 
 }  // namespace
@@ -71,11 +78,80 @@ std::optional<msg::RangeAnswer> merge_ranges(const msg::Range& whole,
       out.set_more(true);
       break;
     }
-    bytes +=
-        entry->key().size() + entry->value().size() + entry->content_type().size() + merge_entry_overhead;
+    bytes += merged_size(*entry);
     *out.add_entries() = std::move(*entry);
   }
   return out;
+}
+
+msg::RangeAnswer read_for_merge(const msg::Query& query,
+                                const std::function<msg::RangeAnswer(const msg::Range&)>& read) {
+  const auto& range = query.range();
+  auto out = read(range);
+  std::uint64_t bytes = 0;
+  for (const auto& entry : out.entries())
+    bytes += merged_size(entry);
+  const auto wanted = range.limit() > 0 ? std::min(range.limit(), merge_entries_min) : merge_entries_min;
+  if (out.more() && out.entries_size() < wanted && bytes < query.merge().page_bytes()) {
+    auto longer = range;
+    longer.set_limit(wanted);
+    longer.set_bytes_max(query.merge().page_bytes());
+    longer.set_no_count(true);
+    const auto count = out.count();
+    out = read(longer);
+    out.set_count(count);
+  }
+  bytes = 0;
+  for (auto& entry : *out.mutable_entries()) {
+    bytes += merged_size(entry);
+    if (bytes <= query.merge().value_bytes())
+      continue;
+    entry.set_withheld_bytes(entry.value().size() + entry.content_type().size());
+    entry.clear_value();
+    entry.clear_content_type();
+  }
+  return out;
+}
+
+merged_scan::merged_scan(msg::Range whole, std::uint32_t shards) : whole_(std::move(whole)), shards_(shards) {
+  ask_for_first_entries();
+}
+
+void merged_scan::ask_for_first_entries() {
+  *query_.mutable_range() = range_for_each_shard(whole_, shards_);
+  query_.mutable_merge()->set_page_bytes(merged_bytes_max(whole_));
+  query_.mutable_merge()->set_value_bytes(query_.range().bytes_max() + merge_spare_bytes / shards_);
+  more_after_page_ = false;
+}
+
+void merged_scan::ask_for_values(const std::string& last_key) {
+  query_.clear_merge();
+  query_.mutable_range()->set_range_end(last_key + '\0');
+  query_.mutable_range()->set_bytes_max(merged_bytes_max(whole_));
+  query_.mutable_range()->set_no_count(true);
+}
+
+merged_scan::step merged_scan::take(std::span<const std::string_view> responses) {
+  auto merged = merge_ranges(whole_, responses);
+  if (!merged)
+    return step::unreadable;
+  count_ = count_.value_or(merged->count());
+  const auto& entries = merged->entries();
+  if (std::ranges::any_of(entries, [](const msg::KeyValue& entry) { return entry.withheld_bytes() > 0; })) {
+    more_after_page_ = more_after_page_ || merged->more();
+    ask_for_values(entries.rbegin()->key());
+    return step::again;
+  }
+  // The page's keys were deleted between the rounds, and an empty page could not say where the next begins.
+  if (entries.empty() && more_after_page_) {
+    whole_.set_key(query_.range().range_end());
+    ask_for_first_entries();
+    return step::again;
+  }
+  page_ = std::move(*merged);
+  page_.set_more(page_.more() || more_after_page_);
+  page_.set_count(count_.value_or(0));
+  return step::done;
 }
 
 }  // namespace quorate::kvs

@@ -95,28 +95,48 @@ std::string first_routing_key(std::span<const access_need> needs) {
   return std::string{first == needs.end() ? std::string_view{} : routing_key(first->from)};
 }
 
-http_answer merged_scan_answer(const kvs::msg::Range& whole, std::string_view body) {
-  const auto responses = split_responses(body);
-  const auto merged = responses ? kvs::merge_ranges(whole, *responses) : std::nullopt;
-  return merged ? list_keys_answer(merged->SerializeAsString(), {}) : unreadable_answer();
-}
+/// Connects a merged scan to the rounds of a request.
+class scan_rounds {
+public:
+  scan_rounds(const kvs::msg::Range& whole, const shards::Keyspace& keyspace)
+      : scan_(whole, keyspace.shards()), machine_(backend_of_keyspace(keyspace.machine())) {}
+
+  [[nodiscard]] payload query() const {
+    return bytes_for(key_value_service, scan_.query().SerializeAsString(), machine_);
+  }
+  [[nodiscard]] std::optional<payload> follow_up(std::string_view body) {
+    const auto responses = split_responses(body);
+    step_ = responses ? scan_.take(*responses) : step::unreadable;
+    return step_ == step::again ? std::optional{query()} : std::nullopt;
+  }
+  [[nodiscard]] http_answer answer(std::string_view) const {
+    return step_ == step::done ? list_keys_answer(scan_.page().SerializeAsString(), {}) : unreadable_answer();
+  }
+
+private:
+  using step = kvs::merged_scan::step;
+
+  kvs::merged_scan scan_;
+  const edge_backend& machine_;
+  step step_ = step::again;
+};
 
 page_result route_scan(client_request request, const shards::Keyspace& keyspace,
                        const edge_backend& machine) {
-  auto query = message_in<kvs::msg::Query>(request, machine);
+  const auto query = message_in<kvs::msg::Query>(request, machine);
   const auto needs = kvs::needs_of(query);
   if (auto key = first_routing_key(needs);
       !check_scope({key}, needs, shard_of(key, keyspace.shards()), keyspace.shards())) {
     request.key = std::move(key);
     return request;
   }
-  auto whole = query.range();
-  if (const auto wrong = kvs::check_mergeable(whole))
+  if (const auto wrong = kvs::check_mergeable(query.range()))
     return error_answer(wrong->code, wrong->message);
-  *query.mutable_range() = kvs::range_for_each_shard(whole, keyspace.shards());
-  request.body = bytes_for(key_value_service, query.SerializeAsString(), machine);
+  const auto rounds = std::make_shared<scan_rounds>(query.range(), keyspace);
+  request.body = rounds->query();
   request.shards.part = shard_selector::scope::every;
-  return own_request{std::move(request), std::bind_front(merged_scan_answer, std::move(whole))};
+  return own_request{std::move(request), std::bind_front(&scan_rounds::answer, rounds),
+                     std::bind_front(&scan_rounds::follow_up, rounds)};
 }
 
 page_result route_stream(stream_wish stream, shard_selector part, const keyspace_row& row,

@@ -35,6 +35,17 @@ TEST_CASE("a read carries a query for the state machine") {
   CHECK(at_once("GET", "/cluster").body == "{}");
 }
 
+TEST_CASE("an unknown endpoint below a keyspace is answered with the keyspace's endpoints") {
+  for (const auto* target : {"/keyspaces/users/kvs", "/keyspaces/users/cluster/"}) {
+    const auto answer = refusal("GET", target);
+    check_error(answer, {target, 404, "not_found", "/keyspaces/{keyspace}/txn"});
+    CHECK(answer.body.find(" /txn") == std::string::npos);
+  }
+  const auto outside = refusal("GET", "/kvs");
+  check_error(outside, {"/kvs", 404, "not_found", " /keyspaces/{keyspace},"});
+  CHECK(outside.body.find("/keyspaces/{keyspace}/") == std::string::npos);
+}
+
 TEST_CASE("bad targets are refused with a message that names the parameter") {
   const std::vector<bad_request> table{
       {"/", 404, "not_found", "Unknown endpoint \"/\""},

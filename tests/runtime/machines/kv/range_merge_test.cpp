@@ -50,17 +50,47 @@ msg::Command put_of(const std::string& key, const std::string& value) {
   return command;
 }
 
-msg::RangeAnswer read_merged(const std::deque<shard>& shards, const msg::Range& whole) {
-  msg::Query query;
-  *query.mutable_range() = range_for_each_shard(whole, static_cast<std::uint32_t>(shards.size()));
+/// Runs one round, and raises `bytes_max` to the total size of its responses.
+merged_scan::step run_round(merged_scan& scan, const std::deque<shard>& shards, std::size_t& bytes_max) {
   std::vector<std::string> responses;
   responses.reserve(shards.size());
+  std::size_t bytes = 0;
   for (const auto& one : shards)
-    responses.push_back(one.ask(query).body);
-  auto merged = merge_ranges(whole, std::vector<std::string_view>{responses.begin(), responses.end()});
-  REQUIRE(merged);
-  return *merged;
+    bytes += responses.emplace_back(one.ask(scan.query()).body).size();
+  bytes_max = std::max(bytes_max, bytes);
+  return scan.take(std::vector<std::string_view>{responses.begin(), responses.end()});
 }
+
+msg::RangeAnswer finish_scan(merged_scan& scan, const std::deque<shard>& shards, std::size_t& bytes_max) {
+  auto step = merged_scan::step::again;
+  while (step == merged_scan::step::again)
+    step = run_round(scan, shards, bytes_max);
+  REQUIRE(step == merged_scan::step::done);
+  return scan.page();
+}
+
+msg::RangeAnswer read_merged(const std::deque<shard>& shards, const msg::Range& whole) {
+  merged_scan scan{whole, static_cast<std::uint32_t>(shards.size())};
+  std::size_t bytes = 0;
+  return finish_scan(scan, shards, bytes);
+}
+
+/// 1,024 shards. The first 100 each have one of the keys "k100" to "k199", with a value of 100 kB.
+struct wide_keyspace {
+  wide_keyspace() {
+    for (int i = 0; i < 1'024; ++i)
+      shards.emplace_back(1'024);
+    for (std::size_t i = 0; i < 100; ++i)
+      shards[i].execute(put_of("k" + std::to_string(100 + i), value));
+    key_range{}.name(whole);
+    whole.set_bytes_max(250'000);
+  }
+
+  std::string value = std::string(100'000, 'x');
+  std::deque<shard> shards;
+  msg::Range whole;
+  std::size_t bytes_max = 0;
+};
 
 }  // namespace
 
@@ -113,6 +143,40 @@ TEST_CASE("a merged scan asks for a bounded number of bytes, and rejects what it
   whole.Clear();
   whole.set_revision(2);
   CHECK(check_mergeable(whole).value_or(failure{}).code == errc::cross_shard);
+}
+
+TEST_CASE("the shards of a merged scan send only the large values that the page needs") {
+  wide_keyspace k;
+  merged_scan scan{k.whole, 1'024};
+  REQUIRE(run_round(scan, k.shards, k.bytes_max) == merged_scan::step::again);
+  auto first = 100;
+  SUBCASE("nothing changes between the rounds") {}
+  SUBCASE("the page's keys are deleted between the rounds") {
+    for (std::size_t i = 0; i < 3; ++i) {
+      msg::Command erase;
+      erase.mutable_delete_range()->set_key("k" + std::to_string(first++));
+      k.shards[i].execute(erase);
+    }
+  }
+  const auto page = finish_scan(scan, k.shards, k.bytes_max);
+  REQUIRE(page.entries_size() == 3);
+  for (const auto& entry : page.entries()) {
+    CHECK(entry.key() == "k" + std::to_string(first++));
+    CHECK((entry.value() == k.value));
+  }
+  CHECK(page.more());
+  CHECK(page.count() == 100);
+  CHECK(k.bytes_max < 400'000);
+}
+
+TEST_CASE("a shard lists several keys although their values exceed its share") {
+  wide_keyspace k;
+  for (const auto* key : {"a1", "a2", "a3", "a4", "a5"})
+    k.shards[0].execute(put_of(key, std::string(20'000, 'x')));
+  const auto page = read_merged(k.shards, k.whole);
+  REQUIRE(page.entries_size() == 4);
+  CHECK(page.entries(3).value().size() == 20'000);
+  CHECK(page.more());
 }
 
 TEST_CASE("a shard has no leases, and keeps its share of the history") {
