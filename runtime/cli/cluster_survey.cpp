@@ -44,8 +44,11 @@ void query_node(common settings, node_report& report) {
     if (const auto ready = get("/readyz"); ready.status != 200)
       report.readiness = parse_object(ready.body);
     read_metrics(get("/metrics").body, report);
-    if (view.contains("shards"))
-      report.keyspaces = parse_keyspaces(local_keyspaces(node));
+    if (view.contains("shards")) {
+      const auto listing = local_keyspaces(node);
+      report.keyspaces = parse_keyspaces(listing);
+      report.waiting_keyspaces = parse_waiting_keyspaces(listing);
+    }
     report.view = std::move(view);
   } catch (const std::exception& e) {
     report.error = e.what();

@@ -23,6 +23,7 @@ struct node_report {
   std::uint64_t quarantines = 0;                        ///< since the node started
   std::optional<std::int64_t> certificate_expiry = {};  ///< in seconds since 1970
   std::vector<keyspace_info> keyspaces = {};
+  std::vector<waiting_keyspace_info> waiting_keyspaces = {};
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

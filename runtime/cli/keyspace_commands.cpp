@@ -101,7 +101,12 @@ int run_keyspace_create(const invocation& args) {
 
 int run_keyspace_list(const invocation& args) {
   const auto response = args.send({"GET", "/keyspaces"});
-  print_listing(args.as_json(), response.body, keyspace_rows(parse_keyspaces(parse_object(response.body))));
+  const auto listing = parse_object(response.body);
+  auto rows = keyspace_rows(parse_keyspaces(listing));
+  for (const auto& one : parse_waiting_keyspaces(listing))
+    rows.push_back({one.name, std::to_string(one.shards), std::to_string(one.replicas), one.machine,
+                    one.protocol, "waiting: " + one.why});
+  print_listing(args.as_json(), response.body, rows);
   return done;
 }
 

@@ -99,6 +99,18 @@ std::vector<keyspace_info> parse_keyspaces(const nlohmann::json& listing) {
   return all;
 }
 
+std::vector<waiting_keyspace_info> parse_waiting_keyspaces(const nlohmann::json& listing) {
+  std::vector<waiting_keyspace_info> all;
+  for (const auto& one : list_of(listing, "waiting"))
+    all.push_back({.name = text_of(one, "name"),
+                   .machine = text_of(one, "machine"),
+                   .protocol = text_of(one, "protocol"),
+                   .shards = one.at("shards").get<std::uint32_t>(),
+                   .replicas = one.at("replicas").get<std::uint32_t>(),
+                   .why = text_of(one, "why")});
+  return all;
+}
+
 nlohmann::json local_keyspaces(endpoints& node) {
   const auto response =
       node.ask({"GET", "/keyspaces?consistency=local", {}, {}, false, repetition::no_retry});

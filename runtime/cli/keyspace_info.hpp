@@ -40,6 +40,16 @@ struct keyspace_info {
   [[nodiscard]] std::string summary() const;
 };
 
+/// A keyspace of a node's config file that has not been created yet.
+struct waiting_keyspace_info {
+  std::string name;
+  std::string machine;
+  std::string protocol;
+  std::uint32_t shards = 0;
+  std::uint32_t replicas = 0;
+  std::string why;
+};
+
 /// Returns "/keyspaces/NAME". Throws std::invalid_argument if the name is empty.
 [[nodiscard]] std::string keyspace_path(const std::string& name);
 
@@ -47,6 +57,7 @@ struct keyspace_info {
 [[nodiscard]] keyspace_info parse_keyspace(const nlohmann::json& keyspace);
 /// Reads the response to GET /keyspaces.
 [[nodiscard]] std::vector<keyspace_info> parse_keyspaces(const nlohmann::json& listing);
+[[nodiscard]] std::vector<waiting_keyspace_info> parse_waiting_keyspaces(const nlohmann::json& listing);
 
 /// Returns GET /keyspaces as the current endpoint sees it, without needing a majority. The object is empty if
 /// that node cannot tell, as those of older releases. Throws `unreachable`.

@@ -52,6 +52,16 @@ public:
     check_zones(keyspace);
   }
 
+  void report_waiting(const waiting_keyspace_info& keyspace) {
+    keyspace_ = keyspace.name;
+    warn("keyspace_waiting", "",
+         "the configured keyspace " + keyspace_ + " is not created yet: " + keyspace.why,
+         "It is created by itself once that changes. Add nodes with votes = false and --join, or create it "
+         "now "
+         "with other settings: quorate keyspace create " +
+             keyspace_ + ".");
+  }
+
   void check_replicas(const node_report& node, bool is_in_cluster) {
     const auto name = node.name();
     const auto& replicas = list_of(node.view, "shards");
@@ -203,6 +213,14 @@ std::vector<finding> diagnose_shards(const node_report& reference,
   shard_examination examined{reference, nodes, all};
   for (const auto& keyspace : reference.keyspaces)
     examined.check(keyspace);
+  // The nodes' config files may differ, and a node that lags may wait for a keyspace that exists.
+  std::set<std::string> seen;
+  for (const auto& keyspace : reference.keyspaces)
+    seen.insert(keyspace.name);
+  for (const auto* node : nodes)
+    for (const auto& keyspace : node->waiting_keyspaces)
+      if (seen.insert(keyspace.name).second)
+        examined.report_waiting(keyspace);
   for (const auto& report : all)
     examined.check_replicas(report, std::ranges::find(nodes, &report) != nodes.end());
   return examined.take();

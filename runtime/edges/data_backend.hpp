@@ -7,6 +7,7 @@
 #include "actors/traffic.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/shard_view.hpp"
 
 #include <memory>
@@ -33,6 +34,10 @@ public:
   [[nodiscard]] virtual std::shared_ptr<const store_view> state(service_id service) const = 0;
   /// Returns this node's copy of the shard map, which may be stale; null before the node has a cluster.
   [[nodiscard]] virtual shared_view shards() const = 0;
+  /// Returns the keyspaces of this node's configuration that `view` has never had.
+  [[nodiscard]] virtual std::vector<waiting_keyspace> waiting_keyspaces(const shard_view& /*view*/) const {
+    return {};
+  }
 
   [[nodiscard]] virtual health_state health() const = 0;
   /// Returns the cluster's feature level as far as this node knows; 0 before it has a cluster.

@@ -61,6 +61,12 @@ void node_identity::learn(const std::vector<member>& others) {
       members.push_back(m);
 }
 
+void node_identity::learn_record(const wire::Epoch& record) {
+  learn(members_of(record));
+  if (!is_large_cluster(record))
+    learn(observers_of(record));
+}
+
 std::shared_ptr<state_machine> group::make_machine() const {
   if (!setup_.shard)
     return node_.make_machine();
@@ -123,8 +129,7 @@ void group::start(node_identity& who) {
   const auto epochs = log->role().epochs_to_run();
   for (const auto& own : epochs)
     who.learn(members_of(own.record));
-  who.learn(members_of(newest_));
-  who.learn(observers_of(newest_));
+  who.learn_record(newest_);
   // A crash may have come between a retirement and the end of what its roles had saved.
   retired_below_ = log->role().retired_below();
   if (retired_below_ > setup_.epoch)
@@ -154,7 +159,7 @@ void group::start(node_identity& who) {
 
 void group::begin(const wire::Epoch& record, cursor at, const node_identity& who) {
   newest_ = record;
-  if (is_member(record, node_.self) && record.number() >= retired_below_.value)
+  if (may_vote(node_.self, record, retired_below_))
     run_epoch(record, at, who);
 }
 

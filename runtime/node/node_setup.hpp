@@ -12,6 +12,7 @@
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/node/shard_runner.hpp"
+#include "runtime/placement/planner_setup.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/shards/shard_settings.hpp"
 #include "sync/registry.hpp"
@@ -67,5 +68,9 @@ struct node_setup {
   /// Outlives the node. If null, the node has no shard roles, and neither holds shards nor routes to them.
   shard_runner* shard_host = nullptr;
 };
+
+[[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {
+  return {node.self, node.boot, node.shards, node.timings.replace_after, node.find_protocol};
+}
 
 }  // namespace quorate

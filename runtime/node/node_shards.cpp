@@ -17,8 +17,7 @@ void node::run_shard_roles() {
   run(std::make_unique<role_host<router>>(router_setup{setup_.self, setup_.boot, setup_.shards,
                                                        setup_.clients, setup_.sessions.window, setup_.account,
                                                        setup_.answers}));
-  run(std::make_unique<role_host<planner>>(planner_setup{
-      setup_.self, setup_.boot, setup_.shards, setup_.timings.replace_after, setup_.find_protocol}));
+  run(std::make_unique<role_host<planner>>(planner_setup_of(setup_)));
   run(std::make_unique<role_host<reconciler>>(reconciler_setup{setup_.self, setup_.shards.move_bytes}));
 }
 

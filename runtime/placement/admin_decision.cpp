@@ -308,8 +308,28 @@ admin_decision decide_admin(const keyspace_admin& request, bool configured, cons
     return judge.drop(request.keyspace.name(), request.force);
   case keyspace_admin::action::drain:
     return judge.drain(request.node, request.force);
+  case keyspace_admin::action::await_removal:
+    break;
   }
   return {failure{errc::invalid_command, "unknown request about keyspaces"}};
+}
+
+std::vector<waiting_keyspace> waiting_keyspaces_in(const shard_view& view, const planner_setup& setup) {
+  std::vector<waiting_keyspace> waiting;
+  for (const auto& configured : setup.shards.keyspaces) {
+    if (view.map->was_used(configured.name()))
+      continue;
+    auto& one = waiting.emplace_back(waiting_keyspace{configured, "it is being created"});
+    if (auto settings = settings_for(configured, nullptr, *view.record, setup);
+        std::holds_alternative<shards::Keyspace>(settings))
+      one.settings = std::get<shards::Keyspace>(std::move(settings));
+    const auto decision = admin_judge{view, setup}.put(configured, true);
+    if (const auto* obstacle = std::get_if<failure>(&decision.outcome))
+      one.why = obstacle->message;
+    else if (!view.majority)
+      one.why = "no majority of the voting members is reachable";
+  }
+  return waiting;
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 
 #include "runtime/placement/planner_setup.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/shard_view.hpp"
 
 #include <variant>
@@ -22,6 +23,11 @@ struct admin_decision {
 /// `configured`: the request creates a keyspace of the configuration file.
 [[nodiscard]] admin_decision decide_admin(const keyspace_admin& request, bool configured,
                                           const shard_view& view, const planner_setup& setup);
+
+/// Returns the keyspaces of the configuration whose names the map has never had, in the configuration's
+/// order.
+[[nodiscard]] std::vector<waiting_keyspace> waiting_keyspaces_in(const shard_view& view,
+                                                                 const planner_setup& setup);
 
 /// Completes `asked` from `existing`, or from the defaults if that is null, and resolves the spelling of its
 /// machine and protocol. Fails with invalid_command or keyspace_exists.

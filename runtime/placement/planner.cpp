@@ -100,8 +100,8 @@ void planner::on(node_id, const planner_replies& msg, out& o) {
 }
 
 void planner::on(node_id, const keyspace_admin& msg, out& o) {
-  // Without keyspaces, removing a node works as it does below level 5. The executor refuses it if this view
-  // is outdated.
+  // Without keyspaces, removing a node works as it does below level 5. If it gets a replica meanwhile, the
+  // executor refuses the removal, and the caller drains it again.
   if (msg.what == keyspace_admin::action::drain && view_ && view_->map->keyspaces().empty())
     return respond(msg.id, errc::ok, {}, o);
   if (jobs_.size() >= planner_jobs_max)
@@ -178,6 +178,8 @@ void planner::advance(out& o) {
 void planner::advance(job& one, out& o) {
   if (one.done)
     return;
+  if (one.request.what == keyspace_admin::action::await_removal)
+    return await_removal(one, o);
   if (o.now() >= (one.awaited ? one.deadline + edge_responds_within : one.deadline))
     return expire(one, o);
   if (one.awaited || o.now() < one.not_before)
@@ -194,6 +196,20 @@ void planner::advance(job& one, out& o) {
   } else if (!one.surveyed || !view_->map->head().surveying()) {
     decide(one, o);
   }
+}
+
+void planner::await_removal(job& one, out& o) {
+  const auto& name = one.request.node;
+  if (!view_)
+    return finish(one, errc::not_founded, "this node has no cluster yet", o);
+  auto nodes = nodes_in(*view_->record);
+  std::erase_if(nodes, [&](const auto& node) { return node.second->name() != name; });
+  if (nodes.empty())
+    finish(one, errc::ok, view_->record->SerializeAsString(), o);
+  else if (std::ranges::none_of(nodes, [&](const auto& node) { return view_->map->is_draining(node.first); }))
+    finish(one, errc::invalid_command, name + " is not being drained", o);
+  else if (o.now() >= one.deadline)
+    finish(one, errc::ok, std::string{keyspace_change_continues}, o);
 }
 
 void planner::decide(job& one, out& o) {

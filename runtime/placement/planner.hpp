@@ -72,6 +72,7 @@ private:
 
   void begin(keyspace_admin request, bool configured, out& o);
   void advance(job& one, out& o);
+  void await_removal(job& one, out& o);
   void decide(job& one, out& o);
   void write(job& one, out& o);
   void on_reply(job& one, const client_reply& reply, out& o);

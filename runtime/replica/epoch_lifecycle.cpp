@@ -49,6 +49,10 @@ std::optional<cursor> last_cursor_in(epoch_id epoch, const replica_log& log) {
 
 }  // namespace
 
+bool may_vote(node_id node, const wire::Epoch& record, epoch_id retired_below) {
+  return record.number() >= retired_below.value && is_member(record, node);
+}
+
 epoch_lifecycle::epoch_lifecycle(node_id self, wire::Epoch first)
     : self_(self), first_(std::move(first)), begun_(epoch_id{first_.number()}),
       closed_below_(first_.number()), retired_below_(first_.number()) {}
@@ -56,10 +60,6 @@ epoch_lifecycle::epoch_lifecycle(node_id self, wire::Epoch first)
 void epoch_lifecycle::bar_below(epoch_id below) {
   retired_below_ = std::max(retired_below_, below);
   closed_below_ = std::max(closed_below_, below);
-}
-
-bool epoch_lifecycle::votes_in(const wire::Epoch& record) const {
-  return record.number() >= retired_below_.value && is_member(record, self_);
 }
 
 std::map<std::string, std::string> epoch_lifecycle::forced_rows(const wire::Epoch& record) {

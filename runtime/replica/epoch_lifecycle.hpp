@@ -15,6 +15,10 @@
 
 namespace quorate {
 
+/// Whether `node` may run the roles of this epoch. It has erased its votes of the epochs below
+/// `retired_below`.
+[[nodiscard]] bool may_vote(node_id node, const wire::Epoch& record, epoch_id retired_below);
+
 /// On each node, an epoch passes through these stages:
 ///  - *begun*: the replica has executed the end of the previous epoch. A member now runs the epoch's roles.
 ///  - *open*: those roles are running and accept commands. Only the newest epoch is open, and only on members.
@@ -62,6 +66,9 @@ public:
   /// Closes and retires the epochs that `peers` allows. Returns whether `retired_below` has advanced.
   [[nodiscard]] bool retire(const wire::Epoch& newest, const peer_progress& peers, effects& o);
 
+  [[nodiscard]] bool votes_in(const wire::Epoch& record) const {
+    return may_vote(self_, record, retired_below_);
+  }
   [[nodiscard]] bool is_open() const { return open_; }
   [[nodiscard]] time_point began_at() const { return began_at_; }
   [[nodiscard]] epoch_id closed_below() const { return closed_below_; }
@@ -72,8 +79,6 @@ public:
 
 private:
   friend struct testing::spoil<epoch_lifecycle>;
-
-  [[nodiscard]] bool votes_in(const wire::Epoch& record) const;
 
   node_id self_;
   wire::Epoch first_;

@@ -165,9 +165,7 @@ private:
   // --- epochs
   [[nodiscard]] epoch_id epoch() const { return epoch_id{executor_.record().number()}; }
   /// A shard's replica that returns to a node replays epochs in which an erased one has voted. It is no member of those.
-  [[nodiscard]] bool is_member() const {
-    return quorate::is_member(executor_.record(), setup_.self) && epoch() >= epochs_.retired_below();
-  }
+  [[nodiscard]] bool is_member() const { return epochs_.votes_in(executor_.record()); }
   /// Whether this node has no vote, and follows all the same.
   [[nodiscard]] bool follows() const;
   /// And is not about to become a member.
@@ -192,6 +190,9 @@ private:
 
   // --- shards (replica_shards.cpp)
   void announce_cluster(out& o);
+  /// At a non-member of group 0: whether the members are silent while it still routes or holds shards. They
+  /// report only to the cluster's nodes, so a node that was removed while it was cut off has to ask them.
+  [[nodiscard]] bool may_have_been_removed(time_point now) const;
   void keep_awake(shard_sleep::work kind, out& o);
   void hear_shard_peer(node_id from, const wire::Applied& msg, out& o);
   /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move.

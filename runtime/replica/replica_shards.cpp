@@ -3,7 +3,16 @@
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/replica.hpp"
 
+#include <algorithm>
+
 namespace quorate {
+
+namespace {
+
+/// Members report to each observer once a second.
+constexpr duration members_silent_after = std::chrono::seconds{5};
+
+}  // namespace
 
 void replica::announce_cluster(out& o) {
   // A diverged state may hold a wrong map, and acting on it could erase data.
@@ -12,8 +21,23 @@ void replica::announce_cluster(out& o) {
   cluster_changed now{executor_.shards(), roster_.record, executor_.access()};
   if (now.map == announced_.map && now.record == announced_.record && now.rules == announced_.rules)
     return;
+  if (!is_member() && !follows())
+    now.moved = why_moved().view();
   announced_ = now;
   o.send_now(setup_.self, std::move(now));  // a majority has executed batches on disk
+}
+
+bool replica::may_have_been_removed(time_point now) const {
+  const auto& map = announced_.map;
+  if (!map || map->keyspaces().empty())
+    return false;
+  const auto is_heard = [&](node_id node) {
+    const auto at = peers_.heard_at(node);
+    return at && now - *at < members_silent_after;
+  };
+  const auto is_held = [&](const shard_row& row) { return is_holder(*row, setup_.self); };
+  // After a forced removal, the plans that release its replicas come later in the log.
+  return std::ranges::none_of(others(), is_heard) && (follows() || std::ranges::any_of(map->rows(), is_held));
 }
 
 void replica::on(node_id, const shard_assignment& msg, out& o) {

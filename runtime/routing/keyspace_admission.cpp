@@ -51,9 +51,18 @@ std::optional<time_point> keyspace_admission::valid_until() const {
   return view_ && view_->rules->judged() ? std::optional{confirmed_ + valid_for_} : std::nullopt;
 }
 
+bool keyspace_admission::rules_too_old(time_point now) const {
+  const auto until = valid_until();
+  return until && now >= *until;
+}
+
 std::optional<time_point> keyspace_admission::renew_from() const {
   const auto until = valid_until();
   return until ? std::optional{*until - valid_for_ / 2} : std::nullopt;
+}
+
+routing_policy::verdict keyspace_admission::check_owner() const {
+  return view_ && !view_->moved.empty() ? verdict{errc::moved, view_->moved} : verdict{};
 }
 
 bool keyspace_admission::needs_checking(const principal_view& who) const {
@@ -63,7 +72,9 @@ bool keyspace_admission::needs_checking(const principal_view& who) const {
 routing_policy::verdict keyspace_admission::authorize(const principal_view& who,
                                                       std::span<const access_need> needs,
                                                       time_point now) const {
-  if (const auto until = valid_until(); until && now >= *until)
+  if (auto refusal = check_owner(); refusal.code != errc::ok)
+    return refusal;
+  if (rules_too_old(now))
     return {
         errc::no_quorum,
         "this node has not confirmed its access rules with a majority of the cluster's voting members within "

@@ -38,6 +38,7 @@ public:
   void confirm(time_point barrier_began) { confirmed_ = std::max(confirmed_, barrier_began); }
   /// When the rules become too old. Unset with open access.
   [[nodiscard]] std::optional<time_point> valid_until() const;
+  [[nodiscard]] bool rules_too_old(time_point now) const;
   /// From when on they should be confirmed again, so that requests do not have to wait. Unset with open
   /// access.
   [[nodiscard]] std::optional<time_point> renew_from() const;
@@ -52,6 +53,8 @@ public:
                                            service_id service);
   [[nodiscard]] bool command_frees_space(std::string_view machine, const command_view& command);
 
+  /// Returns `moved` if this node is not in the cluster, because its map and rules are no longer updated.
+  [[nodiscard]] verdict check_owner() const override;
   [[nodiscard]] verdict admit(const client_request& request, const keyspace_routes& keyspace,
                               time_point now) override;
   [[nodiscard]] verdict admit_stream(const feed_subscribe& request, const keyspace_routes& keyspace,

@@ -12,9 +12,14 @@ namespace {
 
 constexpr timer_tag router_alarm{1};
 constexpr timer_tag router_stats_due{2};
-constexpr duration router_barrier_timeout = std::chrono::seconds{2};
+/// A barrier is useful for as long as the rules that it confirms are valid, so its timeout is timeouts.rules
+/// within these bounds. The lower one serves lookups, and no request waits longer than the upper one.
+constexpr duration router_barrier_timeout_min = std::chrono::seconds{10};
+constexpr duration router_barrier_timeout_max = std::chrono::seconds{60};
+/// A barrier of this age is given up as soon as no majority is reachable.
+constexpr duration router_barrier_slow = std::chrono::seconds{2};
 /// The edge replies by the timeout, and the view follows at once unless this node's replica is quarantined.
-constexpr duration router_barrier_abandoned = router_barrier_timeout + std::chrono::seconds{1};
+constexpr duration router_barrier_grace = std::chrono::seconds{1};
 constexpr duration router_barrier_pause = std::chrono::milliseconds{50};
 /// Of clients' messages that wait for one barrier.
 constexpr std::size_t held_external_bytes_max = std::size_t{16} << 20;
@@ -39,7 +44,9 @@ shard_router_setup core_setup_of(const router_setup& setup, std::shared_ptr<rout
 }  // namespace
 
 router::router(const router_setup& setup)
-    : self_(setup.self), admission_(std::make_shared<keyspace_admission>(setup.settings)),
+    : self_(setup.self), barrier_timeout_(std::clamp(setup.settings.rules_valid_for,
+                                                     router_barrier_timeout_min, router_barrier_timeout_max)),
+      admission_(std::make_shared<keyspace_admission>(setup.settings)),
       core_(core_setup_of(setup, admission_)), external_(*admission_) {}
 
 // send_now, everywhere in this role: it saves nothing.
@@ -92,7 +99,7 @@ void router::on(node_id, const external_calls& msg, out& o) {
 }
 
 bool router::admit(const external_calls& msg, bool final, out& o) {
-  if (!view_) {
+  if (!view_ || !view_->moved.empty()) {
     send({{}, external_admission::refuse(msg.calls, errc::moved, {})}, o, msg.calls.relay_to);
     return true;
   }
@@ -140,7 +147,10 @@ void router::answer(const routes_request& request, bool current, out& o) const {
   routes_reply reply{request.client, request.id};
   reply.routes.name = request.keyspace;
   const auto* routes = core_.find(request.keyspace);
-  if (routes != nullptr && !routes->dropping) {
+  if (auto refusal = admission_->check_owner(); refusal.code != errc::ok) {
+    reply.code = refusal.code;
+    reply.why = std::move(refusal.why);
+  } else if (routes != nullptr && !routes->dropping) {
     reply.routes = *routes;
     std::set<node_id> named;
     for (const auto& shard : routes->shards)
@@ -166,7 +176,7 @@ void router::on(node_id, const router_view& msg, out& o) {
   if (!before || before->map != view_->map)
     update_routes(before ? before->map.get() : nullptr);
   update_hints(before ? &before->health : nullptr, o.now());
-  if (before && before->rules != view_->rules)
+  if (before && (before->rules != view_->rules || before->moved != view_->moved))
     check_streams(o);
   end_barrier_if_visible(o);
   finish_turn(o);
@@ -205,8 +215,7 @@ void router::check_streams(out& o) {
 }
 
 void router::end_streams_if_stale(out& o) {
-  const auto until = admission_->valid_until();
-  if (until && o.now() >= *until && has_streams())
+  if (admission_->rules_too_old(o.now()) && has_streams())
     check_streams(o);
 }
 
@@ -221,7 +230,7 @@ void router::begin_barrier(out& o) {
   client_request read;
   read.id = request_token(router_edge, ++barriers_);
   read.kind = request_kind::read;
-  read.timeout = router_barrier_timeout;
+  read.timeout = barrier_timeout_;
   read.about_keyspaces = true;
   barrier_ = barrier{read.id, o.now(), std::exchange(next_waiters_, {})};
   o.send_now(self_, client_requests{{std::move(read)}});
@@ -239,8 +248,13 @@ void router::on(node_id, const router_replies& msg, out& o) {
       end_barrier_if_visible(o);
       continue;
     }
-    const auto may_succeed =
-        reply.code == errc::overloaded || (reply.code == errc::no_quorum && (!view_ || view_->majority));
+    // The edge may learn of a removal before the view does. The view then decides all that waits.
+    if (reply.code == errc::moved && view_ && !view_->moved.empty()) {
+      end_barrier(shard_router::lookup::done, o);
+      continue;
+    }
+    const auto may_succeed = reply.code == errc::overloaded || reply.code == errc::moved ||
+                             (reply.code == errc::no_quorum && (!view_ || view_->majority));
     end_barrier(may_succeed ? shard_router::lookup::failed : shard_router::lookup::unavailable, o);
   }
   finish_turn(o);
@@ -252,8 +266,33 @@ void router::end_barrier_if_visible(out& o) {
   const auto [map, rules] = *barrier_->versions;
   if (view_->map->version() < map || view_->rules->version() < rules)
     return;
+  const auto were_too_old = admission_->rules_too_old(o.now());
   admission_->confirm(barrier_->began);
+  // This barrier took longer than the rules are valid, but the next one may not.
+  if (admission_->rules_too_old(o.now()))
+    return end_barrier(shard_router::lookup::failed, o);
   end_barrier(shard_router::lookup::done, o);
+  if (were_too_old)
+    retry_waiters(o);
+}
+
+void router::end_barrier_if_overdue(out& o) {
+  if (!barrier_)
+    return;
+  const auto age = o.now() - barrier_->began;
+  if (age >= router_barrier_slow && view_ && !view_->majority)
+    end_barrier(shard_router::lookup::unavailable, o);
+  else if (age >= barrier_timeout_ + router_barrier_grace)
+    end_barrier(shard_router::lookup::failed, o);
+}
+
+void router::retry_waiters(out& o) {
+  core_.retry_held(o.now());
+  for (auto& held : std::exchange(next_waiters_.calls, {}))
+    if (admit(held, false, o))
+      next_waiters_.bytes -= wire_size(held.calls);
+    else
+      next_waiters_.calls.push_back(std::move(held));
 }
 
 void router::end_barrier(shard_router::lookup result, out& o) {
@@ -281,13 +320,12 @@ void router::on(timer_tag tag, out& o) {
     return;
   }
   alarm_ = distant_future;
-  if (barrier_ && o.now() >= barrier_->began + router_barrier_abandoned)
-    end_barrier(shard_router::lookup::failed, o);
   finish_turn(o);
 }
 
 void router::finish_turn(out& o) {
   const auto now = o.now();
+  end_barrier_if_overdue(o);
   end_streams_if_stale(o);
   auto effects = core_.take(now);
   for (auto& [node, calls] : effects.calls)
@@ -312,8 +350,10 @@ void router::finish_turn(out& o) {
 
 time_point router::next_alarm(time_point now) const {
   auto due = core_.due().value_or(distant_future);
-  if (barrier_)
-    due = std::min(due, barrier_->began + router_barrier_abandoned);
+  if (barrier_ && now < barrier_->began + router_barrier_slow)
+    due = std::min(due, barrier_->began + router_barrier_slow);
+  else if (barrier_)
+    due = std::min(due, barrier_->began + barrier_timeout_ + router_barrier_grace);
   else if (!next_waiters_.empty())
     due = std::min(due, next_barrier_from_);
   if (has_streams())

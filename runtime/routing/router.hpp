@@ -23,7 +23,7 @@ struct router_setup {
 /// Admits the gateway's keyspace requests and routes them with a `shard_router`, and admits the calls of C++
 /// clients for this node's replicas. If the keyspace is unknown, or the access rules are too old or deny a
 /// request, it decides again behind a barrier of group 0. One barrier is in progress at a time, and serves
-/// all that arrived before it began.
+/// all that arrived before it began. A node that is not in the cluster responds with `moved`.
 /// Invariants: those of `shard_router` and `keyspace_admission`.
 /// Durability: it saves nothing. Each boot opens new sessions.
 class router {
@@ -75,7 +75,10 @@ private:
   void renew_rules(time_point now);
   void begin_barrier(out& o);
   void end_barrier_if_visible(out& o);
+  void end_barrier_if_overdue(out& o);
   void end_barrier(shard_router::lookup result, out& o);
+  /// Admits what waits for the next barrier only because the rules were too old.
+  void retry_waiters(out& o);
   void check_streams(out& o);
   void end_streams_if_stale(out& o);
   [[nodiscard]] bool has_streams() const { return core_.streams() > 0 || external_.has_streams(); }
@@ -88,6 +91,7 @@ private:
   [[nodiscard]] time_point next_alarm(time_point now) const;
 
   node_id self_;
+  duration barrier_timeout_;
   std::shared_ptr<keyspace_admission> admission_;
   shard_router core_;
   external_admission external_;

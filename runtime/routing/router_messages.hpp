@@ -61,7 +61,7 @@ struct routes_reply {
   static constexpr std::string_view name = "routes_reply";
   std::uint64_t client = 0;
   token id;
-  errc code = errc::ok;  ///< or no_such_keyspace, no_quorum or overloaded
+  errc code = errc::ok;  ///< or no_such_keyspace, no_quorum, moved or overloaded
   std::string why = {};
   keyspace_routes routes = {};           ///< its name is set in any case
   std::vector<node_address> nodes = {};  ///< that the routes name

@@ -25,6 +25,8 @@ public:
 
   virtual ~routing_policy() = default;
 
+  /// Comes before all other checks. Any code but ok refuses every request.
+  [[nodiscard]] virtual verdict check_owner() const { return {}; }
   /// `shards.shard` is already set to the shard of the request.
   [[nodiscard]] virtual verdict admit(const client_request& /*request*/, const keyspace_routes& /*keyspace*/,
                                       time_point /*now*/) {

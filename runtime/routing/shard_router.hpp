@@ -54,6 +54,8 @@ public:
   void update(keyspace_routes routes);
   void remove(std::string_view keyspace);
   void looked_up(std::string_view keyspace, lookup result, time_point now);
+  /// Sends the requests that wait for a lookup and that the policy admits by now. The others keep waiting.
+  void retry_held(time_point now);
   /// Null if the keyspace is not known.
   [[nodiscard]] const keyspace_routes* find(std::string_view keyspace) const;
 

@@ -113,6 +113,8 @@ feed_subscribe* shard_router::waiting_stream(token id) {
 routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_routes* routes,
                                             time_point now) {
   auto& policy = *context_.setup.policy;
+  if (auto refusal = policy.check_owner(); refusal.code != errc::ok)
+    return refusal;
   auto& where = r.request.shards;
   if (routes == nullptr || routes->dropping ||
       (r.ended != group_id{} && std::ranges::count(routes->shards, r.ended, &shard_route::group) > 0))
@@ -223,6 +225,24 @@ void shard_router::looked_up(std::string_view keyspace, lookup result, time_poin
     else
       again.push_back(std::move(r));
   held.later.splice(held.later.begin(), again);
+}
+
+void shard_router::retry_held(time_point now) {
+  for (auto& [name, held] : held_) {
+    const auto* routes = find(name);
+    if (routes == nullptr)
+      continue;
+    for (auto* requests : {&held.covered, &held.later})
+      for (auto r = requests->begin(); r != requests->end();) {
+        const auto stopped = r->is_stream && waiting_stream(r->request.id) == nullptr;
+        if (stopped || admit(*r, routes, now).code != errc::ok) {
+          ++r;
+          continue;
+        }
+        dispatch(std::move(*r), *routes, now);
+        r = requests->erase(r);
+      }
+  }
 }
 
 std::vector<std::string> shard_router::begin_lookups() {

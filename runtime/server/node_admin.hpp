@@ -49,8 +49,6 @@ private:
   /// Returns the token whose reply goes to `done`.
   [[nodiscard]] token expect_reply(reply_handler done);
   void change(reconfiguration_request request, reconfiguration_handler done);
-  [[nodiscard]] bool needs_drain(const cluster_wish& change) const;
-  void drain_and_remove(reconfiguration_request request, reconfiguration_handler done);
 
   parts parts_;
   node_shard_backups backups_;

@@ -3,6 +3,7 @@
 
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/cluster_page.hpp"
+#include "runtime/placement/admin_decision.hpp"
 #include "runtime/replica/machine_view.hpp"
 #include "runtime/server/route_support.hpp"
 
@@ -26,6 +27,10 @@ std::shared_ptr<const store_view> node_data::state(service_id service) const {
     return nullptr;
   auto rows = std::make_shared<machine_view>(parts_.state.view());
   return has_services() ? view_of_service(std::move(rows), service) : rows;
+}
+
+std::vector<waiting_keyspace> node_data::waiting_keyspaces(const shard_view& view) const {
+  return waiting_keyspaces_in(view, parts_.planning);
 }
 
 health_state node_data::health() const {

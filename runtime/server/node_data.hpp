@@ -4,6 +4,7 @@
 
 #include "runtime/edges/data_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
+#include "runtime/placement/planner_setup.hpp"
 #include "runtime/recovery/history_watch.hpp"
 
 namespace quorate {
@@ -20,6 +21,7 @@ public:
     node_id self;
     std::string machine;  ///< the state machine's name
     std::shared_ptr<const state_machine> instance = {};
+    planner_setup planning = {};
   };
 
   explicit node_data(parts given) : parts_(std::move(given)) {}
@@ -29,6 +31,7 @@ public:
   void credit(feed_credit credit) override { parts_.host.give_credit(credit); }
   [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const override;
   [[nodiscard]] shared_view shards() const override { return parts_.host.shard_view(); }
+  [[nodiscard]] std::vector<waiting_keyspace> waiting_keyspaces(const shard_view& view) const override;
   [[nodiscard]] health_state health() const override;
   [[nodiscard]] std::uint32_t level() const override;
   [[nodiscard]] bool has_services() const override { return parts_.machine.starts_with("services"); }

@@ -12,6 +12,7 @@
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/console_files.hpp"
 #include "runtime/server/failure_latch.hpp"
+#include "runtime/server/former_peers.hpp"
 #include "runtime/server/latched_store.hpp"
 #include "runtime/server/node_access.hpp"
 #include "runtime/server/node_admin.hpp"
@@ -52,12 +53,15 @@ public:
     };
   }
 
+  status open();
   status start();
   void stop();
 
 private:
   friend class running_node;
 
+  /// Returns the result of `step`, or an error if storage fails during it.
+  [[nodiscard]] status guarded(const std::function<status()>& step);
   [[nodiscard]] status start_parts();
   void create_actor_system();
   void watch_certificates();
@@ -75,6 +79,7 @@ private:
   node_logger& log_;
   failure_latch failure_;
   std::atomic<const char*> restart_reason_ = "";
+  std::optional<status> opened_;
   bool stopped_ = false;
 
   booted_node boot_;
@@ -95,14 +100,22 @@ private:
   std::unique_ptr<http_gateway> http_;
 };
 
-status running_node::assembly::start() {
+status running_node::assembly::guarded(const std::function<status()>& step) {
   status failed = failure{errc::io_failed, "the data directory " + setup_.data_dir + " cannot be read"};
-  failure_.guard([&] {
-    failed = boot_node(boot_, setup_, hooks_);
-    if (!failed)
-      failed = start_parts();
-  });
+  failure_.guard([&] { failed = step(); });
   return failed;
+}
+
+status running_node::assembly::open() {
+  if (opened_.has_value())
+    return *opened_;
+  return opened_.emplace(guarded([this] { return boot_node(boot_, setup_, hooks_); }));
+}
+
+status running_node::assembly::start() {
+  if (auto failed = open())
+    return failed;
+  return guarded([this] { return start_parts(); });
 }
 
 status running_node::assembly::start_parts() {
@@ -179,7 +192,7 @@ status running_node::assembly::create_transport() {
   for (const auto& n : boot_.spec.nodes) {
     ids.push_back(n.id);
     if (n.id != self.id && n.name != self.name)
-      t.others.push_back(peer_of(n));
+      t.others.emplace_back(peer_of(n)).policy = configured_policy(boot_.spec, self, n);
   }
   t.links = links_ = std::make_shared<links>(self.id, ids, boot_.spec.limits.link_bytes);
   t.cluster = boot_.spec.name;
@@ -279,10 +292,11 @@ void running_node::assembly::start_roles(const http_options& http) {
   shards->set_hooks({failed, restored});
 
   auto replies = h.replies;
+  auto planning = planner_setup_of(h.node);
   host_ = std::make_unique<node_host>(*system_, std::move(h));
   data_ = std::make_unique<node_data>(node_data::parts{*host_, *state, *history_, std::move(replies),
                                                        access_->control(), boot_.self.id, boot_.spec.machine,
-                                                       setup_.machine()});
+                                                       setup_.machine(), std::move(planning)});
   admin_ =
       std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_});
 }
@@ -325,7 +339,9 @@ void running_node::assembly::set_members(const wire::Epoch& record) {
   for (const auto& node : nodes)
     names[node.id] = node.name;
   monitor_->timeline().know(std::move(names));
-  network_->know(peers_among(nodes, boot_.spec, boot_.self, boot_.members_at_join));
+  auto peers = peers_among(nodes, record, boot_.spec, boot_.self, boot_.members_at_join);
+  add_former_peers(peers, record, boot_.spec, boot_.self);
+  network_->know(peers);
 }
 
 void running_node::assembly::request_restart(const char* reason) {
@@ -362,6 +378,20 @@ running_node::~running_node() {
 void running_node::register_messages() {
   quorate::register_messages();
   transport::register_messages();
+}
+
+status running_node::open() {
+  return assembly_->open();
+}
+
+const cluster_spec& running_node::spec() const {
+  return assembly_->boot_.spec;
+}
+
+running_node::part_list running_node::parts() {
+  const auto& a = *assembly_;
+  return {&a.boot_,      a.system_.get(), a.links_,        a.network_.get(),
+          a.host_.get(), a.http_.get(),   a.monitor_.get()};
 }
 
 status running_node::start() {

@@ -55,6 +55,10 @@ struct keyspace_admin {
     put,  ///< creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults
     drop,   ///< the keyspace `keyspace.name()`
     drain,  ///< moves all replicas away from `node`, so that it can be removed
+    /// Waits until the drained `node` has left the cluster, and responds with group 0's serialized
+    /// wire::Epoch.
+    /// Fails with invalid_command if the node is not being drained.
+    await_removal,
   };
   token id;
   action what = action::put;
@@ -66,7 +70,8 @@ struct keyspace_admin {
 };
 QUORATE_LOCAL_MESSAGE(keyspace_admin, planner)
 
-/// The body of a successful reply to `keyspace_admin` if the change goes on after the deadline. A finished one has an empty body.
+/// The body of a successful reply to `keyspace_admin` if the change goes on after the deadline. A finished
+/// one has another body.
 inline constexpr std::string_view keyspace_change_continues = "continues";
 
 /// reconciler -> planner: submit these to group 0 once. The reconciler repeats them until the map shows them.

@@ -26,6 +26,12 @@ struct keyspace_status {
   std::vector<shard_placement> shards;
 };
 
+/// A keyspace of a node's configuration that has not been created yet.
+struct waiting_keyspace {
+  shards::Keyspace settings;
+  std::string why;  ///< the cause and the remedy
+};
+
 /// Describes a keyspace of `map`. It uses only replicated state, so every node gives the same result.
 /// `record` is group 0's.
 [[nodiscard]] keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map,

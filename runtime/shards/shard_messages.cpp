@@ -30,9 +30,10 @@ std::string keyspace_request_text(const client_request& request) {
 }
 
 std::string admin_text(const keyspace_admin& request) {
-  const auto what = request.what == keyspace_admin::action::put    ? " put " + request.keyspace.name()
-                    : request.what == keyspace_admin::action::drop ? " drop " + request.keyspace.name()
-                                                                   : " drain " + request.node;
+  const auto what = request.what == keyspace_admin::action::put     ? " put " + request.keyspace.name()
+                    : request.what == keyspace_admin::action::drop  ? " drop " + request.keyspace.name()
+                    : request.what == keyspace_admin::action::drain ? " drain " + request.node
+                                                                    : " await removal of " + request.node;
   return std::to_string(request.id.value) + what + (request.force ? " force" : "");
 }
 

@@ -34,6 +34,9 @@ struct shard_view {
   shared_rules rules;
   health_by_node health;
   bool majority = true;  ///< of group 0 is reachable
+  /// Empty while this node is a member or an observer of group 0. Otherwise the text of its `moved`
+  /// responses.
+  std::string moved = {};
 };
 using shared_view = std::shared_ptr<const shard_view>;
 
@@ -43,6 +46,7 @@ struct cluster_changed {
   shared_map map;
   std::shared_ptr<const wire::Epoch> record;
   shared_rules rules;
+  std::string moved = {};  ///< see shard_view; it follows from `record`
 };
 QUORATE_LOCAL_MESSAGE(cluster_changed, reconciler)
 

@@ -118,6 +118,7 @@ class MovesTest(unittest.TestCase):
         self.assertIn(response.status, (200, 202), response.body)
         wait_until("the removal of n5", lambda: self.node_names() == ["n1", "n2", "n3", "n4"])
         self.assertNotIn("n5", replicas_by_node(self.n1.ok("GET", USERS).json()["shards"]))
+        self.check_refuses_as_removed(n5)
         n5.stop()
         self.check_progress()
 
@@ -138,6 +139,22 @@ class MovesTest(unittest.TestCase):
         del self.cluster.nodes[3:]
         for node in self.cluster.start():
             self.assertEqual(self.stored_counts(node), counts)
+
+        # n4 was removed while down, and the members now know it only as a former node.
+        self.cluster.nodes.append(n4)
+        n4.start()
+        self.check_refuses_as_removed(n4)
+
+    def check_refuses_as_removed(self, node):
+        wait_until(f"{node.name} to learn of its removal",
+                   lambda: node.request("GET", USERS + "?timeout_ms=200").json().get("error") == "moved")
+        wait_until(f"{node.name} to erase its replicas",
+                   lambda: node.ok("GET", "/cluster").json()["shards"] == [])
+        expected = node.request("GET", "/kv/a").json()
+        self.assertEqual(expected["error"], "moved")
+        for method, path in [("GET", "/keyspaces"), ("PUT", USERS + "/kv/a"), ("GET", USERS + "/kv"),
+                             ("GET", USERS + "/watch?key=a"), ("GET", "/keyspaces/unknown/kv/a")]:
+            self.assertEqual(node.request(method, path).json(), expected, path)
 
     def lose_the_only_replica_with(self, victim):
         path = "/keyspaces/fragile"

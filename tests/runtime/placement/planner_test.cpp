@@ -414,4 +414,56 @@ TEST_CASE("a configured keyspace is created once there are enough nodes, and nev
   CHECK(c.is_idle());
 }
 
+TEST_CASE("a removal is awaited without requests to group 0, until the node is gone or the deadline") {
+  cluster c{5};
+  REQUIRE(c.put("users", 1).code == errc::ok);
+  keyspace_admin await{token{8}, keyspace_admin::action::await_removal, {}, "n5"};
+  CHECK(fails(c.ask(4, await), errc::invalid_command, "not being drained"));
+  REQUIRE(c.drain("n5", true).code == errc::ok);
+  CHECK(c.ask(4, await).body.view() == keyspace_change_continues);
+  c.replies.clear();
+  await.timeout = 5s;
+  c.tell(4, await);
+  CHECK(c.requests.empty());
+  CHECK(c.replies.empty());
+  c.record.mutable_observers()->RemoveLast();
+  c.publish();
+  REQUIRE(c.replies.size() == 1);
+  CHECK(c.replies[0].body.view() == c.record.SerializeAsString());
+}
+
+TEST_CASE("the 65th keyspace is refused") {
+  cluster c{3};
+  for (std::size_t i = 0; i < limits::keyspaces_max; ++i)
+    REQUIRE(c.run(creation("k" + std::to_string(i), {{1}})) == errc::ok);
+  c.publish();
+  CHECK(fails(c.put("more", 1), errc::invalid_command, "64 keyspaces"));
+}
+
+TEST_CASE("configured keyspaces that are not created yet are listed with the cause") {
+  planner_setup setup{node_id{1}, boot_id{1}, {}, {}, any_protocol};
+  for (const auto* name : {"users", "wide", "next"})
+    setup.shards.keyspaces.emplace_back().set_name(name);
+  setup.shards.keyspaces[1].set_replicas(4);
+  stored_map m{3};
+  REQUIRE(m.run(creation("users", {{1}})) == errc::ok);
+  REQUIRE(m.run(dropping(*m.map, "users", true)) == errc::ok);
+  const auto waiting = [&] {
+    shard_view view{
+        m.map, std::make_shared<const wire::Epoch>(m.record), std::make_shared<const access_rules>(), {}};
+    for (const auto& [id, node] : nodes_in(m.record))
+      view.health[id] = {true};
+    return waiting_keyspaces_in(view, setup);
+  };
+  const auto list = waiting();
+  REQUIRE(list.size() == 2);
+  CHECK(list[0].settings.name() == "wide");
+  CHECK(list[0].settings.shards() == 12);
+  CHECK(list[0].settings.protocol() == "mencius");
+  CHECK(has(list[0].why, "needs 4 nodes for its replicas, but has 3"));
+  CHECK(list[1].why == "it is being created");
+  m.record.set_level(4);
+  CHECK(has(waiting().at(1).why, "level 5"));
+}
+
 }  // namespace quorate::testing::planner_test

@@ -214,6 +214,84 @@ TEST_CASE("a barrier confirms the rules only once the view has their version") {
   CHECK(r.served());
 }
 
+TEST_CASE("a barrier that takes several seconds confirms the rules for all that waits") {
+  guarded_router r;
+  r.read(1);
+  const auto barrier = r.take_list<client_requests>().at(0);
+  CHECK(barrier.timeout == 10s);
+  r.pass(1s);
+  r.read(2);
+  r.on(n4, external_calls{r.alice, {5, {{g1, 5s, {client_command(0, "a", "a")}}}}});
+  r.pass(2500ms);
+  CHECK(r.take_list<client_requests>().empty());
+  SUBCASE("it succeeds") {
+    std::string versions;
+    put_little(versions, std::uint64_t{1}, r.rules_version);
+    r.on(n4, router_replies{{{barrier.id, errc::ok, payload{versions}}}});
+    std::size_t calls = 0;
+    for (const auto& [node, group] : r.calls())
+      calls += group.queries.size() + group.commands.size();
+    CHECK(calls == 3);
+    CHECK(r.answers() == "");
+  }
+  SUBCASE("it is not awaited without a majority") {
+    r.view.majority = false;
+    r.show();
+    CHECK(r.answers() == "1 no_quorum");
+  }
+}
+
+TEST_CASE("a barrier that takes longer than the rules are valid is repeated") {
+  auto setup = setup_at(n4);
+  setup.settings.rules_valid_for = 1s;
+  guarded_router r{setup};
+  r.read(1);
+  r.pass(1500ms);
+  REQUIRE(r.barrier(1));
+  CHECK(r.answers() == "");
+  r.pass(50ms);
+  REQUIRE(r.barrier(1));
+  CHECK(r.served());
+}
+
+TEST_CASE("a node that was removed responds with moved, and routes nothing") {
+  router_fixture r;
+  r.on(n4, keyspace_subscribe{stream_from(1, 0)});
+  REQUIRE(r.called() == "n1");
+  auto unknown = request_for(2, "a");
+  unknown.shards.keyspace = "other";
+  unknown.wait = true;
+  r.submit(unknown);
+  // The edge learns of it first.
+  REQUIRE(r.barrier(0, errc::moved));
+  CHECK(r.answers() == "");
+  r.view.moved = "members are n1";
+  r.view.majority = false;
+  r.show();
+  CHECK(r.take_list<feed_parts>().at(0).code == errc::moved);
+  r.pass(50ms);
+  REQUIRE(r.barrier(0, errc::moved));
+  CHECK(r.answers() == "2 moved");
+
+  r.called();
+  r.submit(request_for(3, "a"));
+  r.submit(request_for(4, "a", request_kind::read_local));
+  CHECK(r.answers() == "3 moved, 4 moved");
+  CHECK(r.last_reply.body.view() == "members are n1");
+  r.on(n4, keyspace_subscribe{stream_from(5, 0)});
+  CHECK(r.take_list<feed_parts>().at(0).code == errc::moved);
+  r.on(n4, routes_request{5, token{1}, "k"});
+  CHECK(r.take<routes_reply>().at(0).message.code == errc::moved);
+  r.on(n4, external_calls{{}, {5, {{g1, 1s, {client_command(0, "a", "a")}}}}});
+  CHECK(r.take<external_replies>().at(0).message.replies.list.at(0).refusals.at(0).code == errc::moved);
+  CHECK(r.called() == "");
+
+  r.view.moved.clear();
+  r.show();
+  r.submit(request_for(6, "a", request_kind::read));
+  CHECK(!r.called().empty());
+}
+
 TEST_CASE("a node that lacks the machine routes only what needs no grant to be checked") {
   auto setup = setup_at(n4);
   setup.settings.machines.clear();

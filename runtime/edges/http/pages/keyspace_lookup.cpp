@@ -22,6 +22,10 @@ http_answer missing_keyspace(std::string_view name, const shard_view* view) {
 
 }  // namespace
 
+http_answer moved_answer(const shard_view* view) {
+  return error_answer(errc::moved, view != nullptr ? std::string_view{view->moved} : std::string_view{});
+}
+
 std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked, const edge_backend& node) {
   auto view = node.data != nullptr ? node.data->shards() : nullptr;
   const auto* entry = view ? view->map->find(asked.keyspace) : nullptr;
@@ -31,6 +35,8 @@ std::variant<found_keyspace, page_result> find_keyspace(const page_request& aske
     return page_result{missing_keyspace(asked.keyspace, view.get())};
   if (!asked.keyspace_lookup)
     return page_result{look_up_keyspaces{}};
+  if (asked.keyspace_lookup == errc::moved)
+    return page_result{moved_answer(view.get())};
   return page_result{error_answer(*asked.keyspace_lookup,
                                   "This node does not know the keyspace " + in_quotes(asked.keyspace) +
                                       ", and cannot check whether it exists. " +

@@ -12,6 +12,9 @@ struct found_keyspace {
   const keyspace_entry* entry = nullptr;  ///< points into `view`; not null
 };
 
+/// The response of a node that is not in the cluster. `view` may be null.
+[[nodiscard]] http_answer moved_answer(const shard_view* view);
+
 /// Returns `asked.keyspace` as this node knows it. If the node does not know it, or it is being dropped, another node may have
 /// just created it: the result is then `look_up_keyspaces` at first, and an error only afterwards.
 [[nodiscard]] std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked,

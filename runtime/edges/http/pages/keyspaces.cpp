@@ -121,18 +121,21 @@ http_answer view_response(const page_request& asked, const nlohmann::ordered_jso
   return response;
 }
 
+shared_view view_of(const edge_backend& node) {
+  return node.data != nullptr ? node.data->shards() : nullptr;
+}
+
 /// Returns what the handler must return before it may use the view: an error or a lookup.
-std::optional<page_result> before_reading(const page_request& asked, bool has_local_answer) {
+std::optional<page_result> before_reading(const page_request& asked, const edge_backend& node,
+                                          bool has_local_answer) {
   auto kind = request_kind::read;
   if (auto wrong = read_consistency(asked.query, kind))
     return std::move(*wrong);
+  if (asked.keyspace_lookup == errc::moved)
+    return moved_answer(view_of(node).get());
   if (asked.keyspace_lookup || kind == request_kind::read_local)
     return std::nullopt;
   return look_up_keyspaces{has_local_answer};
-}
-
-shared_view view_of(const edge_backend& node) {
-  return node.data != nullptr ? node.data->shards() : nullptr;
 }
 
 http_answer put_keyspace_answer(const std::string& name, const edge_backend& node,
@@ -163,20 +166,28 @@ http_answer delete_keyspace_answer(const client_reply& reply) {
 
 page_result get_keyspaces(const page_request& asked, const edge_backend& node) {
   const auto view = view_of(node);
-  if (auto first = before_reading(asked, view != nullptr))
+  if (auto first = before_reading(asked, node, view != nullptr))
     return std::move(*first);
   if (!view)
     return error_answer(errc::not_founded, "This node has not joined a cluster yet.");
   auto list = nlohmann::ordered_json::array();
   for (const auto& [name, entry] : view->map->keyspaces())
     list.push_back(keyspace_json(entry, *view));
-  return view_response(asked, {{"keyspaces", std::move(list)}});
+  nlohmann::ordered_json body{{"keyspaces", std::move(list)}};
+  for (const auto& [settings, why] : node.data->waiting_keyspaces(*view))
+    body["waiting"].push_back({{"name", settings.name()},
+                               {"machine", settings.machine()},
+                               {"protocol", settings.protocol()},
+                               {"replicas", settings.replicas()},
+                               {"shards", settings.shards()},
+                               {"why", why}});
+  return view_response(asked, body);
 }
 
 page_result get_keyspace(const page_request& asked, const edge_backend& node) {
   auto found = find_keyspace(asked, node);
   const auto* known = std::get_if<found_keyspace>(&found);
-  if (auto first = before_reading(asked, known != nullptr))
+  if (auto first = before_reading(asked, node, known != nullptr))
     return std::move(*first);
   if (known == nullptr)
     return std::get<page_result>(std::move(found));

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a replica serves queries: behind a barrier at a member, and behind a read point at an observer.
+#include "runtime/replica/replica.hpp"
+
+#include <utility>
+
+namespace quorate {
+
+void replica::on(node_id, const queries& msg, out& o) {
+  // The edge is told the reason, and refuses these queries itself.
+  if (quarantine_.active() || (!is_member() && !follows()))
+    return;
+  std::vector<query> local;
+  for (const auto& q : msg.list)
+    if (q.linearizable)
+      reads_.add(q);
+    else
+      local.push_back(q);
+  run_queries(std::move(local), o);
+  ask_for_barrier(reads_.open(o.now()), o);
+}
+
+void replica::on(node_id, const drop_queries& msg, out& o) {
+  const auto closed = reads_.drop(msg.ids);
+  if (!closed)
+    return;
+  // A barrier for the later reads also replaces the dropped one.
+  const auto next = reads_.open(o.now());
+  ask_for_barrier(next ? next : closed, o);
+}
+
+void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
+  if (wanted)
+    keep_awake(shard_sleep::work::shared, o);
+  if (wanted && !is_member()) {
+    // The members take turns. A request without a response is repeated later.
+    wire::ReadPoint question;
+    question.set_token(wanted->id.value);
+    question.set_boot(setup_.boot.value);
+    o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, std::move(question));
+    return;
+  }
+  // Between two epochs the barrier waits. The new epoch begins one for all waiting reads.
+  if (wanted && epochs_.is_open())
+    o.send_now(to_epoch(), setup_.self, barrier{*wanted});
+}
+
+void replica::on(node_id, const reached& msg, out& o) {
+  if (!counts(o))
+    return;
+  run_queries(reads_.reached(msg.id), o);
+  ask_for_barrier(reads_.open(o.now()), o);
+}
+
+void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
+  if (msg.answer()) {
+    // The first response counts, because a later one to the same request can only name a later index.
+    if (msg.boot() == setup_.boot.value && !is_member() && (!point_ || point_->first.value < msg.token()))
+      point_ = {token{msg.token()}, log_index{msg.next()}};
+    release_reads(o);
+    return;
+  }
+  if (quarantine_.active() || !is_member())
+    return;  // the observer tries another member
+  for (const auto& [id, point] : points_)
+    if (point.first == from && point.second.token() == msg.token() && point.second.boot() == msg.boot())
+      return;  // its barrier is in progress
+  // A node's new request replaces its previous one.
+  constexpr std::uint64_t of_others = std::uint64_t{1} << 63;
+  std::vector<token> old;
+  for (const auto& [id, point] : points_)
+    if (point.first == from)
+      old.push_back(id);
+  for (const auto id : old)
+    points_.erase(id);
+  const auto closed = reads_.drop(old);
+  query waits;
+  waits.id = token{of_others | ++point_count_};
+  points_[waits.id] = {from, msg};
+  reads_.add(std::move(waits));
+  const auto wanted = reads_.open(o.now());
+  ask_for_barrier(wanted ? wanted : closed, o);
+}
+
+/// At an observer: runs the reads whose read point it has reached.
+void replica::release_reads(out& o) {
+  if (!point_ || next() < point_->second)
+    return;
+  run_queries(reads_.reached(std::exchange(point_, std::nullopt)->first), o);
+  ask_for_barrier(reads_.open(o.now()), o);
+}
+
+void replica::run_queries(std::vector<query> list, out& o) {
+  std::erase_if(list, [&](const query& q) {
+    const auto asked = points_.extract(q.id);
+    if (!asked)
+      return answer_feed_read(q.id, o);
+    auto& [node, msg] = asked.mapped();
+    msg.set_answer(true);
+    msg.set_next(next().value);
+    o.send_now(node, std::move(msg));
+    return true;
+  });
+  if (list.empty())
+    return;
+  o.send_now(setup_.self, read_job{setup_.state->view(), next(), std::move(list)});
+}
+
+}  // namespace quorate
