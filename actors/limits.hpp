@@ -21,6 +21,11 @@ inline constexpr std::uint64_t idempotency_kept = 100'000;  ///< keys whose firs
 inline constexpr std::size_t idempotency_bytes_max = 512;   ///< of such a key, with who has sent it
 inline constexpr std::size_t members_max = 9;               ///< members of one group
 inline constexpr std::size_t observers_max = 64;            ///< nodes that follow one group without a vote
+inline constexpr std::size_t observers_max_at_level_5 = 1'024;
+/// From level 5 on, a cluster with more observers is *large*: its nodes are no longer all connected.
+inline constexpr std::size_t small_cluster_observers_max = 16;
+/// Each node of a config file needs one of the highest node numbers until it has joined.
+inline constexpr std::size_t configured_nodes_max = 1'000;
 inline constexpr std::uint32_t node_numbers_max =
     1u << 14;  ///< all numbers of nodes are below; none is given twice
 inline constexpr std::size_t outcome_bytes_max =

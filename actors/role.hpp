@@ -78,6 +78,7 @@ struct epoch_view {
   epoch_id number;
   std::vector<member> members;
   std::vector<member> observers;
+  bool large = false;  ///< see limits::small_cluster_observers_max
 };
 
 /// A role of any class.

@@ -9,6 +9,10 @@ namespace quorate {
 
 caf::strong_actor_ptr link::find(const role_address& role) const {
   std::lock_guard lock{mutex_};
+  return handle_of(role);
+}
+
+caf::strong_actor_ptr link::handle_of(const role_address& role) const {
   auto found = handles_.find(role);
   if (found == handles_.end() && role.group != group_id{0})
     found = handles_.find(relay_address(role.role));
@@ -16,14 +20,17 @@ caf::strong_actor_ptr link::find(const role_address& role) const {
 }
 
 void link::add(const role_address& role, caf::strong_actor_ptr handle) {
+  const auto is_for_it = [&](const held& one) {
+    return one.role == role || (one.role.group != group_id{0} && relay_address(one.role.role) == role);
+  };
   std::vector<held> waited;
   {
     std::lock_guard lock{mutex_};
     handles_[role] = handle;
     for (auto& one : held_)
-      if (one.role == role)
+      if (is_for_it(one))
         waited.push_back(std::move(one));
-    std::erase_if(held_, [&](const held& one) { return one.role == role; });
+    std::erase_if(held_, is_for_it);
   }
   for (auto& one : waited)
     if (handle && admit(one.bytes))
@@ -34,20 +41,33 @@ void link::hold(const role_address& role, const caf::strong_actor_ptr& sender, c
                 std::size_t bytes, time_point now) {
   constexpr std::size_t messages_max = 64;
   constexpr std::size_t held_bytes_max = 2 * limits::long_batch_bytes;
-  constexpr duration kept_for = std::chrono::seconds{1};
-  std::vector<held> old;  // destroyed outside of the lock
-  std::lock_guard lock{mutex_};
+  expire_held(now);
+  std::unique_lock lock{mutex_};
   // Who is not connected gets nothing: all that is said now is too old by then.
-  if (handles_.empty())
+  if (handles_.empty() && !on_demand_)
     return;
-  const auto fresh = std::ranges::partition(held_, [&](const held& one) { return now - one.at < kept_for; });
-  old.assign(std::make_move_iterator(fresh.begin()), std::make_move_iterator(fresh.end()));
-  held_.erase(fresh.begin(), fresh.end());
+  // Another thread may have added the role since the caller looked for it.
+  if (const auto handle = handle_of(role)) {
+    lock.unlock();
+    if (admit(bytes))
+      handle->enqueue(sender, caf::make_message_id(), content, nullptr);
+    return;
+  }
   std::size_t sum = bytes;
   for (const auto& one : held_)
     sum += one.bytes;
   if (held_.size() < messages_max && sum <= held_bytes_max)
     held_.push_back({role, sender, content, bytes, now});
+}
+
+void link::expire_held(time_point now) {
+  constexpr duration kept_for = std::chrono::seconds{1};
+  std::vector<held> old;  // destroyed outside of the lock
+  std::lock_guard lock{mutex_};
+  const auto expired =
+      std::ranges::partition(held_, [&](const held& one) { return now - one.at < kept_for; });
+  old.assign(std::make_move_iterator(expired.begin()), std::make_move_iterator(expired.end()));
+  held_.erase(expired.begin(), expired.end());
 }
 
 void link::remove(const role_address& role) {
@@ -66,7 +86,8 @@ void link::reset() {
   {
     std::lock_guard lock{mutex_};
     old.swap(handles_);
-    waited.swap(held_);
+    if (!on_demand_)
+      waited.swap(held_);
   }
   in_flight_ = 0;
   received_ = 0;

@@ -43,8 +43,13 @@ public:
   /// not wait for a repetition. Drops it where too much is held.
   void hold(const role_address& role, const caf::strong_actor_ptr& sender, const caf::message& content,
             std::size_t bytes, time_point now);
-  /// The other process is gone: no handles, nothing in flight.
+  /// Drops the messages that have been held for too long.
+  void expire_held(time_point now);
+  /// The other process is gone: no handles, nothing in flight. An on-demand link keeps its held messages.
   void reset();
+  /// An on-demand link also holds messages while its node is not connected, and for any role.
+  void set_on_demand(bool on_demand) { on_demand_ = on_demand; }
+  [[nodiscard]] bool on_demand() const { return on_demand_; }
   [[nodiscard]] handle_map handles() const;
   /// Those of one group's roles.
   [[nodiscard]] handle_map handles(group_id group) const;
@@ -70,10 +75,14 @@ private:
     time_point at{};
   };
 
+  /// \pre `mutex_` is locked
+  [[nodiscard]] caf::strong_actor_ptr handle_of(const role_address& role) const;
+
   const std::size_t bytes_max_;
   mutable std::mutex mutex_;
   handle_map handles_;
   std::vector<held> held_;
+  std::atomic<bool> on_demand_{false};
   std::atomic<std::size_t> in_flight_{0};
   std::atomic<std::size_t> received_{0};
   std::atomic<std::uint64_t> dropped_{0};
@@ -101,6 +110,8 @@ public:
   /// Called when much has come from a node since it was last told so: set by the transport before any role
   /// runs.
   std::function<void(node_id)> acknowledge_soon;
+  /// Called when an on-demand link holds a message for this node. The transport sets it likewise.
+  std::function<void(node_id)> connect_soon;
 
 private:
   node_id self_;

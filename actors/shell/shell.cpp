@@ -160,20 +160,25 @@ void shell_core::send(send_effect&& effect) {
     auto* link = environment_->links->find(n);
     if (!link)
       return;
-    if (const auto handle = link->find(address)) {
-      auto stamped = content;
-      if (address.group != group_id{0} && n != identity_.self.node) {
-        const auto from = relayed_origin(stamp(), address);
-        if (!from)
-          return;
-        if (*from != stamp())
-          stamped.get_mutable_as<origin>(0) = *from;
-      }
+    const auto handle = link->find(address);
+    if (!handle && address.epoch == epoch_id{0} && !link->on_demand())
+      return;
+    auto stamped = content;
+    if (address.group != group_id{0} && n != identity_.self.node) {
+      const auto from = relayed_origin(stamp(), address);
+      if (!from)
+        return;
+      if (*from != stamp())
+        stamped.get_mutable_as<origin>(0) = *from;
+    }
+    if (handle) {
       if (link->admit(size))
         enqueue(self_, handle, std::move(stamped));
-    } else if (address.epoch != epoch_id{0}) {
-      link->hold(address, caf::actor_cast<caf::strong_actor_ptr>(self_), content, size, now());
+      return;
     }
+    link->hold(address, caf::actor_cast<caf::strong_actor_ptr>(self_), stamped, size, now());
+    if (link->on_demand())
+      environment_->links->connect_soon(n);
   };
   // The way to others is the longest: what this node does with it waits until it has left.
   auto own = false;

@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 #include <algorithm>
 #include <set>
@@ -92,9 +93,12 @@ change_result admit(const wire::Epoch& now, const wire::Observer& asked) {
   for (const auto& o : next.observers())
     if (has_address(o.node()))
       return refused(errc::address_in_use, node.address() + " is " + o.node().name() + "'s address");
-  if (next.observers_size() >= static_cast<int>(limits::observers_max))
-    return refused(errc::bad_members,
-                   "there are " + std::to_string(limits::observers_max) + " observers, and more cannot be");
+  const auto most = now.level() >= shards_level ? limits::observers_max_at_level_5 : limits::observers_max;
+  // A new member is an observer until it has caught up, and a full cluster must be able to replace members.
+  const auto reserve =
+      now.level() >= shards_level && asked.purpose() == wire::Observer::JOINING ? limits::members_max : 0;
+  if (next.observers_size() >= static_cast<int>(most + reserve))
+    return refused(errc::bad_members, "there are " + std::to_string(most) + " observers, and more cannot be");
   const auto before =
       std::ranges::find_if(next.former(), [&](const auto& m) { return m.disk() == node.disk(); });
   if (before != next.former().end()) {
@@ -295,6 +299,11 @@ std::map<std::string, std::string> options_of(const wire::Epoch& record) {
 
 bool is_member(const wire::Epoch& record, node_id node) {
   return find_member(record, node.value) != nullptr;
+}
+
+bool is_large_cluster(const wire::Epoch& record) {
+  return record.level() >= shards_level &&
+         record.observers_size() > static_cast<int>(limits::small_cluster_observers_max);
 }
 
 const wire::Member* find_disk(const wire::Epoch& record, disk_id disk) {

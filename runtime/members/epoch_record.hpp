@@ -35,6 +35,8 @@ inline constexpr std::uint32_t level_newest = 5;
 [[nodiscard]] std::vector<member> observers_of(const wire::Epoch& record);
 [[nodiscard]] std::map<std::string, std::string> options_of(const wire::Epoch& record);
 [[nodiscard]] bool is_member(const wire::Epoch& record, node_id node);
+/// Whether the cluster uses slow heartbeats and connections on demand. See docs/sharding.md.
+[[nodiscard]] bool is_large_cluster(const wire::Epoch& record);
 /// Who has this disk, member or observer; null: nobody.
 [[nodiscard]] const wire::Member* find_disk(const wire::Epoch& record, disk_id disk);
 /// "n1 (10.0.0.1:8101), n2": with the address for clients, where the record has one.

@@ -19,12 +19,22 @@ constexpr std::size_t intervals_kept = 100;
 constexpr double phi_max = 8.0;
 constexpr std::chrono::milliseconds figures_every{900};  // the heartbeat after that
 constexpr std::size_t traced_max = 64;  // between two heartbeats; beyond, traces lack what others did
+constexpr duration slow_heartbeat_every = std::chrono::seconds{1};
+constexpr duration slow_interval_max = std::chrono::seconds{20};  // above what a spec can cause
 constexpr auto disk_level_max = static_cast<std::uint32_t>(disk_level::spent);
+
+void add_traced(const std::vector<traced_batch>& batches, wire::Heartbeat& msg) {
+  for (const auto& one : batches) {
+    auto& out = *msg.add_traced();
+    out.set_trace(one.trace);
+    to_wire(one.batch, out.mutable_batch());
+  }
+}
 
 }  // namespace
 
 void silence_meter::heard(time_point now) {
-  if (heard_) {
+  if (heard_ && learns_) {
     intervals_.push_back(std::chrono::duration<double>(now - last_).count());
     if (intervals_.size() > intervals_kept)
       intervals_.pop_front();
@@ -73,6 +83,26 @@ bool membership::belongs() const {
          });
 }
 
+bool membership::is_slow(node_id node) const {
+  return setup_.newest.large && !(is_member(node) && is_member(setup_.self));
+}
+
+duration::rep membership::slow_ticks() const {
+  return (slow_heartbeat_every + setup_.heartbeat_every - duration{1}) / setup_.heartbeat_every;
+}
+
+duration membership::silence_max(node_id node) const {
+  if (const auto said = claims_.find(node); said != claims_.end() && said->second.boot != 0)
+    return setup_.suspect_after + 2 * said->second.slow_interval;
+  return setup_.suspect_after + (is_slow(node) ? 2 * slow_ticks() * setup_.heartbeat_every : duration{0});
+}
+
+bool membership::is_new(node_id node, time_point now) const {
+  const auto meter = meters_.find(node);
+  return meter != meters_.end() && !meter->second.ever_heard() &&
+         meter->second.silence(now) < silence_max(node);
+}
+
 void membership::adopt(const epoch_view& newest, out& o) {
   setup_.members = newest.members;
   if (newest.number != setup_.newest.number)
@@ -105,6 +135,7 @@ void membership::choose_peers(out& o) {
   std::ranges::for_each(shard_peers_, keep);
   meters_ = std::move(meters);
   std::erase_if(reachable_, [&](const auto& one) { return !meters_.contains(one.first); });
+  std::erase_if(greeted_, [&](node_id node) { return !meters_.contains(node) || !is_slow(node); });
   std::erase_if(claims_,
                 [&](const auto& one) { return one.first != setup_.self && !meters_.contains(one.first); });
   tell(o);
@@ -122,12 +153,21 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
     return;
   auto& before = claims_[from];
   // A new process refutes whatever was believed of the old one, and what was an absence says nothing about intervals.
-  if (msg.boot() != before.boot || meter->second.silence(o.now()) >= setup_.suspect_after) {
-    meter->second = silence_meter{setup_.heartbeat_every};
+  const auto returns = msg.boot() != before.boot || meter->second.silence(o.now()) >= silence_max(from);
+  const auto slow_interval =
+      std::min<duration>(std::chrono::milliseconds{msg.interval_ms()}, slow_interval_max);
+  if (returns || slow_interval != before.slow_interval) {
+    meter->second = slow_interval > duration{0} ? silence_meter{slow_interval, false}
+                                                : silence_meter{setup_.heartbeat_every};
     meter->second.begin(o.now());
   }
+  if (returns)
+    greeted_.erase(from);
   meter->second.heard(o.now());
-  measure_way(from, msg, o);
+  // There may be a thousand of these: they get no histogram each, and their changes wait for the next turn.
+  const auto one_of_many = setup_.newest.large && !is_member(from);
+  if (!one_of_many)
+    measure_way(from, msg, o);
   if (before.boot != 0 && msg.boot() != before.boot)
     o.count("peer_restarts", from);
   claims now{msg.fill_percent(),
@@ -139,7 +179,13 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
              msg.clock_ns(),
              o.now(),
              before.figures,
-             before.figures_at};
+             before.figures_at,
+             slow_interval};
+  if (msg.partial()) {
+    auto& unheard = now.unheard.emplace();
+    for (const auto id : msg.unheard())
+      unheard.emplace(id);
+  }
   if (msg.has_figures()) {
     now.figures = std::make_shared<const wire::Figures>(msg.figures());
     now.figures_at = o.now();
@@ -154,6 +200,8 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
       heard_.push_back({one.trace(), from_wire(one.batch()), from});
   const auto news = now.hears_majority != before.hears_majority || now.disk != before.disk;
   before = std::move(now);
+  if (one_of_many)
+    return;
   if (!reachable_[from])
     tell(o);
   else if (news)
@@ -199,38 +247,81 @@ void membership::on(timer_tag, out& o) {
   o.set_timer(heartbeat, setup_.heartbeat_every);
   look(o);
   ++none_ticks_;
-  std::vector<node_id> others;
-  for (const auto& [node, meter] : meters_)
-    others.push_back(node);
+  ++number_;
+  if (setup_.newest.large)
+    send_slow_heartbeats(o);
+  send_heartbeats(o);
+  to_tell_.clear();
+  tell(o);
+  mind_absent(o);
+}
+
+wire::Heartbeat membership::own_heartbeat(time_point now) {
   const auto& own = claims_[setup_.self];
   wire::Heartbeat msg;
-  msg.set_number(++number_);
+  msg.set_number(number_);
   msg.set_fill_percent(own.fill_percent);
   msg.set_hears_majority(majority_);
   msg.set_disk(static_cast<std::uint32_t>(own.disk));
   msg.set_boot(setup_.boot.value);
-  msg.set_clock_ns(static_cast<std::uint64_t>(o.now().count()));
-  if (own.figures && o.now() - figures_told_ >= figures_every) {
+  msg.set_clock_ns(static_cast<std::uint64_t>(now.count()));
+  msg.set_partial(setup_.newest.large);
+  return msg;
+}
+
+void membership::add_heard(node_id node, wire::Heartbeat& msg, time_point now) {
+  msg.add_hears(node.value);
+  msg.add_heard_ms(static_cast<std::uint32_t>(meters_.at(node).silence(now) / std::chrono::milliseconds{1}));
+  const auto& said = claims_[node];
+  msg.add_echoes_ns(said.clock_ns);
+  msg.add_held_ns(static_cast<std::uint64_t>((now - said.said_at).count()));
+}
+
+void membership::send_heartbeats(out& o) {
+  auto msg = own_heartbeat(o.now());
+  if (const auto& own = claims_[setup_.self]; own.figures && o.now() - figures_told_ >= figures_every) {
     figures_told_ = o.now();
     *msg.mutable_figures() = *own.figures;
   }
-  for (const auto& one : std::exchange(to_tell_, {})) {
-    auto& out = *msg.add_traced();
-    out.set_trace(one.trace);
-    to_wire(one.batch, out.mutable_batch());
+  add_traced(to_tell_, msg);
+  std::vector<node_id> others;
+  for (const auto& [node, meter] : meters_) {
+    const auto heard = is_heard(node, o.now());
+    const auto slow = is_slow(node);
+    if (!slow)
+      others.push_back(node);
+    if (heard && !slow)
+      add_heard(node, msg, o.now());
+    // A member that has just started would otherwise report all observers.
+    if (!heard && msg.partial() && !(slow && is_new(node, o.now())))
+      msg.add_unheard(node.value);
   }
-  for (const auto& [node, meter] : meters_)
-    if (is_heard(node, o.now())) {
-      msg.add_hears(node.value);
-      msg.add_heard_ms(static_cast<std::uint32_t>(meter.silence(o.now()) / std::chrono::milliseconds{1}));
-      const auto& said = claims_[node];
-      msg.add_echoes_ns(said.clock_ns);
-      msg.add_held_ns(static_cast<std::uint64_t>((o.now() - said.said_at).count()));
-    }
   if (!others.empty())
     o.send_now(others, std::move(msg));  // reveals nothing but how this node is
-  tell(o);
-  mind_absent(o);
+}
+
+void membership::send_slow_heartbeats(out& o) {
+  const auto ticks = slow_ticks();
+  const auto interval_ms = ticks * setup_.heartbeat_every / std::chrono::milliseconds{1};
+  const auto figures = is_member(setup_.self) ? claims_[setup_.self].figures : nullptr;
+  for (const auto& [node, meter] : meters_) {
+    if (!is_slow(node))
+      continue;
+    // The IDs spread the peers over the second.
+    const auto its_turn = (number_ + node.value) % static_cast<std::uint64_t>(ticks) == 0;
+    const auto traces = !to_tell_.empty() && is_member(node);
+    if (!greeted_.insert(node).second && !its_turn && !traces)
+      continue;
+    auto msg = own_heartbeat(o.now());
+    msg.set_interval_ms(static_cast<std::uint32_t>(interval_ms));
+    if (figures)
+      *msg.mutable_figures() = *figures;
+    if (traces)
+      add_traced(to_tell_, msg);
+    if (is_heard(node, o.now()))
+      add_heard(node, msg, o.now());
+    o.send_now(node, std::move(msg));  // as above
+  }
 }
 
 /// Who can be reached now.
@@ -257,17 +348,19 @@ void membership::look(out& o) {
 bool membership::is_heard(node_id node, time_point now) const {
   const auto meter = meters_.find(node);
   return meter != meters_.end() && meter->second.ever_heard() &&
-         meter->second.silence(now) < setup_.suspect_after && meter->second.phi(now) < phi_max;
+         meter->second.silence(now) < silence_max(node) && meter->second.phi(now) < phi_max;
 }
 
 bool membership::hears_us(node_id node, time_point now) const {
   const auto said = claims_.find(node);
   return said == claims_.end() || !said->second.deaf_since ||
-         now - *said->second.deaf_since < setup_.suspect_after;
+         now - *said->second.deaf_since < silence_max(node);
 }
 
 std::vector<node_id> membership::heard_by(node_id node) const {
   std::vector<node_id> out;
+  if (is_slow(node))
+    return out;
   for (const auto& [other, said] : claims_) {
     // Of a node that has just died the others notice it at about the same time.
     const auto heard = said.hears.find(node);
@@ -294,8 +387,7 @@ bool membership::is_absent(node_id node, time_point now) const {
   for (const auto& m : setup_.members)
     if (m.id != setup_.self && m.id != node && in_sight(m.id)) {
       const auto said = claims_.find(m.id);
-      without +=
-          said != claims_.end() && said->second.boot != 0 && !said->second.hears.contains(node) ? 1 : 0;
+      without += said != claims_.end() && said->second.boot != 0 && said->second.misses(node) ? 1 : 0;
     }
   return majority{setup_.members.size()}.reached(without);
 }
@@ -368,8 +460,8 @@ void membership::report_health(out& o) {
   const auto votes = is_member(setup_.self);
   for (const auto& [node, meter] : meters_) {
     // A new peer counts as reachable until its first heartbeat is overdue.
-    const auto is_new = !meter.ever_heard() && meter.silence(o.now()) < setup_.suspect_after;
-    now.nodes[node] = {in_sight(node) || is_new, votes && !is_new && is_absent(node, o.now()),
+    const auto awaited = is_new(node, o.now());
+    now.nodes[node] = {in_sight(node) || awaited, votes && !awaited && is_absent(node, o.now()),
                        claims_[node].disk};
   }
   if (now.nodes == reported_.nodes && now.majority == reported_.majority)
@@ -413,10 +505,7 @@ bool membership::room_for(disk_level refused_from, time_point now) const {
   for (const auto& m : setup_.members) {
     const auto said = claims_.find(m.id);
     const auto roomy = said == claims_.end() || said->second.disk < refused_from;
-    const auto meter = meters_.find(m.id);
-    const auto counts = m.id == setup_.self || in_sight(m.id) ||
-                        (meter != meters_.end() && !meter->second.ever_heard() &&
-                         meter->second.silence(now) < setup_.suspect_after);
+    const auto counts = m.id == setup_.self || in_sight(m.id) || is_new(m.id, now);
     able += roomy && counts ? 1 : 0;
   }
   return !majority_ || majority{setup_.members.size()}.reached(able);

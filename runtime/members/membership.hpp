@@ -30,7 +30,8 @@ inline constexpr role_kind destination_of<wire::Heartbeat> = role_kind::membersh
 /// approximation of the normal distribution.
 class silence_meter {
 public:
-  explicit silence_meter(duration expected) : expected_(expected) {}
+  /// Unless it `learns`, it always expects the same interval, and `phi` takes constant time.
+  explicit silence_meter(duration expected, bool learns = true) : expected_(expected), learns_(learns) {}
   void heard(time_point now);
   /// 0: as expected; 1: one silence in ten is as long as this one; 8: one in a hundred million.
   [[nodiscard]] double phi(time_point now) const;
@@ -40,6 +41,7 @@ public:
 
 private:
   duration expected_;
+  bool learns_;
   std::deque<double> intervals_;  // seconds, the newest last
   time_point first_{};
   time_point last_{};
@@ -63,6 +65,9 @@ struct membership_setup {
 /// belief, never a fact: nothing that has to be safe depends on it.
 /// Heartbeats say whom the sender hears. So before a silent node is taken for dead the others have been asked, and a way that
 /// is cut in one direction only is seen from both of its ends.
+/// In a large cluster, only members exchange such heartbeats. All other pairs exchange *slow* ones: one a
+/// second, which mentions no third node. A heartbeat states its interval, because nodes learn of the
+/// cluster's size at different times.
 /// Source: A. Das, I. Gupta, A. Motivala, "SWIM" (2002), section 4.1, with the answers of the indirect probes in the heartbeats
 /// that at most nine members send one another anyway.
 class membership {
@@ -102,8 +107,29 @@ private:
     time_point said_at{};
     std::shared_ptr<const wire::Figures> figures = {};
     time_point figures_at{};
+    duration slow_interval{};  ///< 0: its heartbeats are not slow
+    /// Set if `hears` is partial.
+    std::optional<std::set<node_id>> unheard = std::nullopt;
+
+    [[nodiscard]] bool misses(node_id node) const {
+      return unheard ? unheard->contains(node) : !hears.contains(node);
+    }
   };
   void measure_way(node_id from, const wire::Heartbeat& msg, out& o) const;
+
+  /// Whether this node sends slow heartbeats to that one.
+  [[nodiscard]] bool is_slow(node_id node) const;
+  /// The number of heartbeat intervals between two slow heartbeats.
+  [[nodiscard]] duration::rep slow_ticks() const;
+  /// The silence after which the node is unreachable.
+  [[nodiscard]] duration silence_max(node_id node) const;
+  /// Whether the node has not been heard yet, and its first heartbeat is not overdue.
+  [[nodiscard]] bool is_new(node_id node, time_point now) const;
+  /// The fields that all heartbeats of this turn have.
+  [[nodiscard]] wire::Heartbeat own_heartbeat(time_point now);
+  void add_heard(node_id node, wire::Heartbeat& msg, time_point now);
+  void send_heartbeats(out& o);
+  void send_slow_heartbeats(out& o);
 
   /// Starts and stops the heartbeats to the nodes that the newest epoch and `shard_peers_` call for.
   void choose_peers(out& o);
@@ -140,6 +166,9 @@ private:
   std::vector<traced_batch> heard_;             ///< from others, for the node
   std::map<node_id, time_point> absent_since_;  ///< members that a majority does not hear
   std::set<node_id> shard_peers_;
+  /// The peers that have been sent a slow heartbeat since they appeared or returned. Others get one in the
+  /// next turn.
+  std::set<node_id> greeted_;
   health_changed reported_;
 };
 

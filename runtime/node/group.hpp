@@ -31,6 +31,9 @@ struct node_identity {
   }
   /// These numbers belong to these disks, for ever.
   void learn(const std::vector<member>& others);
+  /// The same for a record's nodes. Each role copies the list, so it leaves out the observers of a large
+  /// cluster.
+  void learn_record(const wire::Epoch& record);
 };
 
 /// Gives a role what it has saved, and runs it.
@@ -76,7 +79,9 @@ public:
   /// Others follow the newest epoch now.
   void observe(const wire::Epoch& record) { newest_ = record; }
   /// What roles that outlive epochs are told of the newest one.
-  [[nodiscard]] epoch_view view() const { return {epoch(), members_of(newest_), observers_of(newest_)}; }
+  [[nodiscard]] epoch_view view() const {
+    return {epoch(), members_of(newest_), observers_of(newest_), is_large_cluster(newest_)};
+  }
 
 private:
   [[nodiscard]] std::shared_ptr<state_machine> make_machine() const;

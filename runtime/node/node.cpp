@@ -102,8 +102,7 @@ void node::adopt(role_kind role) {
 }
 
 void node::meet(const wire::Epoch& record) {
-  identity_.learn(members_of(record));
-  identity_.learn(observers_of(record));
+  identity_.learn_record(record);
 }
 
 void node::tell_members() {

@@ -2,6 +2,7 @@
 #include "runtime/observe/metrics_page.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/limits.hpp"
 #include "actors/members.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/metric_names.hpp"
@@ -196,11 +197,15 @@ void put_peers(page_writer& out, const metric_facts& f) {
   each("peer_in_flight_bytes", of_link(&page_facts::link_stats::in_flight));
   each("peer_dropped_messages_total", of_link(&page_facts::link_stats::dropped));
   // Of all nodes, because a router also sends to those whose heartbeats this node does not get.
+  // Among many nodes, most pairs are never connected, and their series would grow with the square.
+  const auto many = nodes.size() > f.board.members.size() + limits::small_cluster_observers_max;
   const auto put_bytes = [&](std::string_view name, auto direction) {
-    for (const auto& node : nodes)
-      if (const auto found = f.peer_bytes.find(node.id); node.id != f.page.self)
-        out.put(name, found == f.peer_bytes.end() ? 0 : static_cast<double>(found->second.*direction),
-                {node.name});
+    for (const auto& node : nodes) {
+      const auto found = f.peer_bytes.find(node.id);
+      const auto bytes = found == f.peer_bytes.end() ? 0 : found->second.*direction;
+      if (node.id != f.page.self && (bytes > 0 || !many))
+        out.put(name, static_cast<double>(bytes), {node.name});
+    }
   };
   using both = std::pair<std::uint64_t, std::uint64_t>;
   put_bytes("peer_sent_bytes_total", &both::first);

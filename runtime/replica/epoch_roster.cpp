@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/epoch_roster.hpp"
 
-#include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
 
 #include <set>
@@ -25,9 +24,9 @@ epoch_roster make_roster(node_id self, const wire::Epoch& record, std::uint64_t 
     all.insert(m.id);
   all.erase(self);
   roster.recipients.assign(all.begin(), all.end());
-  for (const auto node : all)
-    if (observer_with_id(record, node) == nullptr)
-      roster.prompt_recipients.push_back(node);
+  for (const auto& o : record.observers())
+    all.erase(node_id{o.node().id()});
+  roster.prompt_recipients.assign(all.begin(), all.end());
   return roster;
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/peer_addresses.hpp"
 
+#include "actors/limits.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 namespace quorate {
 
@@ -20,17 +21,22 @@ std::vector<member> known_nodes(const wire::Epoch& record, const wire::Epoch& at
   return all;
 }
 
-std::vector<transport_peer> peers_among(const std::vector<member>& nodes, const cluster_spec& spec,
-                                        const node_spec& self, const wire::Epoch& at_join) {
-  std::set<std::string> names{self.name};
+std::vector<transport_peer> peers_among(const std::vector<member>& nodes, const wire::Epoch& record,
+                                        const cluster_spec& spec, const node_spec& self,
+                                        const wire::Epoch& at_join) {
+  const auto large = is_large_cluster(record);
+  const auto self_votes = is_member(record, self.id);
+  std::map<std::string_view, const member*> newest_of_name;
   std::vector<transport_peer> peers;
   for (const auto& m : nodes) {
     if (m.id == self.id || m.name == self.name)
       continue;
     transport_peer p{.id = m.id, .name = m.name, .disk = m.disk};
+    p.votes = is_member(record, m.id) || is_member(at_join, m.id);
+    p.policy = policy_between(large, self_votes, p.votes);
     // An older ID of a name is dialled only if it has a different address, from which it may still vote.
-    const auto newest = std::ranges::find(nodes, m.name, &member::name);
-    if (names.insert(m.name).second || (!m.address.empty() && m.address != newest->address)) {
+    const auto [newest, is_newest] = newest_of_name.try_emplace(m.name, &m);
+    if (is_newest || (!m.address.empty() && m.address != newest->second->address)) {
       std::vector<std::pair<std::string, std::uint16_t>> addresses;
       const auto add = [&](const std::string& host, std::uint16_t port) {
         if (!host.empty() && std::ranges::find(addresses, std::pair{host, port}) == addresses.end())
@@ -54,6 +60,11 @@ std::vector<transport_peer> peers_among(const std::vector<member>& nodes, const 
     peers.push_back(std::move(p));
   }
   return peers;
+}
+
+connection_policy configured_policy(const cluster_spec& spec, const node_spec& self, const node_spec& other) {
+  const auto observers = static_cast<std::size_t>(std::ranges::count(spec.nodes, false, &node_spec::votes));
+  return policy_between(observers > limits::small_cluster_observers_max, self.votes, other.votes);
 }
 
 }  // namespace quorate

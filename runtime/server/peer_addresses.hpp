@@ -13,9 +13,13 @@ namespace quorate {
 [[nodiscard]] std::vector<member> known_nodes(const wire::Epoch& record, const wire::Epoch& at_join);
 
 /// Returns all of `nodes` except `self`, each with up to two addresses: from its record, the spec or `at_join`.
-/// \pre `nodes` is a result of `known_nodes`
+/// \pre `nodes` is the result of `known_nodes` for `record` and `at_join`
 [[nodiscard]] std::vector<transport_peer> peers_among(const std::vector<member>& nodes,
-                                                      const cluster_spec& spec, const node_spec& self,
-                                                      const wire::Epoch& at_join);
+                                                      const wire::Epoch& record, const cluster_spec& spec,
+                                                      const node_spec& self, const wire::Epoch& at_join);
+
+/// The policy for a node of the spec until the cluster's record names it.
+[[nodiscard]] connection_policy configured_policy(const cluster_spec& spec, const node_spec& self,
+                                                  const node_spec& other);
 
 }  // namespace quorate

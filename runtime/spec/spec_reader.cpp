@@ -187,6 +187,11 @@ status spec_reader::read_nodes() {
   const auto count = caf::get<caf::config_value::list>(*value).size();
   if (count == 0)
     return fail("cluster.nodes", "at least one node is required");
+  if (count > limits::configured_nodes_max)
+    return fail("cluster.nodes", "there are " + std::to_string(count) +
+                                     " nodes, but a config file can list at most " +
+                                     std::to_string(limits::configured_nodes_max) +
+                                     "; list only the voting nodes and this one, and start it with --join");
   std::size_t voting = 0;
   for (std::size_t i = 0; i < count; ++i) {
     const auto is = [&](const char* key, bool wanted) {
@@ -201,10 +206,6 @@ status spec_reader::read_nodes() {
   if (voting > limits::members_max)
     return fail("cluster.nodes", "there are " + std::to_string(voting) + " voting nodes, but at most " +
                                      std::to_string(limits::members_max) + " are allowed");
-  if (count - voting > limits::observers_max)
-    return fail("cluster.nodes", "there are " + std::to_string(count - voting) +
-                                     " non-voting nodes, but at most " +
-                                     std::to_string(limits::observers_max) + " are allowed");
   for (std::size_t i = 0; i < count; ++i)
     if (auto problem = read_node(i))
       return problem;

@@ -155,6 +155,24 @@ std::string transport_guard::address_of(const caf::node_id& node) {
   return connection ? connection->address : std::string{};
 }
 
+void transport_guard::disconnect(const caf::node_id& node) {
+  system_.middleman().backend().post([self = shared_from_this(), id = wire_text(node)] {
+    scribe_handle scribe;
+    {
+      const std::lock_guard lock{self->mutex_};
+      const auto found = self->speakers_.find(id);
+      if (const auto connection = found == self->speakers_.end() ? nullptr : found->second.lock())
+        scribe = connection->scribe;
+    }
+    if (scribe)
+      scribe->end();
+  });
+}
+
+void transport_guard::allow_connections(std::size_t count) {
+  connections_max_ = std::max(connections_max_.load(), count);
+}
+
 void transport_guard::sweep() {
   if (silent_count_ == 0)
     return;

@@ -79,6 +79,12 @@ public:
   /// The IP address from which this process is connected; empty if it is not. From any thread.
   [[nodiscard]] std::string address_of(const caf::node_id& node);
 
+  /// Closes the connection to this process, if there is one. From any thread.
+  void disconnect(const caf::node_id& node);
+
+  /// Raises `connections_max` to at least this. From one thread at a time.
+  void allow_connections(std::size_t count);
+
   /// Ends connections that have said nothing for too long. From any thread, now and then.
   void sweep();
 
@@ -121,7 +127,7 @@ private:
       ids_;              ///< the last id of each node that has proven its name
   bool proven_ = false;  ///< whoever speaks proves who he is; guarded by mutex_
   receive_budget budget_;
-  const std::size_t connections_max_;
+  std::atomic<std::size_t> connections_max_;
   refusals refusals_;
   const stream_factory streams_;
   std::list<scribe_handle> silent_;  ///< in the order of their arrival

@@ -4,6 +4,7 @@
 #include "actors/access.hpp"
 #include "actors/shell/shell.hpp"
 
+#include <caf/actor_clock.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
 
@@ -14,6 +15,9 @@ namespace {
 constexpr auto acknowledge_every = std::chrono::milliseconds{20};
 constexpr auto sweep_every = std::chrono::milliseconds{500};
 constexpr auto hello_every = std::chrono::milliseconds{500};
+// Outside the mesh, a hello is sent in each of the first rounds, and then in every eighth.
+constexpr std::uint64_t quick_hello_rounds = 6;
+constexpr std::uint64_t rounds_per_slow_hello = 8;
 constexpr std::size_t refusals_max = 100;  // different ones remembered, so that nobody fills our memory
 
 template <class Message>
@@ -36,9 +40,11 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
       [this](const peer_hello& msg) { on(msg); },
       [this](const peer_roles& msg) { on(msg); },
       [this](const peer_received& msg) {
-        for (const auto node : connected_as(msg.name, msg.boot))
+        for (const auto node : connected_as(msg.name, msg.boot)) {
+          peers_.at(node).idle = {};
           if (auto* link = shared_->setup.links->find(node))
             link->acknowledged(msg.bytes);
+        }
       },
       [this](const client_hello& msg) {
         auto hello = msg;
@@ -74,8 +80,13 @@ std::vector<node_id> peer_handshake::connected_as(std::string_view name, boot_id
   std::vector<node_id> out;
   // Only who has said hello in this name speaks in it.
   const auto& sender = self_->current_sender();
-  for (const auto& [node, p] : peers_)
-    if (p.name == name && p.boot == boot && sender && sender->node() == p.handshake->node())
+  const auto numbers = numbers_.find(name);
+  if (!sender || numbers == numbers_.end())
+    return out;
+  for (const auto node : numbers->second)
+    if (const auto p = peers_.find(node); p != peers_.end() && p->second.name == name &&
+                                          p->second.boot == boot &&
+                                          sender->node() == p->second.handshake->node())
       out.push_back(node);
   return out;
 }
@@ -151,10 +162,12 @@ void peer_handshake::on(const peer_hello& msg) {
     // A new process or a new connection: whatever the link holds belongs to the old one.
     s.links->know(node).reset();
     peers_[node] = {msg.name, msg.handshake, msg.disk, msg.boot};
+    numbers_[msg.name].insert(node);
     self_->monitor(caf::actor_cast<caf::actor>(msg.handshake));
-    shared_->setup.log(severity::info, "connected to " + msg.name + " (boot " +
-                                           std::to_string(msg.boot.value) + "), peer protocol " +
-                                           std::to_string(*version));
+    const auto routine = shared_->policy_of(node) == connection_policy::on_demand;
+    shared_->setup.log(routine ? severity::debug : severity::info,
+                       "connected to " + msg.name + " (boot " + std::to_string(msg.boot.value) +
+                           "), peer protocol " + std::to_string(*version));
   }
   if (!msg.answer)
     send_hello(msg.handshake, msg.disk, true);
@@ -175,9 +188,26 @@ void peer_handshake::acknowledge(node_id node) {
   auto* link = shared_->setup.links->find(node);
   if (found == peers_.end() || !link)
     return;
-  if (const auto bytes = link->take_received(); bytes > 0)
+  if (const auto bytes = link->take_received(); bytes > 0) {
+    found->second.idle = {};
     enqueue(self_, found->second.handshake,
             peer_received{shared_->setup.self.name, shared_->setup.boot, bytes});
+  }
+}
+
+void peer_handshake::maintain(node_id node, peer& p) {
+  const auto policy = shared_->policy_of(node);
+  ++p.rounds;
+  p.idle += hello_every;
+  // A process that has a newer number shares its connection with that entry, which decides.
+  if (policy == connection_policy::on_demand && p.idle >= shared_->setup.idle_timeout &&
+      shared_->number_of(p.name, p.disk) == node) {
+    shared_->guard->disconnect(p.handshake->node());
+  } else if (policy == connection_policy::mesh || p.rounds <= quick_hello_rounds ||
+             (p.rounds + node.value) % rounds_per_slow_hello == 0) {
+    send_hello(p.handshake, p.disk, true);
+    send_roles(p.handshake, {roles_.begin(), roles_.end()});
+  }
 }
 
 void peer_handshake::tick() {
@@ -187,14 +217,21 @@ void peer_handshake::tick() {
   if (since_sweep_ >= sweep_every) {
     since_sweep_ = {};
     shared_->guard->sweep();
+    auto& all = *shared_->setup.links;
+    const auto now = std::chrono::duration_cast<time_point>(self_->clock().now().time_since_epoch());
+    for (const auto& [node, link] : all.others())
+      if (link->on_demand())
+        all.find(node)->expire_held(now);
   }
   since_hello_ += acknowledge_every;
   if (since_hello_ >= hello_every) {
     since_hello_ = {};
-    for (const auto& [node, p] : peers_) {
-      send_hello(p.handshake, p.disk, true);
-      send_roles(p.handshake, {roles_.begin(), roles_.end()});
-    }
+    for (auto& [node, p] : peers_)
+      maintain(node, p);
+  }
+  {
+    const std::lock_guard lock{shared_->mutex};
+    shared_->dial_due();
   }
   self_->run_delayed(acknowledge_every, [this] { tick(); });
 }
@@ -212,7 +249,8 @@ void peer_handshake::lost(const caf::actor_addr& source) {
       link->reset();
     if (shared_->setup.accounts)
       shared_->setup.accounts->connect(node, nullptr);
-    shared_->setup.log(severity::warning, "lost the connection to " + name);
+    const auto routine = shared_->policy_of(node) == connection_policy::on_demand;
+    shared_->setup.log(routine ? severity::debug : severity::warning, "lost the connection to " + name);
     shared_->set_connected(node, false);
   }
 }

@@ -4,6 +4,7 @@
 
 #include "actors/shell/vital_parts.hpp"
 #include "runtime/sockets/listening_socket.hpp"
+#include "runtime/transport/dial_schedule.hpp"
 #include "runtime/transport/guard.hpp"
 #include "runtime/transport/messages.hpp"
 #include "runtime/transport/transport.hpp"
@@ -12,6 +13,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <list>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -22,6 +24,14 @@ namespace quorate {
 
 /// What the transport, its peer handshake actor and its diallers share.
 struct transport::shared {
+  shared(caf::actor_system& home, transport_setup given) : system(home), setup(std::move(given)) {}
+
+  /// The thread of one attempt to connect.
+  struct dialler {
+    std::thread thread;
+    bool done = false;
+  };
+
   caf::actor_system& system;
   transport_setup setup;
   listening_socket listener;  ///< until it is published
@@ -31,9 +41,9 @@ struct transport::shared {
   std::condition_variable changed;
   std::set<node_id> connected;
   bool stopping = false;
-  std::vector<std::thread> diallers;
+  std::list<dialler> diallers;
   std::uint16_t bound = 0;
-  std::set<node_id> dialled;  ///< each by a thread of its own
+  dial_schedule schedule{setup.boot.value * 1'000 + setup.self.id.value};
   bool started = false;
   vital_parts vital{setup.fatal};
 
@@ -57,9 +67,25 @@ struct transport::shared {
         connected.insert(node);
       else
         connected.erase(node);
+      schedule.set_connected(node, yes);
     }
     changed.notify_all();
   }
+
+  [[nodiscard]] connection_policy policy_of(node_id node) const {
+    std::lock_guard lock{mutex};
+    return schedule.policy_of(node);
+  }
+
+  /// Passes `setup.others` on to the schedule and the links. \pre `mutex` is locked
+  void update_peers();
+  /// Starts the attempts that are due, and joins the threads of finished ones. \pre `mutex` is locked
+  void dial_due();
+
+private:
+  /// Returns why the attempt has failed, unless the peer is connected by then.
+  [[nodiscard]] std::string dial(const transport_peer& peer, bool other_address);
+  void run_attempt(const transport_peer& peer, bool other_address, dialler& own);
 };
 
 /// Introduces this node to the other nodes' handshake actors, tells them our roles' actors and learns theirs, acknowledges received
@@ -69,7 +95,8 @@ struct transport::shared {
 /// Says hello again twice a second. After a reconnect of the same two processes CAF may still be about to
 /// forget what it knew of the other one's actors, and then forgets what it has just learned of the very same
 /// actors as well, without a word: one side would go on in the belief that both are connected, and what it or
-/// the other sends would be lost for ever.
+/// the other sends would be lost for ever. Outside the mesh, that rate holds only for a connection's first
+/// seconds.
 class peer_handshake {
 public:
   static inline const char* name = "peer_handshake";
@@ -83,6 +110,8 @@ private:
     caf::strong_actor_ptr handshake;
     disk_id disk;
     boot_id boot;
+    std::uint64_t rounds = 0;  ///< of hellos, since it connected
+    duration idle{};           ///< since the last message between roles
   };
 
   void on(const peer_hello& msg);
@@ -93,6 +122,8 @@ private:
   void acknowledge(node_id node);
   void lost(const caf::actor_addr& source);
   void tick();
+  /// Repeats the hello, or closes an idle connection.
+  void maintain(node_id node, peer& p);
   void refuse(const peer_hello& msg, const std::string& why);
   /// The nodes as which this process is connected: one most often, two while it gets another number.
   [[nodiscard]] std::vector<node_id> connected_as(std::string_view name, boot_id boot) const;
@@ -100,7 +131,8 @@ private:
   own_peer_handshake_actor::pointer self_;
   std::shared_ptr<transport::shared> shared_;
   std::map<node_id, peer> peers_;
-  std::map<node_id, std::pair<disk_id, boot_id>> newest_;  ///< ever heard of, connected or not
+  std::map<std::string, std::set<node_id>, std::less<>> numbers_;  ///< under which each name has connected
+  std::map<node_id, std::pair<disk_id, boot_id>> newest_;          ///< ever heard of, connected or not
   duration since_sweep_{};
   duration since_hello_{};
   std::map<role_address, caf::strong_actor_ptr> roles_;

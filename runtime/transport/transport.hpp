@@ -9,6 +9,7 @@
 #include "runtime/sockets/byte_stream.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/accounts.hpp"
+#include "runtime/transport/connection_policy.hpp"
 #include "runtime/transport/messages.hpp"
 
 #include <caf/fwd.hpp>
@@ -31,6 +32,8 @@ struct transport_peer {
   std::uint16_t other_port = 0;
   bool told =
       false;  ///< by the cluster, not by this node's spec: not looked for any more when it is not named again
+  connection_policy policy = connection_policy::mesh;
+  bool votes = false;  ///< the cluster's record has it as a voting member
 };
 
 struct transport_setup {
@@ -53,12 +56,15 @@ struct transport_setup {
   /// With `describe_history`: returns why a peer with this history is refused, or an empty string.
   std::function<std::string(const std::string& name, disk_id peer, const std::string& history)>
       check_history = {};
+  /// An on-demand connection is closed after this long without a message between roles.
+  duration idle_timeout = std::chrono::seconds{60};
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.
 /// The node with the lower name dials, for ever, with back-off and jitter; the other one listens. Both shake
 /// hands: cluster, name, disk, boot, version. A lost connection empties the link; a node that comes back is a
-/// new process with new actors.
+/// new process with new actors. In a large cluster, most connections exist only on demand: see
+/// `connection_policy`.
 class transport {
 public:
   transport(caf::actor_system& system, transport_setup setup);
