@@ -4,6 +4,7 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/shards/quiet_scenario.hpp"
+#include "tests/shards/shard_mutants.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -59,6 +60,23 @@ std::map<std::string, std::size_t> replicas_by_node(const report& result) {
 std::size_t replicas_on(const shards::Shard& row, const std::set<std::string>& names) {
   return static_cast<std::size_t>(std::ranges::count_if(
       row.target(), [&](const wire::Member& node) { return names.contains(node.name()); }));
+}
+
+/// Checks that `count` shards have a new group with all its replicas, and that their old replicas were set
+/// aside.
+void check_restored(const report& result, std::uint64_t count) {
+  const auto& keyspace = *result.map->find("k");
+  const auto replicas = keyspace.settings.replicas();
+  std::uint64_t restored = 0;
+  for (const auto& row : keyspace.shards) {
+    CHECK(static_cast<std::uint32_t>(row->stable_members_size()) == replicas);
+    CHECK((row->first().start() > 0) == (row->group() > keyspace.shards.size()));
+    restored += row->first().start() > 0 ? 1 : 0;
+  }
+  REQUIRE(restored == count);
+  const auto set_aside = result.rare.find("shards: a replica is set aside");
+  REQUIRE(set_aside != result.rare.end());
+  CHECK(set_aside->second >= count * replicas);
 }
 
 }  // namespace
@@ -135,6 +153,39 @@ TEST_CASE("a shard without a majority affects only its own keys") {
         CHECK((op.code == errc::no_quorum || op.code == errc::unknown_outcome));
       }
     CHECK(affected > 0);
+  });
+}
+
+// The workload's check requires a restored shard to have the backup's writes, and none of the later ones.
+TEST_CASE(
+    "a restore replaces only the shard without a majority, which then serves while the lost node is down") {
+  auto plan = shard_shapes::restoring(0);
+  plan.subscribers = 2;
+  with_every_protocol(plan, [](const report& result) {
+    check_restored(result, 1);
+    check_all_succeed(result, 1s, [](const operation& op) { return op.at != node_id{4} && op.invoked > 3s; });
+  });
+}
+
+TEST_CASE("restored shards acknowledge nothing until they have all their replicas") {
+  // Each shard lacks another of the four nodes, so two have both n3 and n4.
+  constexpr std::uint32_t shard_count = 4;
+  auto plan = quiet_scenario(0, 1, shard_count, 3500ms);
+  plan.shards.sleep_after = 300ms;
+  plan.clients.timeout_min = plan.clients.timeout_max = 300ms;
+  add_fault(plan, 1200ms, fault_kind::restore_keyspace, {1}, 300ms);
+  add_fault(plan, 1500ms, fault_kind::crash, {3, 4}, 1h);
+  with_every_protocol(plan, [](const report& result) {
+    check_restored(result, 2);
+    std::size_t writes = 0;
+    for (const auto& op : result.operations.list())
+      if (op.kind == request_kind::write && !op.shards.keyspace.empty() && op.invoked > 1500ms &&
+          op.invoked < 3100ms &&
+          result.map->find("k")->shards[shard_of(op.key, shard_count)]->first().start() > 0) {
+        ++writes;
+        CHECK(op.code != errc::ok);
+      }
+    CHECK(writes > 0);
   });
 }
 

@@ -59,6 +59,35 @@ TEST_CASE("every sharding mutant is caught") {
   }
 }
 
+// It takes minutes; run it with --no-skip.
+TEST_CASE("short schedules catch each mutant that long ones catch" * doctest::skip()) {
+  const auto wanted = run_options_of_environment();
+  const auto seeds = wanted.counted ? wanted.seeds : 100;
+  const auto long_schedule = [](std::uint64_t seed) {
+    auto s = scenario::from_seed(seed, protocol_of(seed).name);
+    draw_shard_changes(s);
+    return s;
+  };
+  const auto short_schedule = [](std::uint64_t seed) {
+    return short_shard_scenario(seed, protocol_of(seed).name);
+  };
+  for (auto m : shard_mutants()) {
+    const auto first_catch = [&m](scenario (*shape)(std::uint64_t),
+                                  std::uint64_t last) -> unsigned long long {
+      m.shape = shape;
+      for (std::uint64_t seed = 1; seed <= last; ++seed)
+        if (!run_seed(m, seed, true).ok)
+          return seed;
+      return 0;
+    };
+    const auto in_long = first_catch(long_schedule, seeds);
+    const auto in_short = first_catch(short_schedule, 2 * seeds);  // for about the same processor time
+    const std::string name{m.name};
+    std::printf("%-48s first seed: long %4llu, short %4llu\n", name.c_str(), in_long, in_short);
+    CHECK_MESSAGE((in_short > 0 || in_long == 0), name);
+  }
+}
+
 TEST_CASE("the mutants' scenarios pass without a mutant") {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run() || !full_run())

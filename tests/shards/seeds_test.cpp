@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 
@@ -27,13 +28,53 @@ scenario sharded(std::uint64_t seed, const protocol& ordering) {
   return plan;
 }
 
+/// Turns a seed's scenario into one with keyspaces. Of any 100 consecutive seeds, `short_percent` get a short
+/// one.
+std::function<void(scenario&)> mixed_schedules(std::uint64_t short_percent, const protocol& ordering) {
+  return [short_percent, name = ordering.name](scenario& s) {
+    constexpr std::uint64_t stride = 37;  // coprime to 100, so that a small range has both kinds
+    if (s.seed * stride % 100 < short_percent)
+      s = short_shard_scenario(s.seed, name);
+    else
+      draw_shard_changes(s);
+  };
+}
+
+std::string replay_command(const run_options& wanted, const protocol& ordering, std::uint64_t seed) {
+  return "QUORATE_PROTOCOL=" + ordering.name + " QUORATE_SEED=" + std::to_string(seed) +
+         (wanted.members ? " QUORATE_MEMBERS=" + std::to_string(*wanted.members) : "") +
+         " QUORATE_SHORT=" + std::to_string(wanted.short_percent) + " " + program_invocation_name +
+         " --test-case='one run*'";
+}
+
+/// Runs `seeds` seeds from `first` on, and reports them.
+findings explore_range(const run_options& wanted, const protocol& ordering, std::uint64_t first,
+                       std::uint64_t seeds) {
+  exploration what;
+  what.first = first;
+  what.seeds = seeds;
+  what.members = wanted.members.value_or(0);
+  what.workers = wanted.workers;
+  what.stop_at_failure = !wanted.all;
+  what.shape = mixed_schedules(wanted.short_percent, ordering);
+  wanted.limit(what, 0.2);
+  auto found = explore(what, ordering,
+                       [&](std::size_t members) { return with_protocol_checks(ordering.name, members); });
+  std::printf("%s with keyspaces, from seed %llu: %s\n", ordering.name.c_str(),
+              static_cast<unsigned long long>(first), text(found).c_str());
+  for (const auto& f : found.failures)
+    FAIL_CHECK(f.failure << "\nreplay: " << replay_command(wanted, ordering, f.seed));
+  std::fflush(stdout);
+  return found;
+}
+
 }  // namespace
 
 TEST_CASE("one run with keyspaces, as the environment asks for it") {
   const auto asked = run_options_of_environment();
   for (const auto& p : asked.script.empty() ? asked.protocols() : std::vector{all_protocols().front()})
-    if (const auto seen =
-            replay_if_asked({}, p, with_protocol_checks, source_dir() + "/tests/scripts", draw_shard_changes))
+    if (const auto seen = replay_if_asked({}, p, with_protocol_checks, source_dir() + "/tests/scripts",
+                                          mixed_schedules(asked.short_percent, p)))
       CHECK(seen->ok);
 }
 
@@ -42,24 +83,17 @@ TEST_CASE("keyspaces keep their invariants under every fault") {
   if (wanted.one_run())
     return;
   std::map<std::string, std::uint64_t> reached;
-  for (const auto& p : wanted.protocols()) {
-    exploration what;
-    what.first = wanted.first;
-    what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(wanted.seeds / 4);
-    what.members = wanted.members.value_or(0);
-    what.stop_at_failure = !wanted.all;
-    what.shape = draw_shard_changes;
-    wanted.limit(what, 0.2);
-    const auto found =
-        explore(what, p, [&](std::size_t members) { return with_protocol_checks(p.name, members); });
-    std::printf("%s with keyspaces: %s\n", p.name.c_str(), text(found).c_str());
-    for (const auto& f : found.failures)
-      FAIL_CHECK(f.failure << "\nreplay: QUORATE_PROTOCOL=" << p.name << " QUORATE_SEED=" << f.seed
-                           << " QUORATE_MEMBERS=" << wanted.members.value_or(scenario::members_of(f.seed))
-                           << " " << std::string{program_invocation_name});
-    for (const auto& [path, times] : found.rare)
-      reached[path] += times;
-  }
+  // A long run reports in parts, so that one that is ended early keeps its results.
+  constexpr std::uint64_t part = 500;
+  const auto seeds = wanted.counted ? wanted.seeds : seeds_for_tier(wanted.seeds / 4);
+  for (std::uint64_t done = 0; done < seeds; done += part)
+    for (const auto& p : wanted.protocols()) {
+      const auto found = explore_range(wanted, p, wanted.first + done, std::min(part, seeds - done));
+      if (!found.failures.empty() && !wanted.all)
+        return;
+      for (const auto& [path, times] : found.rare)
+        reached[path] += times;
+    }
   for (const auto& [path, times] : reached)
     if (path.starts_with("shards: "))
       std::printf("%10llu  %s\n", static_cast<unsigned long long>(times), path.c_str());
@@ -70,6 +104,22 @@ TEST_CASE("keyspaces keep their invariants under every fault") {
         "a replica returns to a node", "a replica wakes", "a shard is dropped", "a node is killed",
         "a node is removed"})
     CHECK_MESSAGE(reached["shards: " + event] > 0, "no seed reaches this: " << event);
+}
+
+TEST_CASE("short schedules keep the invariants, and most of them move a shard") {
+  auto wanted = run_options_of_environment();
+  if (wanted.one_run() || wanted.counted)
+    return;
+  wanted.short_percent = 100;
+  wanted.counted = true;  // all of them run, also on a busy machine
+  std::uint64_t runs = 0;
+  std::uint64_t with_moves = 0;
+  for (const auto& p : wanted.protocols()) {
+    auto found = explore_range(wanted, p, wanted.first, seeds_for_tier(120));
+    runs += found.seeds;
+    with_moves += found.rare["shards: a run finishes at least one plan"];
+  }
+  CHECK(2 * with_moves > runs);
 }
 
 TEST_CASE("a seed with keyspaces gives the same run again, also from its script") {

@@ -103,27 +103,79 @@ void any_report_counts(options& how) {
 
 // --- the reconciler and the node -----------------------------------------------------------------
 
-void drop_saves(options& how, bool (*lost)(const save_effect&)) {
+bool saves_map_version(const effect& one) {
+  const auto* save = std::get_if<save_effect>(&one);
+  return save != nullptr && save->key == "v";
+}
+
+bool saves_tombstone(const effect& one) {
+  const auto* save = std::get_if<save_effect>(&one);
+  shards::Assignment assignment;
+  return save != nullptr && save->key.starts_with('g') && assignment.ParseFromString(save->value) &&
+         assignment.phase() == shards::Assignment::ERASING;
+}
+
+void drop_saves(options& how, bool (*lost)(const effect&)) {
   plant_in(how, role_kind::reconciler, [lost](const role_identity&) {
-    return defect{[lost](effect_list& list) {
-      std::erase_if(list, [lost](const effect& e) {
-        const auto* save = std::get_if<save_effect>(&e);
-        return save != nullptr && lost(*save);
-      });
-    }};
+    return defect{[lost](effect_list& list) { std::erase_if(list, lost); }};
   });
 }
 
 void old_rows_count(options& how) {
-  drop_saves(how, [](const save_effect& save) { return save.key == "v"; });
+  drop_saves(how, saves_map_version);
 }
 
 void no_tombstone_first(options& how) {
-  drop_saves(how, [](const save_effect& save) {
-    shards::Assignment assignment;
-    return save.key.starts_with('g') && assignment.ParseFromString(save.value) &&
-           assignment.phase() == shards::Assignment::ERASING;
+  drop_saves(how, saves_tombstone);
+}
+
+void tombstone_without_version(options& how) {
+  plant_in(how, role_kind::reconciler, [](const role_identity&) {
+    return defect{[](effect_list& list) {
+      if (std::ranges::any_of(list, saves_tombstone))
+        std::erase_if(list, saves_map_version);
+    }};
   });
+}
+
+void assignment_counts_unsaved(options& how) {
+  plant_in(how, role_kind::reconciler, [](const role_identity&) {
+    return defect{[](effect_list& list) {
+      for (auto& one : list)
+        if (auto* send = std::get_if<send_effect>(&one);
+            send != nullptr &&
+            (send->message.get<start_shard>() != nullptr || send->message.get<shard_assignment>() != nullptr))
+          send->now = true;
+    }};
+  });
+}
+
+/// A replica is erased as soon as it has executed its own removal, while the node is still a holder.
+void erases_when_no_member(options& how) {
+  struct memberships {
+    std::set<group_id> current;
+    std::vector<group_id> ended;
+  };
+  plant_in(how, role_kind::reconciler, [](const role_identity& who) {
+    auto seen = std::make_shared<memberships>();
+    return defect{[seen, who](effect_list& list) {
+                    for (const auto group : std::exchange(seen->ended, {}))
+                      send_to_self(list, who, erase_shard{group});
+                  },
+                  nullptr,
+                  [seen](const role_address& sender, const box& message) {
+                    const auto* progress = message.get<shard_progress>();
+                    if (progress != nullptr && progress->member)
+                      seen->current.insert(sender.group);
+                    else if (progress != nullptr && seen->current.erase(sender.group) > 0)
+                      seen->ended.push_back(sender.group);
+                  }};
+  });
+}
+
+void restore_erases(options& how) {
+  rewrite_output<erase_shard>(how, role_kind::reconciler,
+                              [](erase_shard& erase) { erase.set_aside = false; });
 }
 
 void returns_without_bar(options& how) {
@@ -406,6 +458,11 @@ std::span<const shard_mutant> shard_mutants() {
       {"a report of any plan counts", "placement", any_report_counts, resizing_with_late_maps},
       {"rows older than the assignment count", "placement", old_rows_count, resizing_with_crashes},
       {"erasure without a tombstone", "placement", no_tombstone_first, resizing_with_crashes},
+      {"a tombstone has no version", "placement", tombstone_without_version, dropping_with_crashes},
+      {"an assignment counts before it is saved", "placement", assignment_counts_unsaved,
+       shrinking_on_slow_disks},
+      {"a holder erases when it is no member", "placement", erases_when_no_member, shrinking_on_slow_disks},
+      {"a restore erases the old replicas", "placement", restore_erases, restoring},
       {"a returning replica votes in old epochs", "placement", returns_without_bar, resizing},
       {"a tombstone bars one epoch too few", "placement", bar_one_too_low, resizing},
       {"a former holder keeps its replica", "moves", never_erases, moves_by_snapshot},

@@ -32,6 +32,9 @@ namespace shard_shapes {
 [[nodiscard]] scenario dead_node(std::uint64_t seed);
 [[nodiscard]] scenario dead_node_removed(std::uint64_t seed);
 [[nodiscard]] scenario dropping(std::uint64_t seed);
+[[nodiscard]] scenario shrinking_on_slow_disks(std::uint64_t seed);
+[[nodiscard]] scenario dropping_with_crashes(std::uint64_t seed);
+[[nodiscard]] scenario restoring(std::uint64_t seed);
 [[nodiscard]] scenario revoking(std::uint64_t seed);
 
 }  // namespace shard_shapes

@@ -124,6 +124,34 @@ scenario dropping(std::uint64_t seed) {
   return s;
 }
 
+/// Whatever does not wait for a sync happens long before it.
+scenario shrinking_on_slow_disks(std::uint64_t seed) {
+  auto s = brief(seed, 0, 2, 1500ms);
+  s.sync_min = s.sync_max = 20ms;
+  add_fault(s, 1s, fault_kind::set_replicas, {1}, {}, 1);
+  return s;
+}
+
+/// A node crashes during the erasure, and finishes it at its next start, before group 0 has caught up with
+/// the drop again.
+scenario dropping_with_crashes(std::uint64_t seed) {
+  auto s = brief(seed, 0, 1, 3500ms);
+  s.network.delay_min = s.network.delay_max = 20ms;
+  s.sync_max = 200us;
+  s.shards.crashes_in_moves = 70;
+  add_fault(s, 2s, fault_kind::drop_keyspace, {1});
+  return s;
+}
+
+/// Each of four nodes has one of the four replicas, so one shard loses its majority. It is restored by 3 s.
+scenario restoring(std::uint64_t seed) {
+  auto s = brief(seed, 1, 2, 4s);
+  s.keyspaces[0].replicas = 2;
+  add_fault(s, 1200ms, fault_kind::restore_keyspace, {1}, 300ms);
+  add_fault(s, 1500ms, fault_kind::crash, {4}, 1h);
+  return s;
+}
+
 scenario revoking(std::uint64_t seed) {
   auto s = brief(seed, 1, 1, 4s);
   s.users = 3;

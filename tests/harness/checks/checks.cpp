@@ -123,6 +123,8 @@ std::unique_ptr<check> note_check(verdict& result) {
 void add_group_checks(watchers& to, verdict& result, const checked_group& group,
                       const std::set<std::string, std::less<>>& without) {
   auto book = std::make_unique<ledger>(result);
+  if (group.restored != nullptr)
+    book->start_with(*group.restored);
   const auto& ordered = *book;
   to.add(std::move(book));
   const auto add = [&](std::unique_ptr<check> one) {

@@ -66,6 +66,7 @@ struct checked_group {
   std::size_t members = 0;  ///< of the first epoch
   session_limits sessions;
   bool users = false;
+  const wire::Epoch* restored = nullptr;  ///< the first epoch, if the group starts from a backup
 };
 /// Adds a ledger and the checks above that do not depend on the protocol, except those named in `without`.
 void add_group_checks(watchers& to, verdict& result, const checked_group& group,

@@ -23,7 +23,8 @@ bool same(const batch& a, const batch& b) {
 
 class deliveries : public check {
 public:
-  deliveries(verdict& result, const ledger& ordered) : check(result), ordered_(ordered) {}
+  deliveries(verdict& result, const ledger& ordered)
+      : check(result), ordered_(ordered), judged_(ordered.list().size()) {}
   [[nodiscard]] std::string_view name() const override { return "delivery"; }
 
   void invoked(const operation& op) override {
@@ -158,7 +159,7 @@ private:
   const ledger& ordered_;
   epoch_id epoch_;
   std::set<std::uint64_t> asked_;
-  std::uint64_t judged_ = 0;  ///< entries that were looked at when they were new
+  std::uint64_t judged_;  ///< entries that were looked at when they were new
   std::map<command_id, std::uint64_t> places_;
   std::map<place, log_index> last_;      ///< delivered since the learner's start, or its last fast-forward
   std::map<place, log_index> begins_;    ///< where that was

@@ -59,6 +59,8 @@ void placement_check::check_holders() {
 }
 
 bool placement_check::is_closed(const wire::Epoch& epoch) const {
+  if (epoch.number() == records_.begin()->first)
+    return true;  // a restored shard's first epoch starts above index 0, but has no predecessor either
   const auto passed = std::ranges::count_if(epoch.members(), [&](const wire::Member& m) {
     const auto known = furthest_durable_.find(node_id{m.id()});
     return (known == furthest_durable_.end() ? 0 : known->second.value) >= epoch.start();
@@ -78,7 +80,13 @@ void placement_check::check_stable() {
     fail(what + ", which is not closed");
 }
 
-void placement_check::erases(node_id node) {
+void placement_check::erases(node_id node, bool set_aside) {
+  if (set_aside && !replaced_)
+    fail(quorate::text(node) + " sets aside its replica of " + group_label(*row_) +
+         ", which no restore has replaced");
+  if (!set_aside && replaced_ && is_member(record(), node))
+    fail(quorate::text(node) + " erases its replica of " + group_label(*row_) +
+         ", which may have writes that the restored backup lacks");
   if (removed_)
     return;
   for (auto one = records_.rbegin(); one != records_.rend(); ++one) {

@@ -13,7 +13,8 @@ namespace quorate::testing {
 /// Compares the newest row and the newest epoch record that any node has executed.
 /// Invariants: the members of the newest epoch are holders; a stable epoch is closed; no node erases its replica while an
 /// epoch may need its votes, or votes again in an epoch whose votes it has erased; a row is removed only after its shard has
-/// ended, and an ended shard executes nothing.
+/// ended, and an ended shard executes nothing; only a restore removes it earlier, and then the members set
+/// their replicas aside.
 class placement_check : public check {
 public:
   placement_check(verdict& result, shard_row row);
@@ -21,10 +22,12 @@ public:
 
   /// The map has a new row for the group, or none any more.
   void placed(shard_row row);
+  /// A restore has given the shard another group.
+  void replaced() { removed_ = replaced_ = true; }
   /// A replica has brought its store to `index`.
   void advanced(log_index index, const store_view& state);
-  /// The node has decided to erase its replica.
-  void erases(node_id node);
+  /// The node has decided to erase its replica, or to set it aside.
+  void erases(node_id node, bool set_aside);
 
   void started(const role_start& role) override;
   void erased(node_id node, disk_id disk) override;
@@ -41,6 +44,7 @@ private:
 
   shard_row row_;  ///< the last one, if it was removed
   bool removed_ = false;
+  bool replaced_ = false;
   std::map<std::uint64_t, wire::Epoch> records_;  ///< by epoch
   std::string record_bytes_;
   log_index newest_;

@@ -89,14 +89,20 @@ void shard_checks::follow_map(shared_map map) {
       continue;
     if ((!row || row->dropping()) && !one.dropping_since)
       one.dropping_since = now;
-    one.placement->placed(row);
+    const auto replaced = map_->was_replaced(group);
+    if (replaced)
+      one.placement->replaced();
+    else
+      one.placement->placed(row);
     if (!row) {
       one.removed = now;
-      ++around_.rare["shards: a shard is dropped"];
+      ++around_.rare[replaced ? "shards: a shard is restored" : "shards: a shard is dropped"];
       continue;
     }
-    if (row->stable_plan() > one.row->stable_plan())
+    if (row->stable_plan() > one.row->stable_plan()) {
       ++around_.rare["shards: a plan is finished"];
+      around_.rare["shards: a run finishes at least one plan"] = 1;
+    }
     if (row->plan() != one.row->plan() && !is_stable(*one.row))
       ++around_.rare["shards: a plan is overtaken"];
     one.row = row;
@@ -117,7 +123,12 @@ void shard_checks::add_shard(const shard_row& row) {
   one.created = around_.events.now();
   one.work = &work_of_(row->keyspace());
   const auto members = static_cast<std::size_t>(row->first().members_size());
-  add_group_checks(one.checks, result, {members, around_.plan.sessions, false}, around_.without);
+  checked_group group{members, around_.plan.sessions, false};
+  if (row->upload() != 0) {
+    group.restored = &row->first();
+    one.restored = backups_.at(row->upload() - 1);
+  }
+  add_group_checks(one.checks, result, group, around_.without);
   if (auto protocols = protocol_checks_by_epoch(result, row->first());
       !around_.without.contains(protocols->name()))
     one.checks.add(std::move(protocols));
@@ -130,9 +141,18 @@ void shard_checks::add_shard(const shard_row& row) {
     show(one, op);
 }
 
-void shard_checks::erases(node_id node, group_id group) {
+void shard_checks::erases(node_id node, group_id group, bool set_aside) {
   if (const auto found = shards_.find(group); found != shards_.end())
-    found->second.placement->erases(node);
+    found->second.placement->erases(node, set_aside);
+}
+
+std::uint64_t shard_checks::backed_up(group_id group, log_index next) {
+  const auto& source = shards_.at(group);
+  auto& commands = backups_.emplace_back(source.restored);
+  for (const auto& [digest, index] : source.executed)
+    if (index < next)
+      commands.insert(digest);
+  return backups_.size();
 }
 
 bool shard_checks::all_created() const {

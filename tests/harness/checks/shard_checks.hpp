@@ -25,7 +25,8 @@ public:
     time_point created{};
     std::optional<time_point> dropping_since;
     std::optional<time_point> removed;
-    std::set<std::uint64_t> executed;               ///< digests of commands
+    std::map<std::uint64_t, log_index> executed;  ///< by the digests of commands
+    std::set<std::uint64_t> restored;  ///< digests of the commands in the backup that it starts from
     std::map<std::uint64_t, operation> operations;  ///< as this group saw them, by number
   };
 
@@ -54,7 +55,9 @@ public:
   [[nodiscard]] watchers& of_machines() { return of_machines_; }
   /// A store of the group has come to `index`.
   void advanced(group_id group, log_index index, const store_view& state);
-  void erases(node_id node, group_id group);
+  void erases(node_id node, group_id group, bool set_aside);
+  /// A snapshot of the group was taken after `next` batches. Returns the ID under which it must be uploaded.
+  [[nodiscard]] std::uint64_t backed_up(group_id group, log_index next);
 
   /// A client has begun or ended an operation, in a keyspace or in group 0.
   void invoked(const operation& op);
@@ -96,6 +99,7 @@ private:
   watchers of_machines_;
   group_id running_;
   std::map<group_id, shard> shards_;
+  std::vector<std::set<std::uint64_t>> backups_;  ///< the digests of their commands, by upload ID - 1
   log_index cluster_index_;
   shared_map map_ = std::make_shared<const shard_map>();
   wire::Epoch cluster_record_;

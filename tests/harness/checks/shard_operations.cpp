@@ -82,7 +82,7 @@ void shard_checks::executed(node_id node, log_index index, std::span<const comma
   tell(own, &check::executed, node, index, commands);
   for (const auto& c : commands) {
     const auto sum = digest_of(c.body);
-    if (c.kind != command_kind::machine || !own.executed.insert(sum).second)
+    if (c.kind != command_kind::machine || !own.executed.emplace(sum, index).second)
       continue;
     const auto groups =
         std::ranges::count_if(shards_, [&](const auto& one) { return one.second.executed.contains(sum); });
@@ -167,7 +167,10 @@ void shard_checks::ended(const run_outcome& group_0,
   around_.checks.tell(&check::ended, run_outcome{&plain, group_0.nodes});
   for (auto& entry : shards_) {
     auto& one = entry.second;
-    const auto own = history_of_group(all, [&](const operation& op) {
+    const auto own = history_of_group(all, [&](const operation& op) -> const operation* {
+      // A restored shard has exactly those writes of its predecessor that are in the backup.
+      if (op.kind == request_kind::write && one.restored.contains(digest_of(op.argument)))
+        return &op;
       const auto seen = one.operations.find(op.number);
       return seen == one.operations.end() ? nullptr : &seen->second;
     });

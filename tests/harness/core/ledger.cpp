@@ -10,6 +10,13 @@
 
 namespace quorate::testing {
 
+void ledger::start_with(const wire::Epoch& first) {
+  record_ = first;
+  entry in_backup;
+  in_backup.epoch = epoch_id{first.number() - 1};
+  list_.assign(first.start(), in_backup);
+}
+
 void ledger::begin(const wire::Epoch& record) {
   if (record.number() <= record_.number())
     return;

@@ -29,6 +29,9 @@ public:
   using check::check;
   [[nodiscard]] std::string_view name() const override { return "ledger"; }
   void sent(const role_start& from, const std::vector<node_id>&, const box& message) override;
+  /// For a restored shard, before anything else: the indices below its first epoch get entries without
+  /// commands.
+  void start_with(const wire::Epoch& first);
 
   [[nodiscard]] const std::vector<entry>& list() const { return list_; }
   /// The newest epoch that any replica has begun.

@@ -60,6 +60,7 @@ constexpr fault_shape shapes[] = {
     {fault_kind::set_shard_protocol, "set_shard_protocol", 0, 0, 0},
     {fault_kind::drop_keyspace, "drop_keyspace", 0, 0, 0},
     {fault_kind::upgrade, "upgrade", 0, 0, 0},
+    {fault_kind::restore_keyspace, "restore_keyspace", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {

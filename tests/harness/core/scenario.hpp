@@ -49,6 +49,9 @@ enum class fault_kind : std::uint8_t {
   set_shard_protocol,  ///< the same with the protocol of number `amount`
   drop_keyspace,       ///< an operator drops `keyspace`, and creates it again after `lasts` unless that is 0
   upgrade,  ///< the nodes restart with the current program, `lasts` apart, and an operator raises the feature level
+  /// An operator backs up `keyspace`, which must be of `key_value`. From `lasts` later until the faults end,
+  /// each of its shards that has no majority is restored through the node.
+  restore_keyspace,
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);
@@ -163,6 +166,10 @@ void draw_changes(scenario& s, std::size_t protocols);
 /// Adds non-voting nodes that join and leave, and an operator who changes and drops keyspaces. The existing faults are spread
 /// over all nodes. If `s` has no keyspaces, it gets one or two of the built-in machines.
 void draw_shard_changes(scenario& s);
+
+/// A cheaper scenario of that kind: three members, one or two further nodes and at most two shards, with
+/// about 1.5 s of faults during which the replicas are resized or a dead node is removed.
+[[nodiscard]] scenario short_shard_scenario(std::uint64_t seed, std::string_view protocol);
 
 /// Several lines.
 [[nodiscard]] std::string text(const scenario& s);

@@ -4,6 +4,7 @@
 #include "tests/harness/core/scenario.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::testing {
 
@@ -13,16 +14,36 @@ class shard_draw {
 public:
   explicit shard_draw(scenario& s) : s_(s), random_(s.seed * 31 + s.members + 17'011) {}
 
+  /// \pre three members and no keyspaces
+  void draw_short() {
+    s_.observers = random_.chance(80) ? 1 : 2;
+    set_span(span_ms(1'200, 1'600));
+    for (auto& f : s_.faults)
+      f.lasts /= 3;
+    limit_load(8, 12);
+    draw_settings();
+    s_.shards.sleep_after = span_ms(250, 350);
+    draw_keyspace("first", 2);
+    if (s_.observers == 2)
+      add(fault_kind::join, node_id{5});
+    if (s_.keyspaces.front().replicas == 3 && random_.chance(25)) {
+      const auto node = any_node();
+      const auto at = add(fault_kind::kill, node).at;
+      add(fault_kind::remove_node, node).at = std::min(at + span_ms(0, 300), s_.faults_for - 1ms);
+    } else {
+      draw_resizing(500);
+      // The first change is to any number from 1 to 4 but the current one.
+      s_.faults[s_.faults.size() - 2].amount = (s_.keyspaces.front().replicas + random_.below(3)) % 4 + 1;
+      draw_operator(random_.below(2));
+    }
+    std::ranges::stable_sort(s_.faults, {}, &fault::at);
+  }
+
   void draw() {
     const std::size_t least = s_.members < 3 ? 3 - s_.members : 0;
     s_.observers = least + (s_.members > 4 ? random_.below(2) : random_.between(1, 3));
-    s_.sessions.open_max += s_.observers;
-    const auto span_before = s_.faults_for;
-    s_.faults_for = std::min<duration>(s_.faults_for, 2s) + span_ms(1'500, 2'500);
-    s_.settle = 1s;
-    s_.converge_within = 20s;
-    spread_faults(span_before);
-    limit_load();
+    set_span(std::min<duration>(s_.faults_for, 2s) + span_ms(1'500, 2'500));
+    limit_load(15, 40);
     draw_settings();
     if (s_.keyspaces.empty())
       draw_keyspaces();
@@ -32,7 +53,7 @@ public:
     if (random_.chance(25))
       draw_loss();
     else
-      draw_operator();
+      draw_operator(random_.between(1, 4));
     if (random_.chance(15))
       add(fault_kind::set_protocol, node_id{1}).amount = random_.below(all_protocols().size());
     std::ranges::stable_sort(s_.faults, {}, &fault::at);
@@ -58,6 +79,13 @@ private:
     return added;
   }
 
+  void set_span(duration faults_for) {
+    s_.sessions.open_max += s_.observers;
+    s_.settle = 1s;
+    s_.converge_within = 20s;
+    spread_faults(std::exchange(s_.faults_for, faults_for));
+  }
+
   void spread_faults(duration span_before) {
     std::erase_if(s_.faults, [](const fault& f) { return f.kind == fault_kind::flood && f.amount > 20; });
     const auto stretch =
@@ -76,9 +104,9 @@ private:
   }
 
   /// Many groups make a run expensive, so clients do little, but during all of it.
-  void limit_load() {
+  void limit_load(std::uint64_t operations_min, std::uint64_t operations_max) {
     auto& clients = s_.clients;
-    clients.operations_max = std::clamp<std::uint64_t>(clients.operations_max, 15, 40);
+    clients.operations_max = std::clamp(clients.operations_max, operations_min, operations_max);
     clients.burst = std::min<std::uint64_t>(clients.burst, 4);
     clients.value_bytes_max = std::min<std::uint64_t>(clients.value_bytes_max, 200);
     clients.think_max = s_.faults_for * static_cast<std::int64_t>(clients.burst + 1) /
@@ -113,15 +141,18 @@ private:
 
   void draw_keyspaces() {
     const auto count = random_.chance(20) ? 2 : 1;
-    for (auto i = 0; i < count; ++i) {
-      keyspace_spec& k = s_.keyspaces.emplace_back();
-      k.name = i == 0 ? "first" : "second";
-      k.shards = static_cast<std::uint32_t>(random_.between(1, count == 1 ? 3 : 2));
-      k.replicas = static_cast<std::uint32_t>(random_.chance(70) ? 3 : random_.between(1, 2));
-      k.machine = random_.chance(75) ? "key_value" : "append_log";
-      if (random_.chance(20))
-        k.protocol = all_protocols()[random_.below(all_protocols().size())].name;
-    }
+    for (auto i = 0; i < count; ++i)
+      draw_keyspace(i == 0 ? "first" : "second", count == 1 ? 3 : 2);
+  }
+
+  void draw_keyspace(std::string name, std::uint64_t shards_max) {
+    keyspace_spec& k = s_.keyspaces.emplace_back();
+    k.name = std::move(name);
+    k.shards = static_cast<std::uint32_t>(random_.between(1, shards_max));
+    k.replicas = static_cast<std::uint32_t>(random_.chance(70) ? 3 : random_.between(1, 2));
+    k.machine = random_.chance(75) ? "key_value" : "append_log";
+    if (random_.chance(20))
+      k.protocol = all_protocols()[random_.below(all_protocols().size())].name;
   }
 
   /// A node is lost. It stays in the map, is replaced after `replace_after`, or is removed by the operator.
@@ -134,16 +165,21 @@ private:
       add_for_keyspace(fault_kind::set_shard_protocol).amount = random_.below(all_protocols().size());
   }
 
-  void draw_operator() {
-    for (auto left = random_.between(1, 4); left > 0; --left) {
+  /// Two changes of the number of replicas. Down and up again returns replicas to nodes that have erased
+  /// them.
+  void draw_resizing(std::uint64_t pause_max_ms) {
+    auto back = add_for_keyspace(fault_kind::set_replicas);
+    s_.faults.back().amount = random_.between(1, 4);
+    back.at += random_.chance(40) ? span_ms(1, 150) : span_ms(150, pause_max_ms);
+    back.amount = random_.between(2, 4);
+    s_.faults.push_back(std::move(back));
+  }
+
+  void draw_operator(std::uint64_t requests) {
+    for (auto left = requests; left > 0; --left) {
       const auto what = random_.below(10);
       if (what < 5) {
-        // Down and up again returns replicas to nodes that have erased them.
-        auto back = add_for_keyspace(fault_kind::set_replicas);
-        s_.faults.back().amount = random_.between(1, 4);
-        back.at += random_.chance(40) ? span_ms(1, 150) : span_ms(150, 1'200);
-        back.amount = random_.between(2, 4);
-        s_.faults.push_back(std::move(back));
+        draw_resizing(1'200);
       } else if (what < 7) {
         add(fault_kind::remove_node, any_node());
       } else if (what < 9) {
@@ -163,6 +199,12 @@ private:
 
 void draw_shard_changes(scenario& s) {
   shard_draw{s}.draw();
+}
+
+scenario short_shard_scenario(std::uint64_t seed, std::string_view protocol) {
+  auto s = scenario::from_seed(seed, 3, protocol);
+  shard_draw{s}.draw_short();
+  return s;
 }
 
 }  // namespace quorate::testing

@@ -546,6 +546,7 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::set_shard_protocol:
   case fault_kind::drop_keyspace:
   case fault_kind::upgrade:
+  case fault_kind::restore_keyspace:
     break;  // of links or of the cluster, not of nodes
   }
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "tests/harness/sim/client.hpp"
+#include "tests/harness/sim/keyspace_backup.hpp"
 #include "tests/harness/sim/keyspace_load.hpp"
 #include "tests/harness/sim/keyspace_operator.hpp"
 #include "tests/harness/sim/sim_node.hpp"
@@ -80,6 +81,7 @@ private:
   void join(node_id place);
   void shut_down(node_id place);
   bool ask_planner(keyspace_admin request);
+  void restore_until_healed(const keyspace_backup& backup, node_id place);
 
   sim_context& around_;
   network_model network_;

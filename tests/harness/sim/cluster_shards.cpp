@@ -61,6 +61,22 @@ bool cluster::ask_planner(keyspace_admin request) {
   return node_of(place).knows_keyspaces() && node_of(place).from_client(box::of(std::move(request)));
 }
 
+void cluster::restore_until_healed(const keyspace_backup& backup, node_id place) {
+  auto& n = node_of(place);
+  for (const auto& command : backup.upload_lost_shards(n)) {
+    client_request request;
+    request.id = token{(std::uint64_t{1} << 40) | ++wishes_};
+    request.body = payload{command.SerializeAsString()};
+    request.timeout = 1s;
+    request.about_keyspaces = true;
+    if (around_.plan.users > 0)
+      request.who = recognize(place, "admin");
+    // The map shows the outcome, so the response is not needed.
+    static_cast<void>(n.from_client(box::of(client_requests{{std::move(request)}})));
+  }
+  during(100ms, [this, backup, place] { restore_until_healed(backup, place); });
+}
+
 void cluster::join(node_id place) {
   if (late_.erase(place) == 0)
     return;
@@ -121,6 +137,11 @@ bool cluster::strike_shards(const fault& f) {
     around_.events.after(wait, [this, &f] { operator_->begin(f); });
     return true;
   }
+  case fault_kind::restore_keyspace:
+    during(f.lasts, [this, place, backup = keyspace_backup{around_, f.keyspace, nodes_}] {
+      restore_until_healed(backup, place);
+    });
+    return true;
   case fault_kind::remove_node:
   case fault_kind::set_replicas:
   case fault_kind::set_shard_protocol:

@@ -337,6 +337,8 @@ run_options run_options_of_environment() {
   w.protocol = text_in("QUORATE_PROTOCOL");
   w.all = number_in("QUORATE_ALL").value_or(0) != 0;
   w.changes = number_in("QUORATE_CHANGES").value_or(0) != 0;
+  w.workers = static_cast<std::size_t>(number_in("QUORATE_WORKERS").value_or(0));
+  w.short_percent = number_in("QUORATE_SHORT").value_or(0);
   return w;
 }
 

@@ -62,7 +62,8 @@ struct findings {
 /// From the environment: QUORATE_SEED (replay this one), QUORATE_SEEDS (how many, however long they take),
 /// QUORATE_SECONDS and QUORATE_FULL (see end_of_share), QUORATE_FIRST (from which on), QUORATE_MEMBERS, QUORATE_SCRIPT (replay this file), QUORATE_SHRINK (make what fails small),
 /// QUORATE_PROTOCOL (this one only), QUORATE_TRACE (draw the run; "steps": every effect of every role),
-/// QUORATE_SVG (draw it into this file), QUORATE_CHANGES (an operator changes members and protocol as well).
+/// QUORATE_SVG (draw it into this file), QUORATE_CHANGES (an operator changes members and protocol as well),
+/// QUORATE_WORKERS and QUORATE_SHORT (see below; only runs with keyspaces use them).
 struct run_options {
   std::optional<std::uint64_t> seed;
   std::uint64_t seeds = sanitized ? 200 : 2000;
@@ -77,6 +78,8 @@ struct run_options {
   bool all = false;
   std::string protocol;
   bool changes = false;
+  std::size_t workers = 0;          ///< see exploration::workers
+  std::uint64_t short_percent = 0;  ///< of the seeds, which get a `short_shard_scenario`
 
   /// The scenario that is asked for. \pre seed
   [[nodiscard]] scenario scenario_of(std::string_view protocol) const;

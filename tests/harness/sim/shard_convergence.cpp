@@ -107,6 +107,8 @@ std::string shard_convergence::unfinished(group_id group, const shard_checks::sh
     return "is at plan " + std::to_string(record.plan()) + " instead of " + std::to_string(row.plan());
   if (!is_stable(row))
     return "has finished its plan, but the map does not show it";
+  if (row.upload() != 0)
+    return "is still being restored";
   if (id_set(record.members()) != id_set(row.target()) || id_set(row.holders()) != id_set(row.target()) ||
       record.protocol() != row.protocol())
     return "is stable, but its members, holders or protocol differ from the plan";

@@ -33,6 +33,12 @@ private:
   std::uint64_t sum_ = 0;  ///< of the digests of all pairs: their order does not matter
 };
 
+/// The rows of a shard's store after `next` batches.
+struct shard_snapshot {
+  log_index next;
+  std::shared_ptr<const store_view> rows;
+};
+
 /// A disk: its identity, the count of starts, the journal, group 0's state and a store for each shard replica.
 /// Durability: what `begin_sync` returned is durable once `end_sync` has been called with it. A crash keeps a
 /// random prefix of what was written after that.
@@ -50,6 +56,7 @@ public:
   [[nodiscard]] const watched_store& state() const { return state_; }
   [[nodiscard]] std::map<group_id, watched_store>& shards() { return shards_; }
   [[nodiscard]] const std::map<group_id, watched_store>& shards() const { return shards_; }
+  [[nodiscard]] std::map<std::uint64_t, shard_snapshot>& uploads() { return uploads_; }
 
   /// Returns the number of this write, 1, 2, …; nothing where the disk failed.
   [[nodiscard]] std::optional<std::uint64_t> write(std::vector<journal_op> ops);
@@ -67,6 +74,7 @@ private:
   memory_journal journal_;
   watched_store state_;
   std::map<group_id, watched_store> shards_;
+  std::map<std::uint64_t, shard_snapshot> uploads_;  ///< by ID
   std::uint64_t written_ = 0;
   std::uint64_t durable_ = 0;
 };

@@ -53,17 +53,6 @@ duration sim_node::short_while(std::uint64_t min_us, std::uint64_t max_us) {
   return duration{static_cast<std::int64_t>(static_cast<double>(ns) * slowness_)};
 }
 
-void sim_node::later(duration wait, std::function<void()> what) {
-  around_.events.after(wait, [this, life = life_, what = std::move(what)]() mutable {
-    if (life != life_)
-      return;
-    if (frozen_ > 0)
-      frozen_events_.push_back(std::move(what));
-    else
-      what();
-  });
-}
-
 void sim_node::start() {
   ENSURE(can_start(), "a node that runs, or has no space on its disk, was started");
   alive_ = true;
@@ -177,6 +166,7 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   syncing_ = false;
   disk_broken_ = false;
   disk_->crash(prng_, survives);
+  std::erase_if(assignment_writes_, [&](const auto& one) { return one.second > disk_->durable(); });
   tell_durable();
   for (auto& [group, hosted] : groups_)
     hosted = {.state = hosted.state, .durable = hosted.durable, .stands = hosted.state->index()};
@@ -199,6 +189,7 @@ void sim_node::wipe() {
                                       : std::make_unique<sim_disk>(random_disk(prng_));
   wiped_ = true;
   groups_.clear();
+  assignment_writes_.clear();
   knows_keyspaces_ = false;
   around_.log.line(around_.events.now(), quorate::text(id()), "has lost its disk");
   around_.checks.tell(&check::wiped, id(), disk_->id());
@@ -374,7 +365,7 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
   auto* role = find(to);
   if (around_.mutants.any_epoch && lives_in_epoch(to.role))
     for (const auto& [at, other] : roles_)
-      if (at.role == to.role)
+      if (at.role == to.role && (role == nullptr || role->identity().at < at))
         role = other.get();
   if (role == nullptr) {
     ++around_.count.unclaimed;
@@ -412,7 +403,7 @@ void sim_node::follow_group_0(const box& sent) {
     quarantines_ += quarantined_ ? 1 : 0;
   }
   if (const auto* changed = sent.get<cluster_changed>())
-    knows_keyspaces_ = knows_keyspaces_ || changed->map->head().groups_size() > 0;
+    knows_keyspaces_ = knows_keyspaces_ || (changed->map->head().groups_size() > 0 && changed->moved.empty());
 }
 
 void sim_node::send(sim_role& by, send_effect&& effect) {
@@ -421,6 +412,8 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
   const auto& identity = by.identity();
   if (identity.at.group == group_id{0})
     follow_group_0(effect.message);
+  else if (identity.at.role == role_kind::replica)
+    check_assignment_is_durable(identity.at.group, effect.message);
   const auto to = address_of(effect.message.to(), identity.at, effect.at);
   tell(std::max(identity.at.group, to.group), &check::sent, by.where(), effect.to, effect.message);
   for (const auto n : effect.to) {

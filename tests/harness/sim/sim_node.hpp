@@ -10,6 +10,7 @@
 #include "tests/harness/sim/sim_role.hpp"
 
 #include <deque>
+#include <unordered_map>
 
 namespace quorate::testing {
 
@@ -49,7 +50,7 @@ public:
   [[nodiscard]] log_index furthest() const { return furthest_; }
   /// Of the group's epochs that have roles here the first one.
   [[nodiscard]] std::optional<epoch_id> oldest_epoch(group_id group = {}) const;
-  /// Whether it has ever executed a change of the shard map.
+  /// Whether it has ever executed both a change of the shard map and its own admission to the cluster.
   [[nodiscard]] bool knows_keyspaces() const { return knows_keyspaces_; }
   [[nodiscard]] bool asleep(group_id group) const;
   [[nodiscard]] std::uint64_t life() const { return life_; }
@@ -100,6 +101,8 @@ public:
   [[nodiscard]] store& open_store(group_id group) override;
   void erase_group(group_id group, bool set_aside) override;
   void set_asleep(group_id group, bool asleep) override;
+  /// Stores a snapshot durably, for the restore that names `id`.
+  void upload(std::uint64_t id, const shard_snapshot& snapshot) { disk_->uploads()[id] = snapshot; }
   /// An operator's wish. \returns false where there is no replica
   bool ask(const change_request& request);
   /// Tells its replica that its process is about to end.
@@ -123,6 +126,15 @@ private:
     timer_tag tag;
     std::uint64_t generation = 0;
     time_point due{};  ///< on `hosted_group::timer_clock`
+  };
+  using mailbox_pair = std::pair<role_address, role_kind>;  ///< the recipient and the sender's kind
+  struct address_hash {
+    std::size_t operator()(const role_address& at) const {
+      return std::size_t{at.group.value} << 32 ^ at.epoch.value << 8 ^ static_cast<std::size_t>(at.role);
+    }
+    std::size_t operator()(const mailbox_pair& pair) const {
+      return (*this)(pair.first) ^ static_cast<std::size_t>(pair.second) << 24;
+    }
   };
   /// What the node keeps for group 0 and for each shard replica.
   struct hosted_group {
@@ -163,7 +175,18 @@ private:
   [[nodiscard]] time_point begin_step(const role_address& role) override;
 
   /// Runs `what` after some time, unless the node has crashed by then; not while it is frozen.
-  void later(duration wait, std::function<void()> what);
+  /// A template, because a `std::function` inside the queue's would cost every event a second allocation.
+  template <class F>
+  void later(duration wait, F what) {
+    around_.events.after(wait, [this, life = life_, what = std::move(what)]() mutable {
+      if (life != life_)
+        return;
+      if (frozen_ > 0)
+        frozen_events_.emplace_back(std::move(what));
+      else
+        what();
+    });
+  }
   void deliver(const origin& from, const role_address& to, const box& message);
   /// The number of the write; nothing where the disk fails.
   [[nodiscard]] std::optional<std::uint64_t> try_to_write(std::vector<journal_op> ops);
@@ -182,7 +205,11 @@ private:
   void fire(const timer& due);
   /// The group whose sleep stops this role's time; null if the role never sleeps.
   [[nodiscard]] hosted_group* sleeps_with(const role_address& role);
-  void erase_rows_and_store(group_id group);
+  /// Fills a new store if the group is restored from an upload on this disk. Returns whether it is.
+  bool load_upload(group_id group, store& state);
+  void record_assignments(const std::vector<journal_op>& ops);
+  void check_assignment_is_durable(group_id group, const box& sent);
+  void erase_rows_and_store(group_id group, bool set_aside);
   void tell_room();
   [[nodiscard]] sim_role* find(const role_address& role);
   [[nodiscard]] sim_role* find(const role_address& role, std::uint64_t serial);
@@ -201,12 +228,16 @@ private:
   prng role_prng_;  ///< of the roles
   std::unique_ptr<sim_disk> disk_;
   std::unique_ptr<assembly> assembly_;
-  std::map<role_address, std::unique_ptr<sim_role>> roles_;
-  std::map<role_address, role_address> also_at_;  ///< further addresses of roles that serve several kinds
-  std::map<std::pair<role_address, role_kind>, time_point> mailbox_last_;  ///< keeps each local pair in order
+  // Every event looks these up. Their order must not influence a run.
+  std::unordered_map<role_address, std::unique_ptr<sim_role>, address_hash> roles_;
+  /// Further addresses of roles that serve several kinds.
+  std::unordered_map<role_address, role_address, address_hash> also_at_;
+  std::unordered_map<mailbox_pair, time_point, address_hash> mailbox_last_;  ///< keeps each pair in order
   std::vector<std::function<void()>> frozen_events_;
   std::vector<waiting> unsynced_;
   std::map<group_id, hosted_group> groups_;
+  /// By group and plan: the number of the first write of such an assignment.
+  std::map<std::pair<group_id, std::uint64_t>, std::uint64_t> assignment_writes_;
   std::set<group_id> erasing_;
   std::set<group_id> erased_;  ///< at any time
   log_index furthest_;

@@ -109,6 +109,8 @@ void sim_node::write(sim_role& by, std::vector<journal_op> ops, bool sync, std::
     const auto held = std::exchange(groups_.at(space.group).lazy, {});
     ops.insert(ops.begin(), held.begin(), held.end());
     mind_log(space.group, ops);
+  } else if (space.role == role_kind::reconciler) {
+    record_assignments(ops);
   }
   if (const auto number = write_or_die(std::move(ops)); number && sync)
     await_sync({*number, space, by.serial(), ticket});

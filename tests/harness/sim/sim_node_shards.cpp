@@ -2,6 +2,9 @@
 // How a simulated node runs, suspends and erases its shard replicas.
 #include "tests/harness/sim/sim_node.hpp"
 
+#include "actors/ensure.hpp"
+#include "runtime/placement/reconciler.pb.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +15,10 @@ store& sim_node::open_store(group_id group) {
     broken("placement",
            quorate::text(id()) + " starts g" + std::to_string(group.value) + " while it erases it");
   const auto [opened, is_new] = disk_->shards().try_emplace(group);
+  const auto restored = is_new && load_upload(group, opened->second);
   watch_store(group, opened->second);
+  if (restored)
+    tell_durable();
   // The replica applies its saved log before its first step.
   around_.shards->enter(group);
   if (is_new) {
@@ -24,31 +30,69 @@ store& sim_node::open_store(group_id group) {
   return opened->second;
 }
 
-// A simulated node cannot restore a keyspace, so nothing is ever set aside.
-void sim_node::erase_group(group_id group, bool /*set_aside*/) {
-  around_.log.line(around_.events.now(), quorate::text(id()), "erases g" + std::to_string(group.value));
-  around_.shards->erases(id(), group);
+bool sim_node::load_upload(group_id group, store& state) {
+  const auto row = around_.shards->map()->find(group);
+  const auto upload = disk_->uploads().extract(row ? row->upload() : 0);
+  if (!upload)
+    return false;
+  store_batch rows;
+  upload.mapped().rows->scan("", "", [&](std::string_view key, std::string_view value) {
+    rows.put(std::string{key}, std::string{value});
+    return true;
+  });
+  const auto other = std::get<0>(state.begin_other());
+  const auto failed = other->fill(rows) || other->settle() || state.take_other(upload.mapped().next);
+  ENSURE(!failed, "a store in memory does not take a snapshot");
+  return true;
+}
+
+void sim_node::record_assignments(const std::vector<journal_op>& ops) {
+  for (const auto& op : ops)
+    if (shards::Assignment saved; !op.erase &&
+                                  std::string_view{op.key}.substr(key_prefix_bytes).starts_with('g') &&
+                                  saved.ParseFromString(op.value) && saved.has_row())
+      assignment_writes_.try_emplace({group_id{saved.row().group()}, saved.row().plan()},
+                                     disk_->written() + 1);
+}
+
+/// The members add a node because of this report. If a crash undid the assignment, an older row could erase a
+/// member's replica.
+void sim_node::check_assignment_is_durable(group_id group, const box& sent) {
+  const auto* report = sent.get<wire::Applied>();
+  if (report == nullptr)
+    return;
+  const auto write = assignment_writes_.find({group, report->assigned()});
+  if (write == assignment_writes_.end() || write->second > disk_->durable())
+    broken("placement", quorate::text(id()) + " reports plan " + std::to_string(report->assigned()) +
+                            " of g" + std::to_string(group.value) + " before its assignment is durable");
+}
+
+void sim_node::erase_group(group_id group, bool set_aside) {
+  around_.log.line(around_.events.now(), quorate::text(id()),
+                   (set_aside ? "sets aside g" : "erases g") + std::to_string(group.value));
+  around_.shards->erases(id(), group, set_aside);
   erasing_.insert(group);
   if (groups_.contains(group))
     cluster_.replicas_change(id());
   // In a process the roles end asynchronously, and may handle more messages first.
-  later(short_while(1, 2'000), [this, group] {
+  later(short_while(1, 2'000), [this, group, set_aside] {
     std::erase_if(roles_, [&](const auto& one) { return one.first.group == group; });
     std::erase_if(also_at_, [&](const auto& one) { return one.first.group == group; });
     groups_.erase(group);
     erased_.insert(group);
     tell(group, &check::erased, id(), disk_->id());
-    erase_rows_and_store(group);
+    erase_rows_and_store(group, set_aside);
   });
 }
 
-void sim_node::erase_rows_and_store(group_id group) {
+/// No role reads a store that was set aside, so the simulated disk does not keep it.
+void sim_node::erase_rows_and_store(group_id group, bool set_aside) {
   const auto written = dying_ ? std::nullopt : write_or_die(erasure_of_group(group));
   if (!written)
     return;
-  const auto report = [this, group] {
+  const auto report = [this, group, set_aside] {
     erasing_.erase(group);
-    ++around_.rare["shards: a replica is erased"];
+    ++around_.rare[set_aside ? "shards: a replica is set aside" : "shards: a replica is erased"];
     const auto to = lasting_role(role_kind::reconciler);
     if (auto* role = find(to))
       deliver(role->identity().self, to, box::of(shard_erased{group}));
