@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Five nodes inside one program, one of them slowed: where does each policy send 10,000 commands?
+// Usage: balancing [COMMANDS]
 #include "balancers/registry.hpp"
 #include "runtime/embed/local_cluster.hpp"
 
 #include <caf/all.hpp>
 
 #include <atomic>
+#include <charconv>
 #include <cstdio>
 #include <semaphore>
 #include <thread>
@@ -18,7 +20,6 @@ namespace {
 constexpr node_id asked{1};  // all commands come in here
 constexpr node_id slowed{4};
 constexpr duration slower_by = 20ms;
-constexpr int commands = 10'000;
 constexpr std::ptrdiff_t at_once = 64;
 
 /// The way to or from the slowed node: what is sent arrives later, in order.
@@ -55,7 +56,7 @@ bool balanced_by(const local_cluster& cluster, std::string_view policy, std::uin
 }
 
 /// How many commands were answered ok.
-int send_commands(local_cluster& cluster) {
+int send_commands(local_cluster& cluster, int commands) {
   std::counting_semaphore<at_once> room{at_once};
   std::atomic<int> done{0};
   for (int i = 0; i < commands; ++i) {
@@ -74,7 +75,14 @@ int send_commands(local_cluster& cluster) {
 
 }  // namespace
 
-int main() {
+int main(int argc, char** argv) {
+  const std::string_view given = argc > 1 ? argv[1] : "10000";
+  int commands = 0;
+  const auto* end = given.data() + given.size();
+  if (argc > 2 || std::from_chars(given.data(), end, commands).ptr != end || commands < 1) {
+    std::fprintf(stderr, "usage: balancing [COMMANDS], a positive number for each policy (default 10000)\n");
+    return 2;
+  }
   initialize();
   caf::actor_system_config config;
   caf::actor_system system{config};
@@ -106,7 +114,7 @@ int main() {
       return 1;
     }
     const auto begin = std::chrono::steady_clock::now();
-    const auto acknowledged = send_commands(cluster);
+    const auto acknowledged = send_commands(cluster, commands);
     const auto took = std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
     static_cast<void>(balanced_by(cluster, name, commands));  // its figures come a little later
     std::printf("\n%s: %.1f s, %d acknowledged\n", name.c_str(), took, acknowledged);

@@ -36,9 +36,12 @@ function(quorate_test folder)
     endforeach()
   endif()
   if(folder MATCHES "^(simulation|shards|protocols|sync|balancers)$")
-    # These only compute. They run one at a time, on the processor time that the suites with real timeouts leave over.
+    # These only compute. They run on the processor time that the suites with real timeouts leave over, and the short
+    # ones one at a time.
     add_test(NAME ${folder}_test COMMAND nice -n 19 "$<TARGET_FILE:${folder}_test>")
-    set_tests_properties(${folder}_test PROPERTIES RESOURCE_LOCK processors)
+    if(NOT folder STREQUAL "simulation")
+      set_tests_properties(${folder}_test PROPERTIES RESOURCE_LOCK processors)
+    endif()
     quorate_fast_allocation(${folder}_test)
   else()
     add_test(NAME ${folder}_test COMMAND ${folder}_test)

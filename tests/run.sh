@@ -208,9 +208,10 @@ case "$preset" in
 esac
 timed build all cmake --build --preset "$preset" --target "${targets[@]}"
 if [[ $preset == release ]]; then
-  # These fill the caches of package_test and tidy_clang.
+  # These fill the caches of package_test, tidy_clang and tidy_format.
   timed build package tests/package/run.sh "$build" Release --build || failed=1
   timed build lint tests/lint/run.py "$build" || failed=1
+  timed build format tests/tidy/format.sh >/dev/null || true # tidy_format reports the findings.
 fi
 
 began=$SECONDS

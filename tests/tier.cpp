@@ -14,8 +14,7 @@ bool full_run() {
   return is_set("QUORATE_FULL") || is_set("QUORATE_SEEDS");
 }
 
-std::uint64_t seeds_for_tier(std::uint64_t seeds) {
-  constexpr std::uint64_t divisor = 20;
+std::uint64_t seeds_for_tier(std::uint64_t seeds, std::uint64_t divisor) {
   return full_run() ? seeds : (seeds + divisor - 1) / divisor;
 }
 

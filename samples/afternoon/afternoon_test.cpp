@@ -12,6 +12,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <iostream>
 
 using namespace quorate;
@@ -113,7 +114,8 @@ TEST_CASE("one run again, with every step of every role") {
 
 TEST_CASE("the protocol conforms, in the simulator and as actors") {
   const auto wanted = run_options_of_environment();
-  auto how = simulated(wanted.counted ? wanted.seeds : 100);
+  const std::uint64_t seeds = std::getenv("QUORATE_FULL") != nullptr ? 100 : 20;
+  auto how = simulated(wanted.counted ? wanted.seeds : seeds);
   how.first = wanted.first;
   how.members = {1, 3, 5};
   how.local_seeds = how.simulated_seeds;

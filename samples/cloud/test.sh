@@ -12,9 +12,17 @@ pids=()
 trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 fail() { echo "test.sh: $1" >&2; tail -n 5 "$place"/*.log >&2 || true; exit 1; }
 
-for version in 0.2.0 0.2.1; do
-  (cd "$build" && cpack -B "$place/$version" -D CPACK_PACKAGE_VERSION=$version) >"$place/cpack.log" 2>&1 || { cat "$place/cpack.log"; exit 1; }
-done
+pack() { (cd "$build" && cpack -B "$place/$1" -D CPACK_PACKAGE_VERSION="$1") >"$place/cpack.log" 2>&1 || { cat "$place/cpack.log"; exit 1; }; }
+pack 0.2.0
+if [[ ${QUORATE_FULL:-} == 1 ]]; then
+  pack 0.2.1
+else
+  # The same files under the next version, in a tenth of the time.
+  mkdir "$place/0.2.1"
+  dpkg-deb --raw-extract "$place"/0.2.0/quorate_0.2.0_*.deb "$place/unpacked"
+  sed -i 's/^Version: .*/Version: 0.2.1/' "$place/unpacked/DEBIAN/control"
+  dpkg-deb -Znone --build "$place/unpacked" "$place/0.2.1" >/dev/null
+fi
 root=$place/root
 mkdir -p "$root"/var/lib/dpkg/{info,updates}
 touch "$root/var/lib/dpkg/status"

@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 
 #include <chrono>
+#include <cstdlib>
 #include <iostream>
 #include <map>
 
@@ -54,6 +55,9 @@ options with() {
   return how;
 }
 
+/// QUORATE_FULL=1 asks for a longer search.
+const std::uint64_t healthy_seeds = std::getenv("QUORATE_FULL") != nullptr ? 300 : 30;
+
 exploration some_seeds(std::uint64_t seeds) {
   exploration what;
   what.seeds = seeds;
@@ -73,15 +77,15 @@ std::string first_failure(const findings& found) {
 }  // namespace
 
 TEST_CASE("a poll is the same on all replicas, whatever happens, in the simulator") {
-  const auto found = explore(some_seeds(300), *find_protocol("paxos"), with<poll>());
+  const auto found = explore(some_seeds(healthy_seeds), *find_protocol("paxos"), with<poll>());
   CHECK(first_failure(found).empty());
-  CHECK(found.seeds == 300);
+  CHECK(found.seeds == healthy_seeds);
 }
 
 TEST_CASE("a poll is the same on all replicas, whatever happens, as actors") {
-  const auto found = explore_local(some_seeds(300), *find_protocol("paxos"), with<poll>());
+  const auto found = explore_local(some_seeds(healthy_seeds), *find_protocol("paxos"), with<poll>());
   CHECK(first_failure(found).empty());
-  CHECK(found.seeds == 300);
+  CHECK(found.seeds == healthy_seeds);
 }
 
 TEST_CASE("a member that outlives the call is found, in the simulator and as actors") {

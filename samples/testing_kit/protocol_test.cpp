@@ -11,6 +11,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <iostream>
 
 using namespace quorate;
@@ -69,7 +70,8 @@ conformance_options some_seeds(std::uint64_t simulated, std::uint64_t local) {
 }  // namespace
 
 TEST_CASE("our protocol conforms") {
-  for (const auto& failure : conformance(with_acceptor<own_acceptor>("own"), some_seeds(100, 200)))
+  const auto how = std::getenv("QUORATE_FULL") != nullptr ? some_seeds(100, 200) : some_seeds(10, 20);
+  for (const auto& failure : conformance(with_acceptor<own_acceptor>("own"), how))
     FAIL_CHECK(failure);
 }
 

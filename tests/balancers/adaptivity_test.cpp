@@ -4,6 +4,7 @@
 
 #include "balancers/registry.hpp"
 #include "tests/harness/core/lone_role.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -88,7 +89,7 @@ private:
 
 TEST_CASE(
     "adaptive: a node ten times slower has less than half its share within a second, and it back in five") {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(60, 10); ++seed) {
     CAPTURE(seed);
     const auto nodes = static_cast<std::uint32_t>(3 + seed % 3);
     const auto fair = 1.0 / nodes;

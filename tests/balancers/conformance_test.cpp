@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What every policy of the registry has to do, whatever else it promises.
 #include "tests/balancers/node_set.hpp"
+#include "tests/tier.hpp"
 
 #include <map>
 #include <set>
@@ -45,7 +46,7 @@ TEST_CASE("no policy picks a node that is not there, and the same seed gives the
   for (const auto& b : all_balancers()) {
     const std::string name{b.name};
     CAPTURE(name);
-    for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(100, 5); ++seed) {
       CAPTURE(seed);
       REQUIRE(picks_of(name, seed) == picks_of(name, seed));
     }

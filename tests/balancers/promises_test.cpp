@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What each policy promises, over many seeds.
 #include "tests/balancers/node_set.hpp"
+#include "tests/tier.hpp"
 
 #include <cmath>
 #include <map>
@@ -34,7 +35,7 @@ double chi_square_limit(std::size_t nodes) {
 
 TEST_CASE("random, rendezvous and power_of_two spread commands evenly (chi-square)") {
   for (const std::string name : {"random", "rendezvous", "power_of_two"})
-    for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(100, 5); ++seed) {
       CAPTURE(name);
       CAPTURE(seed);
       prng random{seed};
@@ -55,7 +56,7 @@ TEST_CASE("the chi-square test finds a die that is not fair") {
 
 TEST_CASE(
     "round_robin gives nobody two more than anybody else, and goes on behind the last when nodes change") {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(100, 5); ++seed) {
     CAPTURE(seed);
     prng random{seed};
     node_set nodes{static_cast<std::uint32_t>(1 + seed % 9)};
@@ -82,7 +83,7 @@ TEST_CASE(
 }
 
 TEST_CASE("least_connections never picks a node while another has fewer commands, power_of_two stays near") {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(100, 5); ++seed) {
     CAPTURE(seed);
     prng random{seed};
     node_set nodes{static_cast<std::uint32_t>(2 + seed % 8)};
@@ -111,7 +112,7 @@ TEST_CASE("least_connections never picks a node while another has fewer commands
 }
 
 TEST_CASE("consistent_hash keeps every node within its bound, whatever the keys are") {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(100, 5); ++seed) {
     CAPTURE(seed);
     prng random{seed};
     const auto percent = random.between(101, 200);
@@ -136,7 +137,7 @@ TEST_CASE("consistent_hash keeps every node within its bound, whatever the keys 
 TEST_CASE("when one of n nodes goes only its keys move, about K/n of K, and they come back with it") {
   constexpr std::uint64_t keys = 2'000;
   for (const std::string name : {"consistent_hash", "rendezvous"})
-    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(50, 5); ++seed) {
       CAPTURE(name);
       CAPTURE(seed);
       prng random{seed};

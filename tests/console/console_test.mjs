@@ -34,6 +34,7 @@ const [home] = mock ? await mock.start() : given.split(",");
 const control = mock
   ? (what, node) => mock.control(what, node)
   : (what, node) => promisify(execFile)(program, [what, node], {timeout: 120_000});
+const fullRun = process.env.QUORATE_FULL === "1";
 const attack = "<img src=x onerror=alert(1)>";
 const sleep = ms => new Promise(done => setTimeout(done, ms));
 
@@ -155,10 +156,12 @@ const ask = (method, path, body) =>
     body,
   );
 async function noFaults(where) {
+  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axe);
   for (const scheme of ["light", "dark"]) {
     await page.emulateMediaFeatures([{name: "prefers-color-scheme", value: scheme}]);
-    await page.evaluate(axe);
-    const found = await page.evaluate(() => globalThis.axe.run(document, {resultTypes: ["violations"]}));
+    // The scheme changes only colors, so the default run does not repeat the other rules.
+    const rules = scheme === "dark" && !fullRun ? {runOnly: ["color-contrast", "link-in-text-block"]} : {};
+    const found = await page.evaluate(r => globalThis.axe.run(document, {resultTypes: ["violations"], ...r}), rules);
     const bad = found.violations.filter(v => ["serious", "critical"].includes(v.impact));
     expect(
       !bad.length,

@@ -98,11 +98,11 @@ bool fire::round() {
   const auto number = std::to_string(rounds_.size());
   append_clients patient{cluster_->endpoints(),
                          "p" + number + "-",
-                         {.per_node = 2, .timeout = milliseconds{2'000}, .think = milliseconds{2}}};
+                         {.per_node = 2, .timeout = milliseconds{2'000}, .think = options_.think}};
   // These give up in the middle of what goes on: what they are told then must be true.
   append_clients hasty{cluster_->endpoints(),
                        "h" + number + "-",
-                       {.per_node = 1, .timeout = milliseconds{100}, .think = milliseconds{2}}};
+                       {.per_node = 1, .timeout = milliseconds{100}, .think = options_.think}};
   kv_clients keys{"r" + number + ".", cluster_->endpoints(), peer_ports()};
   for (const auto& a : std::exchange(options_.first, {}))
     perform({{a}, milliseconds{200}, {}});

@@ -21,6 +21,7 @@ struct fire_options {
   std::uint64_t seed = 1;
   std::size_t nodes = 3;
   std::chrono::seconds lasts{120};
+  std::chrono::milliseconds think{2};  ///< between the requests of an appending client
   std::string protocol = "mencius";
   bool own_world = false;                 ///< the process has a network and mounts of its own
   std::vector<process_fault> first = {};  ///< performed one by one before the plan, whatever `lasts` is

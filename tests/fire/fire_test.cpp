@@ -128,6 +128,8 @@ TEST_CASE("processes under fire lose nothing that they have acknowledged, and an
   options.seed = number("QUORATE_SEED", explores ? std::random_device{}() : chosen_seed);
   options.nodes = number("QUORATE_MEMBERS", options.seed % 2 == 0 ? 3 : 5);
   options.lasts = std::chrono::seconds{number("QUORATE_FIRE_SECONDS", full_run() ? 90 : 20)};
+  if (!explores && !full_run())
+    options.think = std::chrono::milliseconds{20};
   if (const auto* protocol = std::getenv("QUORATE_PROTOCOL"))
     options.protocol = protocol;
   REQUIRE(options.nodes >= 2);

@@ -3,6 +3,8 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/paced_load.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -28,7 +30,10 @@ TEST_CASE("while any one node is dead or frozen the others go on acknowledging")
   std::string gaps;
   for (std::size_t n = 1; n <= 3; ++n) {
     for (const auto kill : {true, false}) {
-      append_clients clients{(kill ? "kill" : "freeze") + std::to_string(n) + "-", cluster.http_ports(), {}};
+      if (!full_run() && n != (kill ? 1U : 2U))
+        continue;
+      append_clients clients{(kill ? "kill" : "freeze") + std::to_string(n) + "-", cluster.http_ports(),
+                             paced()};
       std::this_thread::sleep_for(500ms);
       if (kill)
         cluster.kill9(n);

@@ -5,6 +5,7 @@
 #include "balancers/registry.hpp"
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -60,6 +61,9 @@ TEST_CASE(
   std::size_t victim = 2;
   for (const auto& policy : quorate::all_balancers()) {
     const std::string name{policy.name};
+    // balancers_test covers the other policies without processes.
+    if (!full_run() && name != "round_robin" && name != "adaptive")
+      continue;
     CAPTURE(name);
     const auto changed = cluster.client(1).request("PUT", "/balancer", R"({"policy":")" + name + "\"}");
     REQUIRE(changed);

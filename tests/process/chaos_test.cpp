@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/paced_load.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -19,7 +20,7 @@ namespace {
 using namespace quorate::testing;
 using namespace std::chrono_literals;
 
-const auto chaos_lasts = full_run() ? 40s : 10s;
+const auto chaos_lasts = full_run() ? 40s : 5s;
 
 std::uint64_t seed_of_this_run() {
   if (const auto* given = std::getenv("QUORATE_SEED"))
@@ -91,12 +92,18 @@ TEST_CASE(
   process_cluster cluster;
   REQUIRE_MESSAGE(cluster.start(), cluster.report());
   nemesis bad_luck{cluster, seed};
-  append_clients patient{"p", cluster.http_ports(), {.per_node = 3, .timeout = 2s}};
+  append_clients patient{"p", cluster.http_ports(), paced({.per_node = 3, .timeout = 2s})};
   // These give up in the middle of what goes on: what they are told then must be true.
-  append_clients hasty{"h", cluster.http_ports(), {.per_node = 2, .timeout = 100ms}};
+  append_clients hasty{"h", cluster.http_ports(), paced({.per_node = 2, .timeout = 100ms})};
   for (const auto end = std::chrono::steady_clock::now() + chaos_lasts;
        std::chrono::steady_clock::now() < end;)
     bad_luck.strike();
+  // A busy machine needs longer for the requests that are counted below, at every node.
+  REQUIRE_MESSAGE(cluster.wait_all_healthy(), cluster.report());
+  const auto enough = std::max<std::uint64_t>(1'200, patient.acknowledged() + 200);
+  for (const auto end = std::chrono::steady_clock::now() + 60s;
+       patient.acknowledged() < enough && std::chrono::steady_clock::now() < end;)
+    std::this_thread::sleep_for(10ms);
   auto history = patient.stop();
   history.add(hasty.stop());
   const auto wrong = heal_and_check(cluster, history);

@@ -3,6 +3,7 @@
 // is there, or it stops with one line and exit code 1. It never answers with anything else.
 
 #include "tests/harness/process/healing.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -126,6 +127,7 @@ TEST_CASE("whatever file of a data directory is damaged, nothing acknowledged is
                       [](const auto& kind) { return kind.first.ends_with(".segment"); }) >= 2);
   std::mt19937_64 random{seed};
   std::string found;
+  std::size_t cases = 0;
   for (const auto& [kind, file] : node.largest) {
     // The end of a manifest is not to be told from one that was never written: what is left must be right.
     // Whoever has lost it is one node of several.
@@ -137,14 +139,10 @@ TEST_CASE("whatever file of a data directory is damaged, nothing acknowledged is
                                                     : file.extension() == ".segment" ? written * 3 / 4
                                                                                      : bytes.size());
     for (const std::string how : {"missing", "empty", "cut", "flipped", "flipped early"}) {
-      fs::remove_all(node.data);
-      fs::copy(node.whole, node.data, fs::copy_options::recursive);
-      auto damaged = bytes;
-      if (how == "missing")
-        fs::remove(node.data / file);
-      else if (bytes.empty())
+      if (how != "missing" && bytes.empty())
         continue;
-      else if (how == "empty")
+      auto damaged = bytes;
+      if (how == "missing" || how == "empty")
         damaged.clear();
       else if (how == "cut")
         damaged.resize(random() % bytes.size());
@@ -152,7 +150,14 @@ TEST_CASE("whatever file of a data directory is damaged, nothing acknowledged is
         damaged[random() % std::min<std::size_t>(bytes.size(), 64)] ^= static_cast<char>(1 << random() % 8);
       else
         damaged[random() % flippable] ^= static_cast<char>(1 << random() % 8);
-      if (how != "missing")
+      // The default run tries every second case, so each file and each kind of damage has its turns.
+      if (++cases % 2 == 0 && !full_run())
+        continue;
+      fs::remove_all(node.data);
+      fs::copy(node.whole, node.data, fs::copy_options::recursive);
+      if (how == "missing")
+        fs::remove(node.data / file);
+      else
         write(node.data / file, damaged);
       if (const auto wrong = node.start(has_an_end && how != "flipped" && how != "flipped early");
           !wrong.empty())

@@ -5,6 +5,7 @@
 #include "runtime/client/client.hpp"
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/paced_load.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -63,13 +64,13 @@ TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it s
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   append_history all;
-  append_clients clients{"all-", {cluster.http_port(1)}, {}};
+  append_clients clients{"all-", {cluster.http_port(1)}, paced()};
   for (std::size_t n = 2; n <= 7; ++n) {
     cluster.join(n, n - 1);
     REQUIRE(wait_page(cluster, n, R"("member":true)"));
     REQUIRE(cluster.wait_healthy(n));
     const auto before = clients.acknowledged();
-    append_clients own{"of" + std::to_string(n) + "-", {cluster.http_port(n)}, {.per_node = 1}};
+    append_clients own{"of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1})};
     std::this_thread::sleep_for(100ms);
     auto seen = own.stop();
     CHECK(seen.count(append_fate::acknowledged) > 0);
@@ -122,7 +123,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", {cluster.http_port(1), cluster.http_port(2)}, {}};
+  append_clients clients{"all-", {cluster.http_port(1), cluster.http_port(2)}, paced()};
   std::this_thread::sleep_for(200ms);
   cluster.kill9(3);
   cluster.wipe(3);
@@ -132,7 +133,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   REQUIRE(cluster.wait_healthy(3));
   // Now it has to count: two of three are a majority.
   cluster.kill9(2);
-  append_clients third{"third-", {cluster.http_port(3)}, {}};
+  append_clients third{"third-", {cluster.http_port(3)}, paced()};
   std::this_thread::sleep_for(500ms);
   auto own = third.stop();
   CHECK(own.count(append_fate::acknowledged) > 0);
@@ -147,7 +148,7 @@ TEST_CASE("the protocol changes under load, back and forth, also while a node is
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), {}};
+  append_clients clients{"all-", cluster.http_ports(), paced()};
   std::string gaps;
   for (const std::string name : {"paxos", "raft", "paxos", "mencius"}) {
     const auto without = name == "mencius" && gaps.size() > 20;
@@ -250,7 +251,7 @@ TEST_CASE("a standby takes the place of a member that stays away") {
     cluster.launch(n);
   REQUIRE(cluster.wait_healthy(1));
   REQUIRE(wait_page(cluster, 1, R"("purpose":"standby")"));
-  append_clients clients{"all-", {cluster.http_port(1), cluster.http_port(2)}, {}};
+  append_clients clients{"all-", {cluster.http_port(1), cluster.http_port(2)}, paced()};
   cluster.kill9(3);
   REQUIRE(wait_page(cluster, 4, R"("member":true)"));
   REQUIRE(cluster.wait_healthy(4));
@@ -269,7 +270,7 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), {}};
+  append_clients clients{"all-", cluster.http_ports(), paced()};
   std::this_thread::sleep_for(300ms);
   auto all = clients.stop();
   const auto logs = settled_logs(cluster, {1, 2, 3});
@@ -304,7 +305,7 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   cluster.wipe(3);
   cluster.join(3, 1);
   REQUIRE(wait_page(cluster, 3, R"("member":true)"));
-  append_clients later{"later-", {cluster.http_port(1), cluster.http_port(3)}, {}};
+  append_clients later{"later-", {cluster.http_port(1), cluster.http_port(3)}, paced()};
   std::this_thread::sleep_for(300ms);
   auto seen = later.stop();
   CHECK(seen.count(append_fate::acknowledged) > 0);
@@ -392,7 +393,7 @@ TEST_CASE("all nodes are restarted one after the other, and clients that ask aga
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), {}};
+  append_clients clients{"all-", cluster.http_ports(), paced()};
   for (std::size_t n = 1; n <= 3; ++n) {
     std::this_thread::sleep_for(200ms);
     REQUIRE(cluster.stop(n));
@@ -413,7 +414,7 @@ TEST_CASE("nodes of an earlier version are replaced by this one's under load" *
   process_cluster cluster{{.program = std::getenv("QUORATE_EARLIER_RUNTIME")}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), {}};
+  append_clients clients{"all-", cluster.http_ports(), paced()};
   for (std::size_t n = 1; n <= 3; ++n) {
     std::this_thread::sleep_for(1s);
     REQUIRE(cluster.stop(n));

@@ -3,6 +3,7 @@
 #include "runtime/client/kv_lease.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/process/paced_load.hpp"
 #include "tests/source_dir.hpp"
 
 #include <doctest/doctest.h>
@@ -72,6 +73,7 @@ TEST_CASE("counters keep every increment and a watch every revision, while each 
         const auto reply = client.post("/kv/c" + std::to_string(i) + "/increment", "");
         if (reply && reply->status == 200) {
           ++counters[i].good;
+          std::this_thread::sleep_for(client_pause());
           continue;
         }
         counters[i].open += reply ? (reply->status == 504 ? 1 : 0) : (client.sent() ? 1 : 0);

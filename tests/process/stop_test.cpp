@@ -3,7 +3,9 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/paced_load.hpp"
 #include "tests/process/wrapped_node.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -44,7 +46,7 @@ TEST_CASE("a node goes on after signals that mean something to other programs") 
   CHECK(cluster.healthy(1));
   // Also before it has begun to serve: a terminal may close at any moment.
   CHECK(cluster.stop(1));
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < (full_run() ? 10 : 3); ++i) {
     cluster.launch(1);
     for (int k = 0; k < 20; ++k) {
       std::this_thread::sleep_for(1ms);
@@ -85,7 +87,7 @@ TEST_CASE("all nodes stop cleanly under load, also while another one is frozen, 
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
-  append_clients clients{"c", cluster.http_ports(), {.per_node = 8}};
+  append_clients clients{"c", cluster.http_ports(), paced({.per_node = full_run() ? 8U : 2U})};
   while (clients.acknowledged() < 200)
     std::this_thread::sleep_for(10ms);
   cluster.freeze(3);

@@ -3,6 +3,8 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/paced_load.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -96,16 +98,20 @@ TEST_CASE("a stream of the log loses nothing and repeats nothing while its node 
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"streamed", {cluster.http_port(1), cluster.http_port(2)}, {.per_node = 8}};
+  append_clients clients{
+      "streamed", {cluster.http_port(1), cluster.http_port(2)}, paced({.per_node = full_run() ? 8U : 3U})};
   // curl takes the stream as it comes; each time it is cut off we go on behind the last id, at the next node.
   std::uint64_t next = 0;
   std::uint64_t wrong = 0;
   std::uint64_t taken = 0;
-  for (std::size_t turn = 0; turn < 5; ++turn) {
+  const std::size_t turns = full_run() ? 5 : 4;
+  const std::string curl = full_run() ? "curl -sN --max-time 2" : "curl -sN --max-time 1";
+  // A busy machine needs more turns for the events that are counted below.
+  for (std::size_t turn = 0; turn < turns || (taken <= 1'000 && turn < 60); ++turn) {
     const auto at = turn % 3 + 1;
     const auto url = "http://127.0.0.1:" + std::to_string(cluster.http_port(at)) + "/log/watch";
     const auto header = next == 0 ? std::string{} : " -H 'Last-Event-ID: " + std::to_string(next - 1) + "'";
-    std::FILE* out = ::popen(("curl -sN --max-time 2" + header + " " + url).c_str(), "r");
+    std::FILE* out = ::popen((curl + header + " " + url).c_str(), "r");
     REQUIRE(out != nullptr);
     const auto begin = std::chrono::steady_clock::now();
     auto killed = false;

@@ -4,6 +4,7 @@
 #include "runtime/tls/certificates.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/plain_socket.hpp"
+#include "tests/process/paced_load.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -44,6 +45,7 @@ public:
             const auto got = store.put("load", std::to_string(i));
             longest_ = std::max(longest_, clock::now() - began);
             ++(got.ok() ? good_ : bad_);
+            std::this_thread::sleep_for(client_pause());
           }
         }) {}
   ~load() { end(); }

@@ -6,6 +6,7 @@
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 #include "tests/source_dir.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -93,7 +94,7 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
   words files;
   for (std::uint64_t i = 0; i < 8; ++i) {
     files.push_back(s.files.path() / ("text" + std::to_string(i)));
-    std::ofstream{files.back()} << text_of(i + 1, 60'000);
+    std::ofstream{files.back()} << text_of(i + 1, full_run() ? 60'000 : 6'000);
   }
   const std::string program = QUORATE_MAP_REDUCE;
   const auto with = [&](words first, const words& list) {
@@ -160,7 +161,7 @@ TEST_CASE("stream counts every event once, though a producer, a consumer and a n
       run_program({program, "alone", "anna", "bert", "--count=1500"}, s.files.path()).output;
   std::string found;
   for (int i = 0; i < 300 && found != expected; ++i) {
-    std::this_thread::sleep_for(100ms);
+    std::this_thread::sleep_for(300ms);
     found = s.output_of(program, {"result"});
   }
   CHECK(found == expected);
@@ -169,7 +170,7 @@ TEST_CASE("stream counts every event once, though a producer, a consumer and a n
 TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody needs goes") {
   stage s{{.program = QUORATE_BLOB_NODE}};
   const std::string program = QUORATE_BLOB;
-  std::string bytes(std::size_t{64} << 20, '\0');
+  std::string bytes(std::size_t{full_run() ? 64U : 8U} << 20, '\0');
   quorate::prng random{7};
   for (std::size_t i = 0; i + 8 <= bytes.size(); i += 8)
     for (auto [k, word] = std::pair{std::size_t{0}, random.next()}; k < 8; ++k, word >>= 8)
@@ -177,7 +178,7 @@ TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody
   const auto film = s.files.path() / "film";
   std::ofstream{film, std::ios::binary} << bytes;
   std::thread trouble{[&] {
-    std::this_thread::sleep_for(1s);
+    std::this_thread::sleep_for(full_run() ? 1000ms : 200ms);
     s.cluster.kill9(2);
   }};
   s.output_of(program, {"put", "film", film, "--type=video/mp4", "--tags=cat,night"});
@@ -189,7 +190,8 @@ TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody
   std::ofstream{back, std::ios::binary} << bytes.substr(0, 5'000'000) << "something else";
   s.output_of(program, {"get", "film", back});
   CHECK(file_text(back) == bytes);
-  CHECK(s.output_of(program, {"find", "cat"}) == "film video/mp4 67108864 cat,night\n");
+  CHECK(s.output_of(program, {"find", "cat"}) ==
+        "film video/mp4 " + std::to_string(bytes.size()) + " cat,night\n");
   CHECK(s.output_of(program, {"find", "dog"}) == "");
   auto http = s.cluster.client(1);
   const auto whole = http.get("/blobs/film");
@@ -206,7 +208,7 @@ TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody
   std::ofstream{film, std::ios::binary} << "x" << bytes;
   const auto begun = std::chrono::steady_clock::now();
   s.output_of(program, {"put", "copy", film});
-  std::printf("blobs: 64 MiB that are there already, but for a byte: %.2f s\n",
+  std::printf("blobs: %zu MiB that are there already, but for a byte: %.2f s\n", bytes.size() >> 20,
               std::chrono::duration<double>(std::chrono::steady_clock::now() - begun).count());
   s.output_of(program, {"drop", "film"});
   // One that is killed in the middle holds pieces until its lease has ended and somebody collects.

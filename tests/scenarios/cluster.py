@@ -27,13 +27,15 @@ def full_run_only(test):
 
 def wait_until(goal, reached):
     """Returns the first true result of `reached`. A connection that fails counts as not yet."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
+    start = time.monotonic()
     while True:
         with contextlib.suppress(OSError, http.client.HTTPException):
             if result := reached():
                 return result
-        assert time.monotonic() < deadline, f"timed out waiting for {goal}"
-        time.sleep(0.05)
+        waited = time.monotonic() - start
+        assert waited < TIMEOUT_SECONDS, f"timed out waiting for {goal}"
+        # Each poll costs a TLS handshake or a process, so long waits poll less often.
+        time.sleep(min(0.05 + waited / 8, 0.25))
 
 
 @dataclass
@@ -131,6 +133,7 @@ class Cluster(contextlib.ExitStack):
         self.protocol = protocol
         self.settings = settings
         self.tls = tls
+        self.tls_contexts = {}
         self.path = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-")))
         self.push(self.print_logs_on_failure)
         self.nodes = [Node(self, f"n{number}") for number in range(1, size + 1)]
@@ -141,10 +144,16 @@ class Cluster(contextlib.ExitStack):
         subprocess.check_output([BUILD / "runtime/quorate", "cert", *arguments], cwd=self.path)
 
     def tls_context(self, identity):
-        context = ssl.create_default_context(cafile=self.path / "certs/ca.pem")
-        if identity:
-            context.load_cert_chain(self.path / f"certs/{identity}.pem", self.path / f"certs/{identity}.key")
-        return context
+        """Reuses a context for as long as its files stay the same."""
+        names = ["ca.pem", f"{identity}.pem", f"{identity}.key"] if identity else ["ca.pem"]
+        ca, *credentials = files = [self.path / "certs" / name for name in names]
+        contents = tuple(file.read_bytes() for file in files)
+        if contents not in self.tls_contexts:
+            context = ssl.create_default_context(cafile=ca)
+            if credentials:
+                context.load_cert_chain(*credentials)
+            self.tls_contexts[contents] = context
+        return self.tls_contexts[contents]
 
     def config(self):
         tls = 'tls { ca = "certs/ca.pem", certificate = "certs/{node}.pem", key = "certs/{node}.key" }'

@@ -60,8 +60,8 @@ TEST_CASE(
   for (const auto& p : all_protocols())
     for (std::size_t members = 1; members <= 5; ++members)
       for (std::size_t full = 0; full <= members; ++full) {
-        // The default run covers both sides of the boundary for three members.
-        if (!full_run() && (members != 3 || full == 0 || full == 3))
+        // The default run covers both sides of the boundary for three members of one protocol.
+        if (!full_run() && (p.name != "mencius" || members != 3 || full == 0 || full == 3))
           continue;
         auto s = calm(members * 10 + full, members);
         if (full > 0)

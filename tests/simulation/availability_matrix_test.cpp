@@ -66,13 +66,12 @@ std::vector<figures> play(const std::vector<square>& squares, const protocol& or
 }
 
 /// A chosen part, or, where QUORATE_MATRIX says so, all squares with this in their names. One that is asked for alone
-/// is also printed as a script.
-void judge(const protocol& ordering, const bounds& of_three, const bounds& of_five) {
+/// is also printed as a script. The default run plays only `default_fault`, with three members.
+void judge(const protocol& ordering, std::string_view default_fault, const bounds& of_three,
+           const bounds& of_five) {
   auto squares = short_matrix();
   if (!full_run())
-    std::erase_if(squares, [](const square& s) {
-      return s.members > 3 || (s.fault != "crash" && s.fault != "mute" && s.fault != "slow disk");
-    });
+    std::erase_if(squares, [&](const square& s) { return s.members > 3 || s.fault != default_fault; });
   if (const auto* only = std::getenv("QUORATE_MATRIX")) {
     squares = matrix();
     std::erase_if(squares, [&](const square& s) { return s.text().find(only) == std::string::npos; });
@@ -99,13 +98,13 @@ void judge(const protocol& ordering, const bounds& of_three, const bounds& of_fi
 }  // namespace
 
 TEST_CASE("the availability matrix of mencius" * doctest::skip(sanitized)) {
-  judge(*find_protocol("mencius"), {.gap_of_one_event = 33, .p50 = 5.2, .p99 = 30},
+  judge(*find_protocol("mencius"), "slow disk", {.gap_of_one_event = 33, .p50 = 5.2, .p99 = 30},
         {.gap_of_one_event = 33, .p50 = 5.6, .p99 = 36});
 }
 
 TEST_CASE("the availability matrix of paxos" * doctest::skip(sanitized)) {
   // A slot is taken over after 20 to 50 ms and a tick of 10; five members duel, also undisturbed.
-  judge(*find_protocol("paxos"), {.gap_of_one_event = 73, .p50 = 10.2, .p99 = 91},
+  judge(*find_protocol("paxos"), "mute", {.gap_of_one_event = 73, .p50 = 10.2, .p99 = 91},
         {.gap_of_one_event = 110, .p50 = 15, .p99 = 91});
 }
 

@@ -13,6 +13,7 @@
 #include "tests/tier.hpp"
 
 #include <algorithm>
+#include <functional>
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -58,7 +59,12 @@ struct played {
   blame by;
 };
 
-played play(const square& what, const protocol& ordering, const scenario& s) {
+/// When the load ends in the default run: shortly after the faults that strike once.
+time_point end_of_load() {
+  return full_run() ? time_point::max() : strikes_at + 1400ms;
+}
+
+played play(const square& what, const protocol& ordering, const scenario& s, time_point end = end_of_load()) {
   played out;
   options how;
   how.checks = checks_of("mencius", what.members);
@@ -66,9 +72,16 @@ played play(const square& what, const protocol& ordering, const scenario& s) {
     return std::make_unique<blame_counter>(result, out.by, what.members);
   });
   how.steps_max = 20'000'000;
-  out.r = run(s, ordering, how);
-  out.seen = measure(what, out.r);
+  out.r = run(with_load_until(s, end), ordering, how);
+  out.seen = measure(what, out.r, end);
   return out;
+}
+
+/// Whether the mutant shows `symptom`. As with a recorded seed, the cheap run is only tried first.
+bool shows(const square& what, const protocol& mutant, const scenario& s,
+           const std::function<bool(const played&)>& symptom, time_point end = end_of_load()) {
+  return (!full_run() && symptom(play(what, mutant, s, end))) ||
+         symptom(play(what, mutant, s, time_point::max()));
 }
 
 protocol with_roles(roles (*make)(const protocol_context&)) {
@@ -210,7 +223,8 @@ TEST_CASE("an acceptor that refuses revocations because it hears the owner stops
   const square deaf{"deaf", "once", 3, true};
   const auto s = scenario_of(deaf, 1);
   CHECK(play(deaf, *find_protocol("mencius"), s).seen.gap <= 33);
-  CHECK(play(deaf, with_roles(refuse_on_heartbeats), s).seen.gap > 100);
+  const auto stalls = [](const played& o) { return o.seen.gap > 100; };
+  CHECK(shows(deaf, with_roles(refuse_on_heartbeats), s, stalls, strikes_at + 300ms));
 }
 
 TEST_CASE("a learner that believes that it hears everybody has the living revoked") {
@@ -218,7 +232,8 @@ TEST_CASE("a learner that believes that it hears everybody has the living revoke
     const square deaf{"deaf", "once", members, false};
     const auto s = scenario_of(deaf, 1);
     CHECK(play(deaf, *find_protocol("mencius"), s).by.revoked_others == 0);
-    CHECK(play(deaf, with_roles(revoke_while_deaf), s).by.revoked_others > members);
+    const auto revokes = [members](const played& o) { return o.by.revoked_others > members; };
+    CHECK(shows(deaf, with_roles(revoke_while_deaf), s, revokes));
   }
 }
 
@@ -228,7 +243,8 @@ TEST_CASE("an owner that believes one who comes and goes hands over what it coul
     const auto s = scenario_of(flaps, 1);
     const auto sound = play(flaps, with_roles(one_complains), s);
     CHECK(sound.by.handed_over == 0);
-    CHECK(play(flaps, with_roles(one_complains_and_is_believed), s).by.handed_over > 0);
+    const auto hands_over = [](const played& o) { return o.by.handed_over > 0; };
+    CHECK(shows(flaps, with_roles(one_complains_and_is_believed), s, hands_over));
   }
 }
 
@@ -249,7 +265,7 @@ TEST_CASE("an owner that never takes back what it has handed over never answers"
     const auto sound = play(slow, *find_protocol("mencius"), s);
     CHECK_MESSAGE(sound.r.ok, sound.r.failure);
     CHECK(unanswered(sound) == 0);
-    return unanswered(play(slow, with_roles(hand_off_for_ever), s)) > 0;
+    return shows(slow, with_roles(hand_off_for_ever), s, [&](const played& o) { return unanswered(o) > 0; });
   };
   constexpr std::uint64_t seeds = 8;
   CHECK(any_seed("mencius proposer: a hand-off that never times out", seeds, exposes));

@@ -89,7 +89,7 @@ TEST_CASE("the death of any one node makes no gap in acknowledged writes longer 
 TEST_CASE("freezing any one node, or cutting it off, makes no gap longer than 250 ms" *
           doctest::skip(sanitized)) {
   for (const auto& p : all_protocols()) {
-    if (!p.leaderless)
+    if (!p.leaderless || (p.name != "mencius" && !full_run()))
       continue;
     measure(p, fault_kind::freeze, 250ms);
     measure(p, fault_kind::cut_off, 250ms);

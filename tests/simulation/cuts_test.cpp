@@ -88,7 +88,7 @@ TEST_CASE("wherever one node reaches a majority both ways, work goes on within f
   for (const auto& p : all_protocols())
     for (const auto& cut : cuts)
       for (const auto members : cut.members) {
-        if (members != cut.members.front() && !full_run())
+        if (!full_run() && (members != cut.members.front() || (members > 3 && p.name == "paxos")))
           continue;
         duration longest{};
         for (std::uint64_t seed = 1; seed <= seeds; ++seed)
@@ -112,6 +112,8 @@ TEST_CASE(
       s.faults.insert(s.faults.begin(), {{cut_at - 700ms, 750ms, fault_kind::cut_off, {node_id{members}}, 0},
                                          {cut_at - 1ms, cut_lasts, fault_kind::crash, {node_id{1}}, 0}});
       longest = std::max(longest, longest_silence(s, p));
+      if (longest > cut_lasts - 500ms && !full_run())
+        break;
     }
     std::printf("%s, the only link lacks what others have: longest silence %lld ms\n", p.name.c_str(),
                 static_cast<long long>(longest / 1ms));

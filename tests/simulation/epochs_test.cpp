@@ -35,7 +35,7 @@ options with_checks_of(const protocol& p, std::size_t members) {
 TEST_CASE("members and protocol change under every fault, and every protocol keeps its promises") {
   const auto wanted = run_options_of_environment();
   for (const auto& p : wanted.protocols()) {
-    auto what = with_changes(seeds_for_tier(wanted.seeds));
+    auto what = with_changes(seeds_for_tier(wanted.seeds, 100));
     what.first = wanted.first;
     what.stop_at_failure = !wanted.all;
     wanted.limit(what, 0.04);

@@ -159,14 +159,20 @@ scenario scenario_of(const square& what, std::uint64_t seed) {
   return s;
 }
 
-figures measure(const square& what, const report& r) {
+scenario with_load_until(scenario s, time_point end) {
+  std::erase_if(s.faults, [end](const fault& f) { return f.kind == fault_kind::flood && f.at > end; });
+  return s;
+}
+
+figures measure(const square& what, const report& r, time_point end) {
+  const auto last = std::min<time_point>(end, begin + lasts + after) - 100ms;
   figures worst;
   for (const auto n : healthy(what)) {
     std::vector<double> took;
     std::vector<time_point> answered{begin};
     figures mine;
     for (const auto& op : r.operations.list()) {
-      if (op.at != n || op.invoked < begin || op.invoked > begin + lasts + after - 100ms)
+      if (op.at != n || op.invoked < begin || op.invoked > last)
         continue;
       if (op.fate() != fate::done) {
         ++mine.refused;
@@ -178,7 +184,7 @@ figures measure(const square& what, const report& r) {
     if (took.empty())
       took.push_back(1e6);
     std::sort(answered.begin(), answered.end());
-    answered.push_back(std::max(answered.back(), begin + lasts + after - 100ms));
+    answered.push_back(std::max(answered.back(), last));
     for (std::size_t i = 1; i < answered.size(); ++i)
       mine.gap = std::max(mine.gap, static_cast<double>((answered[i] - answered[i - 1]).count()) / 1e6);
     std::sort(took.begin(), took.end());

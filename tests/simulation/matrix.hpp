@@ -45,6 +45,9 @@ inline constexpr time_point strikes_at = std::chrono::seconds{3};
 [[nodiscard]] scenario scenario_of(const square& s, std::uint64_t seed);
 /// The members that clients ask and that the fault does not hurt.
 [[nodiscard]] std::vector<node_id> healthy(const square& s);
-[[nodiscard]] figures measure(const square& s, const report& r);
+/// Drops the commands that `s` would submit after `end`. The run is the same until then.
+[[nodiscard]] scenario with_load_until(scenario s, time_point end);
+/// \param end when the load ended, if `with_load_until` ended it early
+[[nodiscard]] figures measure(const square& s, const report& r, time_point end = time_point::max());
 
 }  // namespace quorate::testing

@@ -198,6 +198,8 @@ TEST_CASE("what a batch costs mencius grows with the members, not with their squ
     // seldom, members also yield between them, and tell of that.
     for (const auto& one : {load{{node_id{1}}, 2 * delay, 3}, load{all, 20 * delay, 6},
                             load{all, static_cast<int>(members) * delay / 6, 3.3}}) {
+      if (one.every < delay && !full_run())
+        continue;
       traffic sent;
       const auto l = measure(play(calm(members, one.active, one.every, members), &sent), from);
       std::printf("   %4.1f, %4.2f/%4.2f", sent.per_batch(), l.mean, l.p99);
@@ -214,6 +216,8 @@ TEST_CASE("mencius pauses once when a member dies or freezes, for its patience a
   constexpr duration every = delay;
   for (const std::size_t members : cluster_sizes_for_tier())
     for (const auto kind : {fault_kind::crash, fault_kind::freeze}) {
+      if (kind == fault_kind::crash && !full_run())
+        continue;
       duration worst{};
       for (std::uint64_t seed = 1; seed <= seeds_for_tier(3); ++seed) {
         auto s = calm(members, first_members(members), every, seed);

@@ -107,7 +107,7 @@ TEST_CASE("a revoker dies at any moment of its revocation, and the next one revo
 }
 
 TEST_CASE("revokers that cannot hear each other duel, and come to an end") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(20, 5); ++seed) {
     auto s = quiet(5, seed);
     s.options = {{"revoke_after_ms", "5"}};
     s.network.uneven = true;

@@ -19,6 +19,7 @@
 #include "tests/harness/sim/faulty_role.hpp"
 #include "tests/harness/sim/simulator.hpp"
 #include "tests/source_dir.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -39,6 +40,7 @@ namespace {
 
 constexpr std::uint64_t seeds = 60;
 constexpr std::uint64_t seeds_with_keyspaces = 4;  ///< in addition
+constexpr std::uint64_t sampled_seeds = 6;         ///< of the default run, which adds one with keyspaces
 
 /// What a role class says of itself.
 struct described_role {
@@ -95,10 +97,12 @@ bool of_protocol(role_kind kind) {
   return kind == role_kind::proposer || kind == role_kind::acceptor || kind == role_kind::learner;
 }
 
-seen_ways watch() {
+seen_ways watch(bool all_seeds) {
   seen_ways seen;
   for (const auto& p : all_protocols())
     for (std::uint64_t seed = 1; seed <= seeds + seeds_with_keyspaces; ++seed) {
+      if (!all_seeds && seed > sampled_seeds && seed != seeds + 1)
+        continue;
       options how;
       how.mutants.replace_role = [&](std::unique_ptr<any_role> role, const role_identity& who) {
         const auto from = sender_of(of_protocol(who.at.role) ? p.name : "", who.at.role);
@@ -172,7 +176,7 @@ rows(const seen_ways& seen, std::span<const protocol> protocols = all_protocols(
   return out;
 }
 
-std::string table() {
+std::string table(bool all_seeds) {
   std::ostringstream out;
   out << "# Messages\n\n"
          "Every message that a [role](architecture.md#roles-and-effects) sends or handles.\n"
@@ -189,18 +193,31 @@ std::string table() {
          "  An empty cell means that no role sent the message in these runs.\n\n"
          "| message | protocol | from | to | waits for disk |\n"
          "|---|---|---|---|---|\n";
-  for (const auto& [key, r] : rows(watch()))
+  for (const auto& [key, r] : rows(watch(all_seeds)))
     out << "| `" << key.first << "` | " << (key.second.empty() ? "all" : key.second) << " | "
         << joined(r.from) << " | " << joined(r.to) << " | " << saved_before(r.seen) << " |\n";
   return out.str();
+}
+
+/// Whether more seeds could turn the `sampled` line into the `written` one. They only add to the last column.
+bool may_become(const std::string& sampled, const std::string& written) {
+  if (!sampled.starts_with("| `"))
+    return false;
+  const auto last_cell = sampled.rfind(" | ") + 3;
+  const auto others = sampled.substr(0, last_cell);
+  const auto unseen = sampled.substr(last_cell) == " |";
+  return written == others + "mostly |" ||
+         (unseen && (written == others + "yes |" || written == others + "no |"));
 }
 
 }  // namespace
 
 TEST_CASE("the table of messages is what the roles say and do") {
   const auto path = quorate::testing::source_dir() + "/docs/messages.md";
-  const auto wanted = table();
-  if (std::getenv("QUORATE_WRITE_TABLE") != nullptr)
+  const auto writes = std::getenv("QUORATE_WRITE_TABLE") != nullptr;
+  const auto all_seeds = writes || full_run();
+  const auto wanted = table(all_seeds);
+  if (writes)
     std::ofstream{path} << wanted;
   std::ifstream in{path};
   const std::string written{std::istreambuf_iterator<char>{in}, {}};
@@ -212,6 +229,8 @@ TEST_CASE("the table of messages is what the roles say and do") {
   while (std::getline(b, right)) {
     left.clear();
     std::getline(a, left);
+    if (!all_seeds && may_become(right, left))
+      continue;
     REQUIRE_MESSAGE(left == right, "docs/messages.md is out of date; rerun with QUORATE_WRITE_TABLE=1");
   }
   CHECK_FALSE(std::getline(a, left));

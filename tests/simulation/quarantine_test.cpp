@@ -8,6 +8,7 @@
 #include "sync/messages.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
+#include "tests/simulation/cluster_sizes.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -314,7 +315,7 @@ defect saves_no_quarantine() {
 TEST_CASE("a node whose state differs from a majority's stops serving as soon as it can know, for good") {
   const auto seeds = run_options_of_environment().seeds / 10;
   for (const auto* protocol : {"mencius", "paxos"})
-    for (const std::size_t members : {3, 5})
+    for (const std::size_t members : cluster_sizes_for_tier())
       for (auto* shaped : {&shape, &restarts}) {
         auto how = how_of(members);
         how.checks = checks_of(protocol, members);

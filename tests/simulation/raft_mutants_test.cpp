@@ -347,7 +347,7 @@ TEST_CASE("a leader that is told to stop has nobody wait for an election timeout
           doctest::skip(sanitized)) {
   using namespace std::chrono_literals;
   const auto silent = raft_with<defect_of_output<unsent<raft::TimeoutNow>>>();
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(5); ++seed) {
     auto s = with_cut(3, {}, seed);
     s.clients.think_max = 5ms;
     s.faults.push_back({cut_at, 1500ms, fault_kind::stop, {node_id{1}}, 500});

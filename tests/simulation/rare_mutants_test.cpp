@@ -316,8 +316,13 @@ void catch_soon(std::span<const mutant> planted, const protocol& ordering) {
 
 TEST_CASE("each bug planted on a rare path of every node is caught within 3,000 seeds" *
           doctest::skip(sanitized)) {
-  for (const auto& p : all_protocols())
-    catch_soon(of_every_node, p);
+  for (const auto& p : all_protocols()) {
+    std::vector<mutant> planted{std::begin(of_every_node), std::end(of_every_node)};
+    // Sync is the same role under every protocol. Under the others, its mutant takes seconds to catch.
+    if (p.name != "paxos" && !full_run())
+      std::erase_if(planted, [](const mutant& m) { return m.role == role_kind::sync; });
+    catch_soon(planted, p);
+  }
 }
 
 TEST_CASE("each bug planted on a rare path of mencius is caught within 3,000 seeds" *
@@ -330,7 +335,7 @@ TEST_CASE("in the scenarios of rare paths nothing fails where nothing is planted
        {snapshots_and_restarts, snapshots_in_parts, overtaken_learners, lost_receipts, late_hand_offs})
     for (const auto& p : all_protocols()) {
       const mutant none{.name = "none", .shape = shape};
-      for (const auto& f : false_alarms(none, p, seeds_for_tier(60))) {
+      for (const auto& f : false_alarms(none, p, seeds_for_tier(60, 60))) {
         auto plan = scenario::from_seed(f.seed, none.members, p.name);
         shape(plan);
         FAIL_CHECK(p.name << ", seed " << f.seed << ": " << f.failure << "\n" << to_text({p.name, plan}));

@@ -90,7 +90,7 @@ TEST_CASE("a script is the scenario that it was written from") {
     CHECK(to_text(std::get<script>(read)) == text);
   }
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(20, 10); ++seed) {
       const auto s = scenario::from_seed(seed, 3, p.name);
       const auto again = std::get<script>(parse_script(to_text({p.name, s}))).plan;
       CHECK(run(s, p).hash == run(again, p).hash);
@@ -134,7 +134,7 @@ TEST_CASE("a failure shrinks to a small scenario that fails in the same way, and
     how.mutants.forgetful = role_kind::acceptor;
     return how;
   };
-  for (std::uint64_t seed = 1, found = 0; found < 2; ++seed) {
+  for (std::uint64_t seed = 1, found = 0; found < (full_run() ? 2U : 1U); ++seed) {
     REQUIRE(seed < 1000);
     const auto s = scenario::from_seed(seed, 5, p->name);
     const auto before = run(s, *p, forgetful(5));
@@ -175,7 +175,7 @@ TEST_CASE("a run can be drawn") {
 
 TEST_CASE("what batches wait for is known of each, and adds up") {
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= (full_run() ? 20U : 3U); ++seed) {
+    for (std::uint64_t seed = 1; seed <= (full_run() ? 20U : 1U); ++seed) {
       CAPTURE(p.name);
       CAPTURE(seed);
       diagram picture;

@@ -30,7 +30,7 @@ TEST_CASE("every protocol keeps its promises under every fault, from thousands o
   for (const auto& p : wanted.protocols()) {
     exploration what;
     what.first = wanted.first;
-    what.seeds = full_run() ? wanted.seeds_of(p) : seeds_for_tier(wanted.seeds);
+    what.seeds = full_run() ? wanted.seeds_of(p) : seeds_for_tier(wanted.seeds, 80);
     // The default protocol gets as much more time as it gets seeds.
     wanted.limit(what, what.seeds > wanted.seeds ? 0.3 : 0.04);
     what.members = wanted.members.value_or(0);
@@ -56,7 +56,7 @@ TEST_CASE("clusters of other sizes keep their promises too") {
   for (const auto& p : wanted.protocols()) {
     for (const std::size_t members : {1, 2, 4, 7}) {
       exploration what;
-      what.seeds = seeds_for_tier(wanted.seeds / 20);
+      what.seeds = seeds_for_tier(wanted.seeds / 20, 50);
       what.members = members;
       wanted.limit(what, 0.01);
       const auto found = explore(what, p, with_checks_of(p, members));
@@ -69,7 +69,7 @@ TEST_CASE("clusters of other sizes keep their promises too") {
 
 TEST_CASE("one seed, run twice, gives the same transcript") {
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= (full_run() ? 10 : 2); ++seed) {
+    for (std::uint64_t seed = 1; seed <= (full_run() ? 10 : 1); ++seed) {
       const auto s = scenario::from_seed(seed, 3, p.name);
       const auto first = run(s, p, with_checks_of(p, 3));
       const auto second = run(s, p, with_checks_of(p, 3));

@@ -104,7 +104,8 @@ void judge(const char* name, std::size_t members, load where,
 
 TEST_CASE("on slow links mencius sends each body to each other member once") {
   judge("mencius", 3, load::everywhere);
-  judge("mencius", 5, load::everywhere);
+  if (full_run())
+    judge("mencius", 5, load::everywhere);
 }
 
 TEST_CASE("who comes back over a slow link is sent what it has missed once") {

@@ -75,7 +75,7 @@ defect takes_all_for_the_admin() {
 TEST_CASE("what is forbidden in the log is executed by nobody, and what is allowed by everybody") {
   const auto wanted = run_options_of_environment();
   for (const auto& p : wanted.protocols()) {
-    const auto found = explored(p, {}, seeds_for_tier(wanted.seeds / 4));
+    const auto found = explored(p, {}, seeds_for_tier(wanted.seeds / 4, 50));
     std::printf("%s, with users: %s\n", p.name.c_str(), text(found).c_str());
     for (const auto& f : found.failures)
       FAIL_CHECK(p.name << ", seed " << f.seed << ": " << f.failure);

@@ -5,6 +5,7 @@
 #include "actors/role.hpp"
 #include "tests/harness/core/lone_role.hpp"
 #include "tests/sync/toy_replica.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -244,10 +245,12 @@ struct cluster {
   std::deque<letter> letters;
 };
 
-// \returns how many snapshots were taken over
-std::uint64_t explore(std::uint64_t seeds, const plan& p) {
+// Returns whether more than `snapshots_wanted` were taken over. The default run stops early once they were.
+bool explore(std::uint64_t seeds, std::uint64_t snapshots_wanted, const plan& p) {
   std::uint64_t snapshots = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    if (seed > seeds_for_tier(seeds, 6) && snapshots > snapshots_wanted)
+      break;
     CAPTURE(seed);
     cluster c{seed, p};
     for (int i = 0; i < 1'500; ++i)
@@ -258,7 +261,7 @@ std::uint64_t explore(std::uint64_t seeds, const plan& p) {
       snapshots += n.replica.snapshots();
     }
   }
-  return snapshots;
+  return snapshots > snapshots_wanted;
 }
 
 }  // namespace
@@ -271,11 +274,11 @@ TEST_CASE("with every strategy, whatever is lost, doubled, late or damaged, all 
       CAPTURE(one.name);
       CAPTURE(follows);
       // Small states, many seeds.
-      CHECK(explore(60, {&one, follows}) > 20);
+      CHECK(explore(60, 20, {&one, follows}));
       // Answers of several parts.
-      CHECK(explore(6, {&one, follows, 3, 200'000, 60, 80}) > 3);
+      CHECK(explore(6, 3, {&one, follows, 3, 200'000, 60, 80}));
       if (!follows)
-        CHECK(explore(6, {&one, follows, 2, 200'000, 60, 80}) > 3);
+        CHECK(explore(6, 3, {&one, follows, 2, 200'000, 60, 80}));
     }
 }
 

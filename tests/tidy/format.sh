@@ -11,10 +11,18 @@ if [[ ${1:-} == --fix ]]; then
   files | xargs -0 "$tool" -i
   exit 0
 fi
+# The hashes and names of the files that last passed with this tool and style.
+cache=${QUORATE_CACHE:-${XDG_CACHE_HOME:-${HOME:-/var/tmp}/.cache}/quorate}
+passed=$cache/format/$({ "$tool" --version; cat .clang-format; } | sha256sum | cut -c1-16)
 log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-if ! files | xargs -0 -P 2 -n 40 "$tool" --dry-run -Werror >"$log" 2>&1; then
+hashes=$(mktemp)
+trap 'rm -f "$log" "$hashes"' EXIT
+files | xargs -0 sha256sum --zero | sort -z >"$hashes"
+changed() { comm -z -23 "$hashes" <(sort -z "$passed" 2>/dev/null) | cut -z -c67-; }
+if ! changed | xargs -0 -r -P 2 -n 40 "$tool" --dry-run -Werror >"$log" 2>&1; then
   grep 'error:' "$log" | head -n 40 || tail -n 20 "$log"
   echo "format.sh: tests/tidy/format.sh --fix mends these"
   exit 1
 fi
+# Without a writable cache, the next run checks everything again.
+{ mkdir -p "$cache/format" && cp "$hashes" "$passed"; } 2>/dev/null || true

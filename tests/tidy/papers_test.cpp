@@ -203,6 +203,9 @@ strings dead_citations_of(const tree& files, const std::string& path) {
   static const std::regex comment_break{R"re(\n\s*//+)re"};
   static const std::regex pattern{R"re(([A-Za-z0-9_./-]+\.md)\b(?:,?\s+(?:section|"([^"\n]+)"))?)re"};
   strings out;
+  // std::regex is slow, and few sources cite a page.
+  if (files.at(path).find(".md") == std::string::npos)
+    return out;
   const auto text = std::regex_replace(files.at(path), comment_break, "");
   for (auto it = std::sregex_iterator(text.begin(), text.end(), pattern); it != std::sregex_iterator();
        ++it) {

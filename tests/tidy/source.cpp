@@ -88,6 +88,9 @@ std::vector<include_line> includes_of(const source& file) {
   std::vector<include_line> found;
   const auto lines = lines_of(code_of(file.text, true));
   for (std::size_t i = 0; i < lines.size(); ++i) {
+    // std::regex is slow, and few lines need it.
+    if (lines[i].find(is_proto ? "import" : "include") == std::string::npos)
+      continue;
     std::smatch match;
     if (is_proto && std::regex_match(lines[i], match, import))
       found.push_back({match[1], !match[1].str().starts_with("google/protobuf/"), i + 1});

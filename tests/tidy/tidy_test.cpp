@@ -90,9 +90,10 @@ strings faults_of(const source& file, bool pure = false) {
       fault(one.line, what);
   const auto bare = lines_of(code_of(file.text, false));
   for (std::size_t i = 0; i < bare.size(); ++i) {
-    if (!file.path.starts_with("protocols/quorum.") && std::regex_search(bare[i], majority))
+    const auto has = [&](const char* part) { return bare[i].find(part) != std::string::npos; };
+    if (!file.path.starts_with("protocols/quorum.") && has("/") && std::regex_search(bare[i], majority))
       fault(i + 1, "only protocols/quorum knows how many members are enough");
-    if (pure && std::regex_search(bare[i], clock_read))
+    if (pure && has("now") && std::regex_search(bare[i], clock_read))
       fault(i + 1, "a role must not read a clock");
   }
   return faults;

@@ -59,7 +59,7 @@ TEST_CASE("every registered protocol conforms, from thousands of schedules") {
     conformance_options how;
     how.first = wanted.first;
     how.simulated_seeds = seeds_for_tier(how.simulated_seeds);
-    how.local_seeds = seeds_for_tier(wanted.seeds);
+    how.local_seeds = seeds_for_tier(wanted.seeds, 80);
     how.limit = [&](exploration& what) { wanted.limit(what, 0.2); };
     how.tell = [&p](const std::string& line) { std::printf("%s, %s\n", p.name.c_str(), line.c_str()); };
     for (const auto& failure : conformance(p, how))

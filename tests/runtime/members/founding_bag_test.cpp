@@ -7,6 +7,7 @@
 
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/core/lone_role.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -210,7 +211,7 @@ struct hellos {
 TEST_CASE("through lost, doubled and late hellos and restarts all nodes found the same cluster") {
   const invariant_trap trap;
   for (const std::uint32_t count : {1U, 3U, 5U})
-    for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(150, 5); ++seed) {
       CAPTURE(count);
       CAPTURE(seed);
       hellos h{seed, count};
@@ -227,6 +228,8 @@ TEST_CASE("a disk that is wiped at any moment never makes two foundings") {
   std::size_t partly = 0;
   for (const std::uint32_t count : {3U, 5U})
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+      if (seed > seeds_for_tier(300, 5) && whole > 20 && partly > 20)
+        break;
       CAPTURE(count);
       CAPTURE(seed);
       hellos h{seed, count};

@@ -2,6 +2,7 @@
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
 #include "runtime/replica/machine_view.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -74,7 +75,7 @@ void change(prng& random, batch_state& state, pairs& model) {
 }  // namespace
 
 TEST_CASE("a batch sees its own writes, single ones and ranges, and leaves behind what it has seen") {
-  for (std::uint64_t seed = 1; seed <= 2'000; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(2'000, 10); ++seed) {
     CAPTURE(seed);
     prng random{seed};
     memory_store below;

@@ -7,6 +7,7 @@
 #include "actors/prng.hpp"
 #include "tests/harness/core/lone_role.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -173,7 +174,7 @@ TEST_CASE("where the node serves nobody, or the machine tells nothing, a stream 
 }
 
 TEST_CASE("however slowly it takes them, every subscriber gets each row once and in order") {
-  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(300, 5); ++seed) {
     CAPTURE(seed);
     prng random{seed};
     role_limits memory;

@@ -4,6 +4,7 @@
 #include "actors/prng.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/replica/store_keys.hpp"
+#include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
@@ -212,7 +213,7 @@ struct tight_run {
 
 TEST_CASE("sessions do what a dumb twin does, through reloads, and execute nothing twice") {
   std::size_t executed = 0;
-  for (std::uint64_t seed = 1; seed <= 400; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 400 && (full_run() || executed <= 10'000); ++seed) {
     CAPTURE(seed);
     run r{seed};
     for (std::uint64_t index = 0; index < 60; ++index) {

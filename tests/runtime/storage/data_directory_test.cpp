@@ -6,6 +6,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_test.hpp"
 #include "tests/runtime/storage/power_loss.hpp"
+#include "tests/tier.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -216,7 +217,7 @@ TEST_CASE("a directory of version 0.1.0 is refused in one line that says so") {
 
 TEST_CASE("a start that ends at any of its calls leaves a directory that starts, with a boot of its own") {
   using fault = power_loss::fault;
-  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(300, 8); ++seed) {
     CAPTURE(seed);
     const temporary_directory directory;
     prng random{seed};

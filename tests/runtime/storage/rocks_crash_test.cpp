@@ -5,6 +5,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_test.hpp"
 #include "tests/harness/suites/store_suite.hpp"
+#include "tests/tier.hpp"
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -59,7 +60,7 @@ TEST_CASE("a store whose process is killed stands at a write that it had flushed
   prng random{8};
   plain_map twin;
   std::uint64_t applied = 0;
-  for (auto round = 0; round < 12; ++round) {
+  for (auto round = 0; round < (full_run() ? 12 : 4); ++round) {
     CAPTURE(round);
     std::uint64_t begun = 0;
     std::uint64_t flushed = 0;  // how many

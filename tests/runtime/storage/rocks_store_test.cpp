@@ -3,6 +3,7 @@
 
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/suites/store_suite.hpp"
+#include "tests/tier.hpp"
 
 #include <fstream>
 
@@ -53,7 +54,7 @@ private:
 }  // namespace
 
 TEST_CASE("the store on disk does what every store must") {
-  store_suite([] { return std::make_unique<rocks_subject>(); }, 60);
+  store_suite([] { return std::make_unique<rocks_subject>(); }, seeds_for_tier(60, 8));
 }
 
 TEST_CASE("the store on disk flushes by itself when memory is full, and tells how far") {
@@ -186,14 +187,15 @@ TEST_CASE("writes far faster than the disk wait, but get through") {
   const temporary_directory directory;
   const auto s = open_store(directory / "state");
   const std::string value(10'000, 'v');
-  for (std::uint64_t i = 0; i < 3000; ++i) {
+  const std::uint64_t writes = full_run() ? 3000 : 1000;
+  for (std::uint64_t i = 0; i < writes; ++i) {
     REQUIRE(!s->write(puts({{"k" + std::to_string(i % 500), value}}), log_index{i}));
     if (i % 3 == 0)
       s->start_flush();
   }
   s->start_flush();
-  wait_for_flush(*s, log_index{2999});
-  CHECK(s->flushed() == log_index{2999});
+  wait_for_flush(*s, log_index{writes - 1});
+  CHECK(s->flushed() == log_index{writes - 1});
 }
 
 TEST_CASE("the ledger tells the newest index at or below what is flushed") {

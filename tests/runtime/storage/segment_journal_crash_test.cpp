@@ -5,6 +5,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/suites/journal_suite.hpp"
 #include "tests/runtime/storage/power_loss.hpp"
+#include "tests/tier.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -121,7 +122,7 @@ private:
 
 TEST_CASE("the journal starts again with all that was synced, whatever happens to its calls and its disk") {
   std::size_t boots_failed = 0;
-  const auto count = seeds(400);
+  const auto count = seeds(seeds_for_tier(400, 8));
   for (std::uint64_t seed = 1; seed <= count; ++seed) {
     CAPTURE(seed);
     crashing_journal one{seed};

@@ -5,6 +5,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_test.hpp"
 #include "tests/harness/suites/journal_suite.hpp"
+#include "tests/tier.hpp"
 
 #include <unistd.h>
 
@@ -112,7 +113,7 @@ std::vector<journal_op> rows(std::uint64_t from, std::uint64_t to, std::size_t b
 }  // namespace
 
 TEST_CASE("the segment journal keeps every promise of a journal") {
-  journal_suite([] { return std::make_unique<segment_subject>(); }, 150);
+  journal_suite([] { return std::make_unique<segment_subject>(); }, seeds_for_tier(150, 8));
 }
 
 TEST_CASE("files are used again, and what is wanted of them moves on") {

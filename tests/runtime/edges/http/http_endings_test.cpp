@@ -2,6 +2,7 @@
 // How connections and the gateway end.
 #include "actors/sanitized.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
+#include "tests/tier.hpp"
 
 using namespace quorate;
 using namespace std::chrono_literals;
@@ -43,14 +44,14 @@ TEST_CASE("an answer that its client does not read ends at the request's deadlin
   REQUIRE(slow.send("GET /log?timeout_ms=600 HTTP/1.1\r\nHost: n\r\n\r\n"));
   REQUIRE(node.await(1).size() == 1);
   std::vector<page_client> greedy;
-  for (int i = 0; i < 6; ++i) {
+  for (int i = 0; i < (testing::full_run() ? 6 : 2); ++i) {
     greedy.push_back(node.client());
     std::string text;
     for (int k = 0; k < 20; ++k)
       text += "GET /log?timeout_ms=600 HTTP/1.1\r\nHost: n\r\n\r\n";
     REQUIRE(greedy.back().send(text));
   }
-  const auto requests = node.await(6 * options.pipelined_reads_max + 1);
+  const auto requests = node.await(greedy.size() * options.pipelined_reads_max + 1);
   // All of it fits into the budget, and no connection's part into what the system buffers.
   const auto page = page_of(2'000'000);
   const auto long_page = page_of(16'000'000);

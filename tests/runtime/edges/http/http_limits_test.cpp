@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/sanitized.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
+#include "tests/tier.hpp"
 
 #include <sys/resource.h>
 
@@ -110,21 +111,22 @@ TEST_CASE("reads are refused while too many bytes of answers wait to be sent, wr
   // Rendering the responses takes long on a busy machine.
   options.write_timeout = options.answer_timeout = std::chrono::minutes{1};
   served_gateway node{options, false};
+  const std::size_t readers = testing::full_run() ? 40 : 12;
   std::vector<page_client> clients;
-  for (int i = 0; i < 40; ++i) {
+  for (std::size_t i = 0; i < readers; ++i) {
     clients.push_back(node.client());
     REQUIRE(clients.back().send("GET /log HTTP/1.1\r\nHost: n\r\n\r\n"));
   }
   auto writer = node.client();
   writer.patience(std::chrono::minutes{1});
-  const auto reads = node.await(40);
+  const auto reads = node.await(readers);
   REQUIRE(writer.send(page_client::post_text("/append_log", append_text)));
-  const auto requests = node.await(41);
+  const auto requests = node.await(readers + 1);
   // So large that no socket takes all of it.
   const payload bytes = page_of(8'000'000);
-  for (std::size_t i = 0; i < 40; ++i)
+  for (std::size_t i = 0; i < readers; ++i)
     node.gateway().answer({{requests[i].id, errc::ok, bytes}});
-  node.gateway().answer({served_gateway::index_for(requests[40], 9)});
+  node.gateway().answer({served_gateway::index_for(requests[readers], 9)});
   CHECK(writer.receive()->body == success(9));
   std::size_t whole = 0;
   std::size_t refused = 0;
@@ -136,12 +138,12 @@ TEST_CASE("reads are refused while too many bytes of answers wait to be sent, wr
     else if (reply->status == 429 && says(*reply, "answer_bytes_max"))
       ++refused;
   }
-  CHECK(whole + refused == 40);
+  CHECK(whole + refused == readers);
   CHECK(whole >= 1);
-  CHECK(refused >= 10);
+  CHECK(refused >= readers / 4);
   // What was taken is free again.
   REQUIRE(writer.send("GET /log HTTP/1.1\r\nHost: n\r\n\r\n"));
-  node.gateway().answer({{node.await(42)[41].id, errc::ok, bytes}});
+  node.gateway().answer({{node.await(readers + 2)[readers + 1].id, errc::ok, bytes}});
   CHECK(writer.receive()->status == 200);
 }
 
@@ -196,7 +198,7 @@ TEST_CASE("answers share their memory with whoever makes them, and give it back"
   node.gateway().answer({{ask(2), errc::ok, page_of(200'000)}});
   CHECK(client.receive()->status == 200);
   // Neither clients that vanish nor those that read leave anything behind.
-  for (std::size_t i = 0; i < 20; ++i) {
+  for (std::size_t i = 0; i < (testing::full_run() ? 20U : 6U); ++i) {
     auto gone = node.client();
     REQUIRE(gone.send("GET /log HTTP/1.1\r\nHost: n\r\n\r\n"));
     node.gateway().answer({{node.await(i + 3)[i + 2].id, errc::ok, page_of(3'000'000)}});
