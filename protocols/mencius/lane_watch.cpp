@@ -8,17 +8,9 @@
 
 namespace quorate::mencius {
 
-namespace {
-
-using namespace std::chrono_literals;
-
-constexpr duration round_max = 50ms;  // an outlier, not a round
-
-}  // namespace
-
-lane_watch::lane_watch(lanes all, node_id self, duration shortest)
+lane_watch::lane_watch(lanes all, node_id self, duration shortest, timer_policy timers)
     : lanes_(std::move(all)), self_(lanes_.of(self)), others_needed_(majority{lanes_.size()}.size() - 1),
-      shortest_(shortest), by_lane_(lanes_.size()) {}
+      shortest_(shortest), timers_(timers), round_(timers.first_round()), by_lane_(lanes_.size()) {}
 
 void lane_watch::start(time_point now) {
   // Everybody gets a chance to be heard.
@@ -64,17 +56,14 @@ void lane_watch::refused(lane l, time_point now) {
 
 void lane_watch::note_local_pause(duration time, time_point now) {
   absent_ += time;
+  // A round passes through the event loop several times, and under overload there may be none to measure.
+  if (timers_.is_shard() && 2 * time > round_)
+    took(2 * time);
   for (auto& s : by_lane_) {
     s.heard = std::min(now, s.heard + time);
     if (s.revoke_at && !std::exchange(s.spared, true))
       s.revoke_at = std::max(*s.revoke_at, now + shortest_ / 2);
   }
-}
-
-void lane_watch::took(duration round) {
-  // One that was begun before a partition and ended after it says nothing about rounds: growth takes many.
-  round = std::min({round, round_max, round_ * 2 + 1ms});
-  round_ += (round - round_) / 8;
 }
 
 bool lane_watch::silent(lane l, time_point now) const {

@@ -4,6 +4,7 @@
 
 #include "actors/prng.hpp"
 #include "protocols/mencius/lanes.hpp"
+#include "protocols/mencius/timer_policy.hpp"
 
 #include <optional>
 #include <vector>
@@ -26,7 +27,7 @@ public:
   static constexpr duration quiet_max = std::chrono::milliseconds{300};
   static constexpr int rounds = 4;  ///< patience, in rounds as they are measured
 
-  lane_watch(lanes all, node_id self, duration shortest);
+  lane_watch(lanes all, node_id self, duration shortest, timer_policy timers = {});
 
   void start(time_point now);
   /// Anything came from this member. \returns for how long no majority had been heard before it, where that was
@@ -41,7 +42,7 @@ public:
   /// still.
   void note_local_pause(duration time, time_point now);
   /// A batch took so long to its majority, from its first vote or from when its bytes came.
-  void took(duration round);
+  void took(duration round) { round_ = timers_.next_round(round_, round); }
   /// Nothing has been heard of the owner for long, from itself or from others.
   [[nodiscard]] bool silent(lane l, time_point now) const;
   [[nodiscard]] bool heard_within(lane l, duration time, time_point now) const {
@@ -88,7 +89,8 @@ private:
   std::vector<time_point> others_heard_;  ///< room for a look at each message
   duration absent_{};                     ///< since then
   duration shortest_;
-  duration round_{};
+  timer_policy timers_;
+  duration round_;
   std::vector<state> by_lane_;
 };
 

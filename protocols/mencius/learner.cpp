@@ -40,9 +40,9 @@ learner::learner(const protocol_context& context, majority quorum)
 
 learner::learner(const protocol_context& context, majority quorum, lane_blocks blocks)
     : self_(context.self), boot_(context.boot), lanes_(context.ids()), own_(lanes_.of(context.self)),
-      others_(context.ids()), owners_tell_(context.level >= owners_tell_level), blocks_(blocks),
-      limits_(learner_limits::of(context.limits)), quorum_(quorum), account_(context.account),
-      ledger_(lanes_, context.start.value, past_limits::of(context.limits)),
+      others_(context.ids()), timers_(context.group), owners_tell_(context.level >= owners_tell_level),
+      blocks_(blocks), limits_(learner_limits::of(context.limits)), quorum_(quorum),
+      account_(context.account), ledger_(lanes_, context.start.value, past_limits::of(context.limits)),
       tallies_(lanes_, quorum, tally_limits::of(context.limits)), long_batches_(lanes_.size()),
       claims_(lanes_.size()), watch_(lanes_, context.self, options_.revoke_after), barriers_(quorum),
       tidings_(lanes_.size(), own_, {}), moved_told_(lanes_.size()), slow_(lanes_.size()),
@@ -50,13 +50,14 @@ learner::learner(const protocol_context& context, majority quorum, lane_blocks b
   std::erase(others_, self_);
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
-  watch_ = lane_watch{lanes_, self_, options_.revoke_after};
+  watch_ = lane_watch{lanes_, self_, options_.revoke_after, timers_};
   tidings_ = tidings{lanes_.size(), own_, idle_every()};
 }
 
 duration learner::ask_after(time_point now) const {
   // Where everything is slow, questions would make it slower.
-  return std::max<duration>(ask_after_min, 2 * watch_.round()) + hears_late(now);
+  const auto wait = std::max<duration>(ask_after_min, 2 * watch_.round());
+  return timers_.at_least(wait, 3 * watch_.round()) + hears_late(now);
 }
 
 void learner::ask_later(time_point now) {
@@ -414,7 +415,7 @@ void learner::on(timer_tag tag, out& o) {
   if (held_up() && !lag_.waits_for_sync(ledger_.next(), o.now())) {
     if (o.now() >= ask_at_) {
       ask(o);
-      ask_every_ = std::min(ask_every_ * 2, ask_every_max);
+      ask_every_ = std::min(ask_every_ * 2, timers_.at_least(ask_every_max, watch_.patience()));
       ask_at_ = o.now() + ask_every_;
     }
     revoke(o);
@@ -431,8 +432,9 @@ void learner::arm(out& o) {
   armed_ = true;
   // At the latest when a lane is to be revoked: the others wait for that.
   const auto due = watch_.next_due();
+  const auto longest = timers_.at_least(tick, watch_.patience() / 4);
   const auto after =
-      due && *due > o.now() ? std::clamp<duration>(*due - o.now(), tick_min, tick) : duration{tick};
+      due && *due > o.now() ? std::clamp<duration>(*due - o.now(), tick_min, longest) : longest;
   tick_due_ = o.now() + after;
   o.set_timer(tick_timer, after);
 }

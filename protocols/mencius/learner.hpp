@@ -150,6 +150,7 @@ private:
   lane own_;
   std::vector<node_id> others_;
   options options_;
+  timer_policy timers_;
   bool owners_tell_;
   lane_blocks blocks_;
   learner_limits limits_;

@@ -25,8 +25,8 @@ proposer::proposer(const protocol_context& context, majority quorum)
 
 proposer::proposer(const protocol_context& context, majority quorum, lane_blocks blocks)
     : self_(context.self), boot_(context.boot), lanes_(context.ids()), quorum_(quorum),
-      account_(context.account), own_(lanes_, lanes_.of(context.self), blocks), high_(context.start.value),
-      faster_(context.self) {
+      timers_(context.group), account_(context.account), own_(lanes_, lanes_.of(context.self), blocks),
+      high_(context.start.value), faster_(context.self) {
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
   batches_ = context.batches_before();
@@ -147,7 +147,7 @@ void proposer::fill_window(out& o) {
 void proposer::suggest(suggestion x, out& o) {
   if (idle_) {
     idle_ = false;
-    o.set_timer(yield_timer, options_.yield_after);
+    o.set_timer(yield_timer, timers_.at_least(options_.yield_after, round_));
   }
   active_at_ = o.now();
   const auto place = own_.use();
@@ -155,7 +155,7 @@ void proposer::suggest(suggestion x, out& o) {
   o.mark(x.id, batch_stage::proposed);
   x.since = place.since;
   x.begun = x.sent_at = o.now();
-  x.silence = options_.resend_after;
+  x.silence = timers_.at_least(options_.resend_after, 4 * round_);
   x.repeat_at = o.now() + x.silence;
   high_ = std::max(high_, place.at + 1);
   send_suggestion(place.at, x, lanes_.members(), o);
@@ -307,8 +307,8 @@ void proposer::on(timer_tag tag, out& o) {
     if (queue_.empty() && foreign_.empty() && open_.empty() && idle_since >= options_.yield_after)
       yield(o);
     else
-      o.set_timer(yield_timer,
-                  std::max(options_.yield_after - idle_since, duration{options_.yield_after / 4}));
+      o.set_timer(yield_timer, std::max(options_.yield_after - idle_since,
+                                        timers_.at_least(options_.yield_after / 4, round_)));
     return;
   }
   armed_ = false;
@@ -319,7 +319,7 @@ void proposer::on(timer_tag tag, out& o) {
   for (auto& [s, x] : open_) {
     if (x.repeat_at > o.now())
       continue;
-    x.silence = std::min(x.silence * 2, silence_max);
+    x.silence = std::min(x.silence * 2, timers_.at_least(silence_max, 4 * round_));
     x.repeat_at = o.now() + x.silence;
     x.sent_at = o.now();
     suggest_again(s, x, o);
@@ -334,8 +334,9 @@ void proposer::arm(out& o) {
   if (armed_ || (open_.empty() && handed_.empty()))
     return;
   armed_ = true;
-  tick_due_ = o.now() + tick;
-  o.set_timer(proposer_timer, tick);
+  const auto after = timers_.at_least(tick, round_);
+  tick_due_ = o.now() + after;
+  o.set_timer(proposer_timer, after);
 }
 
 }  // namespace quorate::mencius

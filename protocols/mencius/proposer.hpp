@@ -10,6 +10,7 @@
 #include "protocols/mencius/options.hpp"
 #include "protocols/mencius/own_lane.hpp"
 #include "protocols/mencius/revocation.hpp"
+#include "protocols/mencius/timer_policy.hpp"
 #include "protocols/quorum.hpp"
 #include "protocols/repeat_gate.hpp"
 
@@ -140,6 +141,7 @@ private:
   lanes lanes_;
   majority quorum_;
   options options_;
+  timer_policy timers_;
   std::shared_ptr<const link_account> account_;
 
   own_lane own_;
