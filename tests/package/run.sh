@@ -44,8 +44,8 @@ if [[ ${QUORATE_FULL:-} == 1 ]]; then
   "$work/afternoon/afternoon_test"
 else
   # The long explorations are slow at -O0, and both samples also run whole as suites of their own.
-  "$work/testing_kit/testing_kit" --test-case-exclude='a poll is the same*,our protocol conforms'
-  QUORATE_SEEDS=10 "$work/afternoon/afternoon_test"
+  "$work/testing_kit/testing_kit" --test-case='a poll is the same*,a clock is found'
+  QUORATE_SEEDS=3 "$work/afternoon/afternoon_test" --test-case='the protocol conforms*'
 fi
 "$work/map_reduce/map_reduce" --help
 

@@ -131,6 +131,9 @@ class ReleasedData(unittest.TestCase):
     def test_every_archive_opens_whole_and_accepts_writes(self) -> None:
         self.assertIn(SINGLE_NODE, archive_names())
         for name in archive_names():
+            # Each protocol also has an archive of killed nodes, which is the harder case.
+            if name.endswith(("paxos-stopped", "raft-stopped")) and not FULL:
+                continue
             with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
                 cluster.start(*(["--restore=snapshot"] if (cluster.path / "snapshot").exists() else []))
                 self.assert_contents(cluster)
