@@ -269,7 +269,7 @@ public:
     if (range == nullptr || b.node != by.node || a.proposed)
       return;
     a.boot = by.boot;
-    a.promised |= bit_of(from);
+    a.promised |= record().bit_of(from);
     for (const auto& v : promise->slots()) {
       const auto position = record().lanes().position(v.slot());
       if (record().lanes().of(v.slot()) != range->which || !range->holds(position))

@@ -13,7 +13,7 @@
 
 namespace quorate::testing {
 
-/// A member in a set of members.
+/// A member in a set of members, if all IDs are at most 64. `mencius_record::bit_of` has no such limit.
 [[nodiscard]] inline std::uint64_t bit_of(node_id n) {
   return std::uint64_t{1} << (n.value - 1);
 }
@@ -64,6 +64,10 @@ public:
 
   [[nodiscard]] const mencius::lanes& lanes() const { return lanes_; }
   [[nodiscard]] const majority& quorum() const { return quorum_; }
+  /// The node's bit in a set of members; 0 if it is no member.
+  [[nodiscard]] std::uint64_t bit_of(node_id n) const {
+    return lanes_.contains(n) ? std::uint64_t{1} << lanes_.of(n) : 0;
+  }
   [[nodiscard]] const mencius_lane& of(mencius::lane l) const { return by_lane_[l]; }
   [[nodiscard]] mencius_span span_of(mencius::lane l, mencius::slot from, mencius::slot to) const {
     return {l, lanes_.positions_below(l, from), lanes_.positions_below(l, to)};

@@ -131,7 +131,7 @@ public:
     else if (const auto* reply = message.get<mencius::BarrierReply>())
       for (auto& [id, w] : mine.barriers)
         if (reply->boot() == by.boot.value && reply->token() > w.query)
-          w.heard |= bit_of(from);
+          w.heard |= record().bit_of(from);
   }
 
   void sent(const role_start& from, const std::vector<node_id>&, const box& message) override {

@@ -245,7 +245,7 @@ findings explore(const exploration& what, const protocol& ordering,
     auto plan = scenario::from_seed(seed, members, ordering.name);
     if (what.shape)
       what.shape(plan);
-    return run(plan, ordering, how(members));
+    return run(plan, ordering, how(plan.members));
   });
 }
 
