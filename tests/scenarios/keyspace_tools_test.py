@@ -58,7 +58,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.run_cli("put", "a", "outside")
         self.data("put", "a", "5")
         self.assertEqual(self.plain("incr", "a", "--keyspace=users"), [["6"]])
-        self.assertEqual(self.plain("get", "a"), [["outside"]])
+        self.assertEqual(self.run_cli("get", "a").stdout, b"outside")
         self.assertIn(["shard", "1"], self.data("get", "a", "--details"))
         for text in "belongs to shard 1", "omit --shard":
             self.fails(1, text, "--keyspace=users", "--shard=0", "get", "a")

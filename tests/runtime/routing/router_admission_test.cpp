@@ -5,9 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace quorate::testing::router_admission_test {
-
-using namespace routing;
+namespace quorate::testing::routing::router_admission_test {
 
 namespace {
 
@@ -411,4 +409,4 @@ TEST_CASE("a client gets a keyspace's routes with the nodes' addresses") {
   CHECK(r.take<routes_reply>().at(0).message.routes == known.routes);
 }
 
-}  // namespace quorate::testing::router_admission_test
+}  // namespace quorate::testing::routing::router_admission_test

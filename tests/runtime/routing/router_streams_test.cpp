@@ -3,9 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace quorate::testing::router_streams_test {
-
-using namespace routing;
+namespace quorate::testing::routing::router_streams_test {
 
 namespace {
 
@@ -157,4 +155,4 @@ TEST_CASE("a stream ends") {
   CHECK(!r.has_timers());
 }
 
-}  // namespace quorate::testing::router_streams_test
+}  // namespace quorate::testing::routing::router_streams_test

@@ -10,9 +10,7 @@ struct quorate::testing::spoil<quorate::shard_router> {
   static void miscount(shard_router& core) { ++core.context_.writes; }
 };
 
-namespace quorate::testing::router_test {
-
-using namespace routing;
+namespace quorate::testing::routing::router_test {
 
 namespace {
 
@@ -401,4 +399,4 @@ TEST_CASE("a client's router takes a refusal as proof, and answers everything wh
   CHECK_THROWS_AS(core.verify(), invariant_broken);
 }
 
-}  // namespace quorate::testing::router_test
+}  // namespace quorate::testing::routing::router_test

@@ -13,9 +13,7 @@ struct quorate::testing::spoil<quorate::shard_service> {
   static void miscount(shard_service& service) { ++service.bytes_; }
 };
 
-namespace quorate::testing::shard_service_test {
-
-using namespace routing;
+namespace quorate::testing::routing::shard_service_test {
 
 namespace {
 
@@ -319,4 +317,4 @@ TEST_CASE("over a faulty network, replies are true and a stream has no gap or re
   CHECK(codes[errc::unknown_outcome] > 0);
 }
 
-}  // namespace quorate::testing::shard_service_test
+}  // namespace quorate::testing::routing::shard_service_test
