@@ -312,7 +312,9 @@ TEST_CASE("every kind of fault is drawn") {
   }
   for (auto kind = fault_kind::crash; to_string(kind) != "unknown";
        kind = static_cast<fault_kind>(static_cast<int>(kind) + 1))
-    CHECK_MESSAGE(drawn[kind] > 20, to_string(kind));
+    // These two have directed scenarios in tests/shards.
+    if (kind != fault_kind::upgrade && kind != fault_kind::restore_keyspace)
+      CHECK_MESSAGE(drawn[kind] > 20, to_string(kind));
 }
 
 TEST_CASE("a scenario depends on its seed alone, and no scenario takes a majority's disks") {

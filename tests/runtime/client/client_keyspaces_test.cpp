@@ -50,14 +50,15 @@ TEST_CASE("a client dials a shard's holders, and fetches the routes again after 
 
 TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes have their responses") {
   const group_id group{1};
-  const std::vector<node_id> holders{node_id{1}, node_id{2}};
+  const std::vector<node_id> holders{node_id{1}, node_id{2}, node_id{3}};
   client_keyspaces keyspaces{{.client = 1, .limits = {}}};
-  for (const std::size_t i : {0U, 1U}) {
+  for (std::size_t i = 0; i < holders.size(); ++i)
     keyspaces.connected(i, holders[i], true, 0s);
+  for (const std::size_t i : {0U, 1U}) {
     backend::request put{.routing_key = "a", .body = payload{"v"}, .done = {}, .shards = {"users"}};
     keyspaces.submit(token{i}, put, 0s);
   }
-  const keyspace_routes routes{"users", "m", 0, 1, false, {{group, 1, holders, 2}}};
+  const keyspace_routes routes{"users", "m", 0, 1, false, {{group, 1, holders, 3}}};
   keyspaces.on({1, keyspaces.take(0s).lookups.at(0).second.id, errc::ok, {}, routes, {}}, 0s);
   const auto [first, opening] = keyspaces.take(0s).calls.at(0);
   std::string session;

@@ -42,7 +42,7 @@ TEST_CASE("an unknown endpoint below a keyspace is answered with the keyspace's 
     CHECK(answer.body.find(" /txn") == std::string::npos);
   }
   const auto outside = refusal("GET", "/kvs");
-  check_error(outside, {"/kvs", 404, "not_found", " /keyspaces/{keyspace},"});
+  check_error(outside, {"/kvs", 404, "not_found", " /keyspaces/{keyspace} "});
   CHECK(outside.body.find("/keyspaces/{keyspace}/") == std::string::npos);
 }
 

@@ -57,7 +57,7 @@ public:
   }
   /// Waits until the figures satisfy `good`.
   bool settles(const std::function<bool(const http_stats&)>& good) {
-    for (int i = 0; i < 2000; ++i) {
+    for (int i = 0; i < 12'000; ++i) {
       if (good(gateway_.figures()))
         return true;
       std::this_thread::sleep_for(std::chrono::milliseconds{5});

@@ -78,7 +78,8 @@ TEST_CASE("the table's rows are whole, and no two of them are for the same") {
       if (page.methods.has(method))
         CHECK(seen.emplace(page.path, method).second);
     // Where no page is, all of them are named.
-    const auto lost = refusal("GET", "/nowhere");
+    const auto lost =
+        refusal("GET", page.path.starts_with("/keyspaces/{keyspace}/") ? "/keyspaces/k/nowhere" : "/nowhere");
     CHECK(lost.status == 404);
     CHECK(lost.body.find(page.path) != std::string::npos);
   }
