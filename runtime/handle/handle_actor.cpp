@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "runtime/handle/actor_inbox.hpp"
 #include "runtime/handle/request_pipeline.hpp"
+#include "runtime/machines/actor_machine.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/actor_system.hpp>
@@ -130,11 +131,16 @@ private:
            },
            {},
            true,
-           {setup_.keyspace}});
+           {.keyspace = setup_.keyspace,
+            .machine = setup_.keyspace.empty() ? std::string{} : std::string{actor_machine_name}}});
     setup_.connection->submit(std::move(requests));
   }
 
   [[nodiscard]] message_or_failure decode(const open_request& done, const backend::response& response) {
+    if (response.code == errc::cross_shard)
+      return failure{response.code, "in a keyspace, a message needs exactly one routing key, which an actor "
+                                    "gives with `key()`: " +
+                                        std::string{response.body.view()}};
     if (response.code != errc::ok)
       return failure{response.code, std::string{response.body.view()}};
     // The user's `inspect` may throw, which must not end the handle for its other senders.

@@ -121,8 +121,9 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
     return {errc::no_such_keyspace, policy.why_unknown(where.keyspace), true};
   if (!where.machine.empty() && where.machine != routes->machine)
     return {errc::moved,
-            "keyspace " + quoted(where.keyspace) + " was created anew with the machine " +
-                quoted(routes->machine) + "; the request was not executed, send it again",
+            "keyspace " + quoted(where.keyspace) + " runs the state machine " + quoted(routes->machine) +
+                ", but the request is for " + quoted(where.machine) +
+                "; it was not executed. If the keyspace was just created anew, send it again",
             true};
   const auto shards = static_cast<std::uint32_t>(routes->shards.size());
   if (where.part == selector_scope::key)

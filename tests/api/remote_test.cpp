@@ -36,6 +36,11 @@ TEST_CASE("remote handles use TLS and tokens, and keep order and subscriptions w
   options.identity = certs.file("admin");
   remote_cluster admin{system, options};
 
+  post("PUT", "/keyspaces/plain", R"({"shards":1})");
+  const auto wrong_machine = error_of(admin.call(admin.actor<journal>("a", "plain"), Last{1}));
+  CHECK((wrong_machine == request_error::not_executed));
+  CHECK(error_message(wrong_machine).find("services") != std::string::npos);
+
   const auto store = alice.kv();
   const caf::scoped_actor subscriber{system};
   REQUIRE(static_cast<bool>(
