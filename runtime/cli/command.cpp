@@ -49,7 +49,7 @@ std::string misplaced_option_text(const std::string& option, const std::string& 
     return text + ": leases and locks exist only outside keyspaces";
   if (subcommand.starts_with("snapshot "))
     return text + "; use quorate keyspace backup";
-  return text + ": it selects the data of key, log and actor commands";
+  return text + ": it selects the data of key and log commands and of actor call";
 }
 
 }  // namespace

@@ -97,8 +97,7 @@ private:
         add({"membership", name,
              name + " is not a member of " + reference_->name() +
                  "'s cluster: it was removed, or forms another cluster",
-             "Stop it and remove it from the endpoints, or start it with --join on an empty data "
-             "directory."});
+             "Stop it and remove it from the endpoints, or start it with --join."});
       }
     }
   }

@@ -94,8 +94,8 @@ public:
   [[nodiscard]] admin_decision drop(const std::string& name, bool force) const {
     const auto* existing = map_.find(name);
     if (existing == nullptr)
-      return {
-          failure{errc::no_such_keyspace, "there is no keyspace " + quoted(name) + "; see GET /keyspaces"}};
+      return {failure{errc::no_such_keyspace, "there is no keyspace " + quoted(name) +
+                                                  "; see `quorate keyspace list` or GET /keyspaces"}};
     shards::Command command;
     command.mutable_drop()->set_name(name);
     command.mutable_drop()->set_created(existing->settings.created());

@@ -45,8 +45,11 @@ std::optional<std::string> protobuf_to_json(const std::string& type_name, std::s
 std::string message_from_json(const google::protobuf::Message& prototype, std::string_view json) {
   const std::unique_ptr<google::protobuf::Message> message{prototype.New()};
   const auto parsed = google::protobuf::util::JsonStringToMessage(std::string{json}, message.get());
-  if (!parsed.ok())
-    throw std::invalid_argument{std::string{parsed.message()}};
+  if (!parsed.ok()) {
+    // Protobuf starts with the path of the field, which is empty at the root.
+    const std::string reason{parsed.message()};
+    throw std::invalid_argument{reason.starts_with(": ") ? reason.substr(2) : reason};
+  }
   return detail::encode_protobuf(*message);
 }
 
