@@ -12,4 +12,6 @@ file(CONFIGURE OUTPUT all_paths.hpp CONTENT "@text@\n" @ONLY)
 
 add_executable(own_process own_process.cpp)
 target_compile_options(own_process PRIVATE -include "${PROJECT_BINARY_DIR}/all_paths.hpp")
+# Some of the headers include doctest, which this program does not run.
+target_compile_definitions(own_process PRIVATE DOCTEST_CONFIG_DISABLE)
 target_link_libraries(own_process PRIVATE quorate::testing quorate::runtime)
