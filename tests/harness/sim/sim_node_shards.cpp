@@ -4,6 +4,7 @@
 
 #include "actors/ensure.hpp"
 #include "runtime/placement/reconciler.pb.h"
+#include "runtime/replica/replica.hpp"
 
 #include <algorithm>
 #include <utility>
