@@ -126,6 +126,19 @@ public:
           failure{errc::bad_members, "the member list must not be empty: " + name + " is the last member"}};
     if (force || begun)
       return {std::move(command)};
+    // The targets do not show replicas that were just added and are not planned yet.
+    for (const auto& entry : map_.keyspaces()) {
+      const auto& settings = entry.second.settings;
+      std::uint32_t staying = 0;
+      auto needed = false;
+      for (const auto& node : nodes_) {
+        const auto able = node.described->holds_shards() && node.can_run(settings);
+        staying += able && node.standing != node_standing::leaving ? 1 : 0;
+        needed = needed || (able && node.described->name() == name);
+      }
+      if (needed && !settings.dropping() && staying < settings.replicas())
+        return too_few(settings, "without " + name + ", ");
+    }
     const auto placed = place(placement_of(map_, nodes_));
     for (const auto& keyspace : placed)
       for (const auto& shard : keyspace.shards)

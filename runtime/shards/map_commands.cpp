@@ -201,6 +201,17 @@ void apply_report(map_editor& editor, const shards::Report& report) {
     editor.erase(before->keyspace());
 }
 
+/// Whether the nodes that stay after this drain are enough for every keyspace's replicas.
+bool leaves_enough_nodes(map_editor& editor, const shards::Command::Drain& command) {
+  const auto staying = std::ranges::count_if(editor.nodes(), [&](const auto& node) {
+    return node.second->holds_shards() && !editor.map().is_draining(node.first) &&
+           std::ranges::count(command.nodes(), node.first.value) == 0;
+  });
+  return std::ranges::all_of(editor.map().keyspaces(), [&](const auto& keyspace) {
+    return keyspace.second.settings.replicas() <= static_cast<std::uint32_t>(staying);
+  });
+}
+
 status drain_nodes(map_editor& editor, const shards::Command::Drain& command) {
   const auto& map = editor.map();
   for (const auto id : command.nodes()) {
@@ -209,6 +220,9 @@ status drain_nodes(map_editor& editor, const shards::Command::Drain& command) {
       continue;
     // Two drains may each be possible, but not both.
     if (!command.force() && command.expect() < map.head().placed())
+      return outdated_map();
+    // A keyspace may have been given more replicas since the drain was judged.
+    if (!command.force() && command.expect() < map.version() && !leaves_enough_nodes(editor, command))
       return outdated_map();
     auto& draining = *editor.edit_head().mutable_draining();
     const auto known = std::ranges::find(draining, id, &shards::Head::Draining::node);
