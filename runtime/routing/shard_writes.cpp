@@ -9,6 +9,9 @@ namespace {
 
 /// How long a holder keeps an opening. The router repeats it for as long as writes wait.
 constexpr duration opening_lifetime = std::chrono::seconds{5};
+/// An opening outlives the writes that caused it, and an outage lengthens its timeout to seconds. So that a
+/// lost one does not hold up later writes, its attempts start again after this long.
+constexpr duration opening_backoff_span = std::chrono::milliseconds{500};
 
 payload write_in_doubt() {
   static const payload why{"the shard did not confirm the command; it may or may not have been executed, and "
@@ -161,7 +164,10 @@ void shard_writes::open_session(time_point now) {
     return;
   if (!nonce_)
     nonce_ = context_.setup.next_nonce();
+  if (now >= opening_.first_sent() + opening_backoff_span)
+    opening_ = {};
   wake(opening_.send(context_, to.node, now));
+  wake(opening_.first_sent() + opening_backoff_span);
   auto& calls = context_.calls.entry(to.node, holders_.route().group);
   calls.timeout = std::max(calls.timeout, opening_lifetime);
   calls.commands.push_back({session_window<entry>::opening(*nonce_), true});
@@ -298,6 +304,10 @@ void shard_writes::tick(time_point now) {
   if (due_ > now)
     return;
   due_ = opening_.check(context_, holders_, 0, now);
+  if (const auto restart_at = opening_.first_sent() + opening_backoff_span; now >= restart_at)
+    opening_.abandon();
+  else if (!opening_.waiting())
+    wake(restart_at);
   const auto expire = [&](entry& e) {
     if (e.routed.deadline > now) {
       wake(e.routed.deadline);

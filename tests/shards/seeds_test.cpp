@@ -78,6 +78,23 @@ TEST_CASE("one run with keyspaces, as the environment asks for it") {
       CHECK(seen->ok);
 }
 
+TEST_CASE("a drain that races with more replicas ends, and a lost session opening holds up no later write") {
+  if (run_options_of_environment().one_run())
+    return;
+  for (const auto& [name, seed] : {std::pair{"mencius", 960U},
+                                   {"mencius", 3374U},
+                                   {"paxos", 2640U},
+                                   {"paxos", 3068U},
+                                   {"mencius", 3851U},
+                                   {"paxos", 872U}}) {
+    const auto& ordering = *find_protocol(name);
+    auto plan = scenario::from_seed(seed, ordering.name);
+    mixed_schedules(50, ordering)(plan);
+    const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
+    CHECK_MESSAGE(result.ok, ordering.name << ", seed " << seed << ": " << result.failure);
+  }
+}
+
 TEST_CASE("keyspaces keep their invariants under every fault") {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())
