@@ -243,10 +243,12 @@ def report_quota(report: Report, options: argparse.Namespace, runs: dict[int, Li
 def measure_sizes(report: Report, options: argparse.Namespace) -> None:
     """The parts `cost` and `quota`, which share a fresh cluster of each size."""
     unsharded, costs, limited_runs = None, {}, {}
+    if "cost" in options.only:
+        # On its own cluster, so that its compactions do not count against the keyspace.
+        with fresh_bench(options) as bench:
+            unsharded = bench.cost(sharded=False)
     for size in options.nodes:
         with fresh_bench(options) as bench:
-            if "cost" in options.only and size == VOTERS:
-                unsharded = bench.cost(sharded=False)
             bench.grow(size)
             bench.create_keyspace(options.shards)
             if "cost" in options.only:

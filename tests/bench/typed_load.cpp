@@ -104,11 +104,12 @@ void compare(bool smoke, const std::string& protocol) {
   quorate::remote_cluster remote{system, {.nodes = peer, .cluster = "processes"}};
   const auto visits = remote.actor<page_counter>("visits");
 
-  const auto length = smoke ? 300ms : 3000ms;
+  // Many short rounds, because a shared machine's speed changes within seconds.
+  const auto length = smoke ? 300ms : 1000ms;
   // A load must outlive the last call of `complete`, which may still be returning when `rate` does.
   std::deque<load> loads;
   std::vector<double> ratios;
-  for (int round = 0; round < (smoke ? 1 : 5); ++round) {
+  for (int round = 0; round < (smoke ? 1 : 21); ++round) {
     auto& bytes = loads.emplace_back(length);
     for (int i = 0; i < outstanding; ++i)
       send_bytes(client, bytes);
