@@ -91,7 +91,7 @@ TEST_CASE("a drain that races with more replicas ends, and a lost session openin
     auto plan = scenario::from_seed(seed, ordering.name);
     mixed_schedules(50, ordering)(plan);
     const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
-    CHECK_MESSAGE(result.ok, ordering.name << ", seed " << seed << ": " << result.failure);
+    CHECK_MESSAGE(result.ok, ordering.name << ", seed " << plan.seed << ": " << result.failure);
   }
 }
 
