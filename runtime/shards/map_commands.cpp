@@ -9,6 +9,7 @@
 #include "runtime/shards/map_restore.hpp"
 
 #include <algorithm>
+#include <span>
 
 namespace quorate {
 
@@ -71,6 +72,14 @@ void replan_keyspace(map_editor& editor, const std::string& name) {
   }
 }
 
+/// Counts the nodes that hold shards and are neither draining nor in `leaving`.
+std::uint32_t staying_holders(const map_editor& editor, std::span<const std::uint32_t> leaving = {}) {
+  return static_cast<std::uint32_t>(std::ranges::count_if(editor.nodes(), [&](const auto& node) {
+    return node.second->holds_shards() && !editor.map().is_draining(node.first) &&
+           std::ranges::count(leaving, node.first.value) == 0;
+  }));
+}
+
 status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
   const auto* found = editor.map().find(wanted.name());
   if (found == nullptr || found->settings.created() != wanted.created() || found->settings.dropping())
@@ -84,10 +93,7 @@ status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
   if (same_protocol && settings.replicas() == wanted.replicas())
     return {};
   // A drain that was ordered just before needs the nodes that stay to suffice.
-  const auto staying = std::ranges::count_if(editor.nodes(), [&](const auto& node) {
-    return node.second->holds_shards() && !editor.map().is_draining(node.first);
-  });
-  if (wanted.replicas() > std::max(settings.replicas(), static_cast<std::uint32_t>(staying)))
+  if (wanted.replicas() > std::max(settings.replicas(), staying_holders(editor)))
     return outdated_map();
   settings.set_replicas(wanted.replicas());
   settings.set_protocol(wanted.protocol());
@@ -203,12 +209,10 @@ void apply_report(map_editor& editor, const shards::Report& report) {
 
 /// Whether the nodes that stay after this drain are enough for every keyspace's replicas.
 bool leaves_enough_nodes(map_editor& editor, const shards::Command::Drain& command) {
-  const auto staying = std::ranges::count_if(editor.nodes(), [&](const auto& node) {
-    return node.second->holds_shards() && !editor.map().is_draining(node.first) &&
-           std::ranges::count(command.nodes(), node.first.value) == 0;
-  });
+  const auto staying =
+      staying_holders(editor, {command.nodes().data(), static_cast<std::size_t>(command.nodes_size())});
   return std::ranges::all_of(editor.map().keyspaces(), [&](const auto& keyspace) {
-    return keyspace.second.settings.replicas() <= static_cast<std::uint32_t>(staying);
+    return keyspace.second.settings.replicas() <= staying;
   });
 }
 
