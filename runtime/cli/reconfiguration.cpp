@@ -29,12 +29,13 @@ std::optional<json> report_on_change(endpoints& node, const std::string& id) {
   }
 }
 
-/// Returns what the request would have returned, had it waited.
+/// Returns what the request would have returned, had it waited, with the fields in the same order.
 std::string completed_change(endpoints& node) {
   const auto view = parse_object(ask(node, {"GET", "/cluster"}).body);
-  json result{{"status", "success"}, {"state", "closed"}, {"members", json::array()}};
-  for (const auto* name : {"epoch", "protocol"})
-    result[name] = view.at(name);
+  nlohmann::ordered_json result{{"status", "success"}, {"state", "closed"}};
+  result["epoch"] = view.at("epoch").get<std::uint64_t>();
+  result["protocol"] = text_of(view, "protocol");
+  result["members"] = nlohmann::ordered_json::array();
   for (const auto& member : list_of(view, "members"))
     result["members"].push_back(text_of(member, "name"));
   return result.dump();

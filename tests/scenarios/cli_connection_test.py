@@ -228,6 +228,10 @@ class WithScriptedServer(Case):
         view = response(200, {"epoch": 3, "protocol": "raft", "members": [{"name": "n4"}]})
         with scripted_server(accepted, response(200, {"status": "success"}), view) as (address, _):
             self.assertEqual(at(address, "member", "add", "n4").stdout, b"3\traft\tn4\n")
+        with scripted_server(accepted, response(200, {"status": "success"}), view) as (address, _):
+            self.assertEqual(
+                at(address, "--json", "member", "add", "n4").stdout,
+                b'{"status":"success","state":"closed","epoch":3,"protocol":"raft","members":["n4"]}\n')
         with scripted_server(response(202, {"state": "sealed"}), response(200, {})) as (address, seen):
             with Terminal(f"--endpoints={address}", "--timeout=60s", "protocol", "raft") as terminal:
                 self.assertEqual(terminal.finish(), 0)
