@@ -227,23 +227,25 @@ TEST_CASE("a slow request says where its time went, and a traced one has spans a
   CHECK(cluster.client(1).get("/trace/00000000000000000000000000000001")->status == 404);
 
   // Nobody else votes for a while.
-  cluster.freeze(2);
-  cluster.freeze(3);
-  std::thread wakes{[&] {
-    std::this_thread::sleep_for(400ms);
-    cluster.thaw(2);
-    cluster.thaw(3);
-  }};
-  CHECK(cluster.client(1).post("/append_log?wait=true", entry)->status == 200);
-  wakes.join();
-  // Most of it was waiting for a majority. On a busy machine others are slow, too.
-  CHECK(soon([&] {
+  const auto write_without_majority = [&] {
+    cluster.freeze(2);
+    cluster.freeze(3);
+    const std::jthread wakes{[&] {
+      std::this_thread::sleep_for(400ms);
+      cluster.thaw(2);
+      cluster.thaw(3);
+    }};
+    return cluster.client(1).post("/append_log?wait=true", entry)->status == 200;
+  };
+  // Most of it was waiting for a majority. On a busy machine others are slow, too, and the request may arrive late.
+  const auto logged = [&] {
     return std::ranges::any_of(cluster.log_lines(1, "slow: "), [](const std::string& line) {
       const auto at = line.find("majority ");
       return line.find("POST /append_log") != std::string::npos && at != std::string::npos &&
              std::stod(line.substr(at + 9)) > 100;
     });
-  }));
+  };
+  CHECK(soon([&] { return write_without_majority() && soon(logged, 1s); }, 60s));
 }
 
 TEST_CASE("a node traces requests by itself where it is told to, but none that its caller leaves out") {

@@ -147,7 +147,7 @@ class Locks(unittest.TestCase):
                 node.start().wait_until_ready()
                 if FULL_RUN:
                     for frozen in (other for other in self.nodes if other is not node):
-                        frozen.process.send_signal(signal.SIGSTOP)
+                        frozen.freeze()
                     time.sleep(3)
                     for thawed in self.nodes:
                         thawed.process.send_signal(signal.SIGCONT)
@@ -163,7 +163,7 @@ class Locks(unittest.TestCase):
     def test_a_holder_survives_a_frozen_node_but_not_a_lost_majority(self):
         holder, processes, _, _ = self.hold("long", "8s")
         for node in self.nodes:
-            node.process.send_signal(signal.SIGSTOP)
+            node.freeze()
             time.sleep(5)
             node.process.send_signal(signal.SIGCONT)
             node.wait_until_ready()

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -85,6 +86,11 @@ class Node:
         self.process.kill()
         self.process.wait()
         return self
+
+    def freeze(self):
+        """Returns once all threads have stopped. SIGCONT resumes the node."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def wipe(self):
         shutil.rmtree(self.kill().directory)

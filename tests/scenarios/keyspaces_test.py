@@ -274,7 +274,7 @@ class KeyspaceTest(unittest.TestCase):
         with contextlib.closing(self.n3.connect()) as connection:
             connection.request("GET", "/livez")
             connection.getresponse().read()
-            self.n3.process.send_signal(signal.SIGSTOP)
+            self.n3.freeze()
             try:
                 self.create("missed", shards=1, replicas=1)
                 connection.request("GET", "/keyspaces/missed/kv?wait&" + PATIENT)

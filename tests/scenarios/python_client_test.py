@@ -192,7 +192,7 @@ class ClusterTest(unittest.TestCase):
             next_holder(0)
             for fault in ["freeze", "kill"] * (10 if FULL_RUN else 1):
                 count, (node, lock) = len(holders), holders[-1]
-                node.process.send_signal(signal.SIGSTOP) if fault == "freeze" else node.kill()
+                node.freeze() if fault == "freeze" else node.kill()
                 next_holder(count)
                 self.assertIsNotNone(lock.loss)
                 node.process.send_signal(signal.SIGCONT) if fault == "freeze" else node.start()
@@ -209,7 +209,7 @@ class ClusterTest(unittest.TestCase):
     def test_a_lock_is_renewed_while_its_node_is_frozen(self):
         with self.client(timeout=0.5).lock("long") as lock:
             first_deadline = lock._valid_until
-            self.nodes[0].process.send_signal(signal.SIGSTOP)
+            self.nodes[0].freeze()
             try:
                 wait_until("a renewal", lambda: lock._valid_until > first_deadline or lock.loss)
                 self.assertFalse(lock.wait_lost(20 if FULL_RUN else 0), lock.loss)

@@ -55,7 +55,7 @@ class WatchTest(unittest.TestCase):
             self.assertEqual(log.read_data()["value"], "before")
 
             for node in first, second:
-                node.process.send_signal(signal.SIGSTOP)
+                node.freeze()
             for watch in keys, log:
                 self.assertEqual(watch.read_data()["error"], "no_quorum")
             self.assertEqual(Watch(isolated, "/watch").response.status, 503)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <fstream>
 #include <iterator>
@@ -103,8 +104,14 @@ bool child_process::running() {
 
 void child_process::signal(int number) {
   // Until it has been waited for, nobody else can have its number.
-  if (pid_ > 0)
-    ::kill(pid_, number);
+  if (pid_ <= 0)
+    return;
+  ::kill(pid_, number);
+  // A process goes on serving until each of its threads has been scheduled and has stopped.
+  if (siginfo_t stopped{}; number == SIGSTOP)
+    while (::waitid(P_PID, static_cast<id_t>(pid_), &stopped, WSTOPPED | WEXITED | WNOWAIT) != 0 &&
+           errno == EINTR) {
+    }
 }
 
 std::optional<process_end> child_process::wait(std::chrono::milliseconds within) {

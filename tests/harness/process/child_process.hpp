@@ -47,6 +47,7 @@ public:
 
   [[nodiscard]] pid_t id() const { return pid_; }
   [[nodiscard]] bool running();
+  /// With SIGSTOP, returns once the process has stopped.
   void signal(int number);
   /// How it ended; nothing where it still runs at the end of `within`.
   [[nodiscard]] std::optional<process_end> wait(std::chrono::milliseconds within);
