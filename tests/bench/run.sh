@@ -7,9 +7,11 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh etcd|compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
+  etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans and faults; fails if a goal is missed.
+             -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
   failover   kill, freeze, partition and slow down one of three processes: each protocol and etcd
   client     durable commands through the C++ client, compared with the hardware baseline
@@ -35,8 +37,8 @@ Usage: tests/bench/run.sh compare|failover|client|kv|sync|length|steady|typed|gr
   --built DIR     use the programs in this build directory; install and build nothing
   -- OPTION...    pass options to the benchmark program (listed at the top of its source file)
 
-etcd is taken from QUORATE_ETCD or PATH. Otherwise Debian's etcd-server package is unpacked into the cache
-directory (QUORATE_CACHE) without being installed. If that fails, etcd is skipped.
+etcd is taken from QUORATE_ETCD. Otherwise Debian's etcd 3.5 is unpacked into the cache directory (QUORATE_CACHE)
+without being installed. If that fails and PATH has none either, etcd is skipped.
 Benchmarks use loopback or private network namespaces, and remove their temporary directories.
 END
 }
@@ -53,7 +55,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    etcd | compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -84,32 +86,13 @@ fi
 # Leaves the path of etcd's program in QUORATE_ETCD, or says why there is none.
 find_etcd() {
   [[ -z ${QUORATE_ETCD:-} ]] || return 0
-  if command -v etcd >/dev/null; then
-    QUORATE_ETCD=$(command -v etcd)
+  local directory
+  if directory=$(tests/etcd/fetch.sh etcd); then
+    export QUORATE_ETCD=$directory/etcd
+  elif QUORATE_ETCD=$(command -v etcd); then
     export QUORATE_ETCD
-    return 0
-  fi
-  local cache=${QUORATE_CACHE:-${XDG_CACHE_HOME:-${HOME:-/var/tmp}/.cache}/quorate}
-  local program=$cache/etcd-server/usr/bin/etcd
-  if [[ ! -x $program ]]; then
-    echo "run.sh: fetching Debian's etcd-server into $cache" >&2
-    local scratch
-    scratch=$(mktemp -d)
-    mkdir -p "$cache"
-    # Unpacked beside and moved into place: another run may do the same. Nothing is installed, so no service starts.
-    if (cd "$scratch" && timeout 120 apt-get -q download etcd-server && dpkg-deb -x etcd-server_*.deb etcd) \
-      >"$scratch/log" 2>&1 </dev/null; then
-      rm -rf "$cache/etcd-server"
-      mv "$scratch/etcd" "$cache/etcd-server" || true
-    else
-      echo "run.sh: $(grep -m1 '^E:' "$scratch/log" || tail -n 1 "$scratch/log")" >&2
-    fi
-    rm -rf "$scratch"
-  fi
-  if [[ -x $program ]]; then
-    export QUORATE_ETCD=$program
   else
-    echo "run.sh: skipping etcd: Debian's etcd-server could not be fetched" >&2
+    echo "run.sh: skipping etcd, which could not be fetched" >&2
   fi
 }
 
@@ -171,6 +154,7 @@ versus() {
 
 case "$what" in
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
+  etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
   client) programs=(client_load) ;;
   kv) programs=(kv_load); find_etcd ;;
   length) programs=(length_load) ;;
@@ -195,6 +179,8 @@ if [[ $what == micro ]]; then
   for program in "${programs[@]}"; do
     "$built/tests/bench/$program" ${smoke:+--benchmark_min_time=0.01} "$@" | tee "$output/$program.txt"
   done
+elif [[ $what == etcd ]]; then
+  QUORATE_BUILD=$built tests/bench/etcd.py $smoke --output="$output" "$@" | tee "$output/etcd.md"
 elif [[ $what == typed ]]; then
   "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth || $what == scale ]]; then
