@@ -114,6 +114,7 @@ void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);
 void add_doctor_command(command& root);
 void add_snapshot_commands(command& root);
+void add_import_command(command& root);
 void add_user_commands(command& root);
 void add_role_commands(command& root);
 void add_cert_commands(command& root);
