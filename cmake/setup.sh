@@ -8,6 +8,8 @@
 #   --requirements      list what to install on systems other than Debian 12 and 13
 #   --console           only fetch the console's libraries, and print their directory
 #   --console-dir       only print that directory
+#   --cache-dir         only print the directory that holds CAF and other downloads
+#   --debian-mirror     only print the Debian mirror that this machine uses
 #
 # CAF is built once per machine, compiler and architecture, outside the source tree.
 #
@@ -48,7 +50,7 @@ packages=(
   protobuf-compiler libprotobuf-dev libspdlog-dev libfmt-dev doctest-dev nlohmann-json3-dev
   libssl-dev libsodium-dev libbenchmark-dev libcli11-dev prometheus-cpp-dev
   librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev libbz2-dev libgflags-dev
-  libjemalloc-dev
+  libjemalloc-dev libnghttp2-dev
 )
 
 # Boost's versioned packages conflict with each other, so an installed version is kept.
@@ -58,6 +60,7 @@ packages=(
 [[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
 if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
   packages+=(git lld openssl jq flake8 mypy shellcheck lintian zsh python3-pip python3-setuptools python3-wheel)
+  command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
   # The format and lint checks need version 14, which later releases do not have.
   if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
@@ -87,9 +90,9 @@ Quorate needs Linux and the following, with development files. Versions are the 
   Tools:      GCC 12, CMake 3.25, Ninja, bash, curl, tar, gzip, flock
   Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
               Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
-              prometheus-cpp 1.0, doctest 2.4
+              prometheus-cpp 1.0, nghttp2 1.52, doctest 2.4
   Optional:   jemalloc (faster nodes), npm (web console), ccache
-  For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps
+  For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps, etcdctl 3.4
 cmake/setup.sh builds CAF 0.18.7. See docs/installing.md, "Other systems".
 TEXT
 }
@@ -296,6 +299,8 @@ case "$*" in
     echo "$console"
     ;;
   --console-dir) echo "$console" ;;
+  --cache-dir) echo "$cache" ;;
+  --debian-mirror) debian_mirror ;;
   --help | -h) sed -n '3,/^$/s/^# \?//p' "$0" ;;
   *) die "Unknown arguments: $* (see --help)." ;;
 esac
