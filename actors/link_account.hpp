@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a node knows of its own long messages that are still on their way.
+// What a node knows of its links: their round trips, and the long messages that are on their way.
 #pragma once
 
 #include "actors/ids.hpp"
@@ -12,7 +12,8 @@ namespace quorate {
 
 /// An account of the links to and from other nodes, of their long messages: those that a short one overtakes.
 /// What has not been taken by the other side must not be sent once more, and who is being sent to need not
-/// ask. Thread-safe. Deterministic under the simulator.
+/// ask. It also holds the round trip to each node. All roles of a process share one account, across epochs and
+/// shards. Thread-safe. Deterministic under the simulator.
 class link_account {
 public:
   /// A message of more bytes is a long one.
@@ -40,6 +41,42 @@ public:
   [[nodiscard]] virtual duration transfer_in_background(node_id) const { return {}; }
   /// Something of what this node sends for that one to catch up from has not been taken yet.
   [[nodiscard]] virtual bool background_on_its_way(node_id) const { return false; }
+  /// The shortest round trip to this node in the last ten seconds in which it was heard. 0 for this node
+  /// itself, and for one that was never connected. It changes over time, and nothing safe may depend on it.
+  [[nodiscard]] virtual duration round_trip(node_id) const { return {}; }
+  /// Adds a sample for `round_trip`. Only the peer handshake and the membership role call it.
+  virtual void record_round_trip(node_id, duration) const {}
+
+  /// The longest round trip to one of these nodes.
+  [[nodiscard]] duration longest_round_trip(const std::vector<node_id>& nodes) const {
+    duration longest{};
+    for (const auto n : nodes)
+      longest = std::max(longest, round_trip(n));
+    return longest;
+  }
+  /// The time until the nearest `count` of these nodes have responded, or all if they are fewer. With a
+  /// group's members and the size of its majority, no write and no linearizable read is faster.
+  [[nodiscard]] duration round_trip_to_nearest(std::size_t count, const std::vector<node_id>& nodes) const {
+    std::vector<duration> all;
+    all.reserve(nodes.size());
+    for (const auto n : nodes)
+      all.push_back(round_trip(n));
+    std::ranges::sort(all);
+    return all.empty() || count == 0 ? duration{} : all[std::min(count, all.size()) - 1];
+  }
+  /// How long to wait before a message to this node is repeated: `local`, and at least 1.5 round trips.
+  [[nodiscard]] duration repeat_after(duration local, node_id to) const {
+    return std::max(local, round_trip(to) * 3 / 2);
+  }
+  /// The same for a message to all of these.
+  [[nodiscard]] duration repeat_after(duration local, const std::vector<node_id>& to) const {
+    return std::max(local, longest_round_trip(to) * 3 / 2);
+  }
+  /// How long to wait before one of these nodes is presumed to have failed: `local`, and at least 4 of the
+  /// longest round trips.
+  [[nodiscard]] duration suspect_after(duration local, const std::vector<node_id>& nodes) const {
+    return std::max(local, 4 * longest_round_trip(nodes));
+  }
 
   /// All that was handed over by now has been taken.
   [[nodiscard]] bool idle(node_id to) const { return taken(to, handed(to)); }

@@ -254,6 +254,7 @@ member member_of(const wire::Member& from) {
   out.zone = from.zone();
   out.machines.assign(from.machines().begin(), from.machines().end());
   out.holds_shards = from.holds_shards();
+  out.etcd = from.etcd();
   return out;
 }
 
@@ -271,6 +272,7 @@ wire::Member to_wire(const member& from) {
   for (const auto& name : from.machines)
     out.add_machines(name);
   out.set_holds_shards(from.holds_shards);
+  out.set_etcd(from.etcd);
   return out;
 }
 

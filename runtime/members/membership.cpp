@@ -7,7 +7,6 @@
 #include "protocols/wire.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 namespace quorate {
@@ -15,12 +14,9 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag heartbeat{1};
-constexpr std::size_t intervals_kept = 100;
 constexpr double phi_max = 8.0;
 constexpr std::chrono::milliseconds figures_every{900};  // the heartbeat after that
 constexpr std::size_t traced_max = 64;  // between two heartbeats; beyond, traces lack what others did
-constexpr duration slow_heartbeat_every = std::chrono::seconds{1};
-constexpr duration slow_interval_max = std::chrono::seconds{20};  // above what a spec can cause
 constexpr auto disk_level_max = static_cast<std::uint32_t>(disk_level::spent);
 
 void add_traced(const std::vector<traced_batch>& batches, wire::Heartbeat& msg) {
@@ -33,37 +29,8 @@ void add_traced(const std::vector<traced_batch>& batches, wire::Heartbeat& msg) 
 
 }  // namespace
 
-void silence_meter::heard(time_point now) {
-  if (heard_ && learns_) {
-    intervals_.push_back(std::chrono::duration<double>(now - last_).count());
-    if (intervals_.size() > intervals_kept)
-      intervals_.pop_front();
-  }
-  heard_ = true;
-  last_ = now;
-}
-
-double silence_meter::phi(time_point now) const {
-  // A few heartbeats say little: begin with what was agreed, and never believe in a perfect clock.
-  const auto expected = std::chrono::duration<double>(expected_).count();
-  auto mean = expected;
-  auto deviation = expected / 2;
-  if (intervals_.size() >= 10) {
-    double sum = 0;
-    for (const auto x : intervals_)
-      sum += x;
-    mean = sum / static_cast<double>(intervals_.size());
-    double squares = 0;
-    for (const auto x : intervals_)
-      squares += (x - mean) * (x - mean);
-    deviation = std::max(std::sqrt(squares / static_cast<double>(intervals_.size())), expected / 2);
-  }
-  const auto y = (std::chrono::duration<double>(silence(now)).count() - mean) / deviation;
-  const auto e = std::exp(-y * (1.5976 + 0.070566 * y * y));
-  return y > 0 ? -std::log10(e / (1.0 + e)) : -std::log10(1.0 - 1.0 / (1.0 + e));
-}
-
-membership::membership(membership_setup setup) : setup_(std::move(setup)) {
+membership::membership(membership_setup setup)
+    : setup_(std::move(setup)), round_trips_(setup_.self, setup_.account), slow_(setup_.heartbeat_every) {
   for (const auto& m : setup_.members)
     if (m.id != setup_.self)
       meters_.emplace(m.id, silence_meter{setup_.heartbeat_every});
@@ -87,14 +54,11 @@ bool membership::is_slow(node_id node) const {
   return setup_.newest.large && !(is_member(node) && is_member(setup_.self));
 }
 
-duration::rep membership::slow_ticks() const {
-  return (slow_heartbeat_every + setup_.heartbeat_every - duration{1}) / setup_.heartbeat_every;
-}
-
 duration membership::silence_max(node_id node) const {
+  const auto suspect_after = std::max(setup_.suspect_after, round_trips_.silence_min(node));
   if (const auto said = claims_.find(node); said != claims_.end() && said->second.boot != 0)
-    return setup_.suspect_after + 2 * said->second.slow_interval;
-  return setup_.suspect_after + (is_slow(node) ? 2 * slow_ticks() * setup_.heartbeat_every : duration{0});
+    return suspect_after + 2 * said->second.slow_interval;
+  return suspect_after + (is_slow(node) ? 2 * slow_.interval() : duration{0});
 }
 
 bool membership::is_new(node_id node, time_point now) const {
@@ -135,7 +99,8 @@ void membership::choose_peers(out& o) {
   std::ranges::for_each(shard_peers_, keep);
   meters_ = std::move(meters);
   std::erase_if(reachable_, [&](const auto& one) { return !meters_.contains(one.first); });
-  std::erase_if(greeted_, [&](node_id node) { return !meters_.contains(node) || !is_slow(node); });
+  slow_.forget_if([&](node_id node) { return !meters_.contains(node) || !is_slow(node); });
+  round_trips_.forget_if([&](node_id node) { return !meters_.contains(node); });
   std::erase_if(claims_,
                 [&](const auto& one) { return one.first != setup_.self && !meters_.contains(one.first); });
   tell(o);
@@ -154,20 +119,20 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
   auto& before = claims_[from];
   // A new process refutes whatever was believed of the old one, and what was an absence says nothing about intervals.
   const auto returns = msg.boot() != before.boot || meter->second.silence(o.now()) >= silence_max(from);
-  const auto slow_interval =
-      std::min<duration>(std::chrono::milliseconds{msg.interval_ms()}, slow_interval_max);
+  const auto slow_interval = slow_heartbeats::interval_of(msg);
   if (returns || slow_interval != before.slow_interval) {
     meter->second = slow_interval > duration{0} ? silence_meter{slow_interval, false}
                                                 : silence_meter{setup_.heartbeat_every};
     meter->second.begin(o.now());
   }
   if (returns)
-    greeted_.erase(from);
+    slow_.returned(from);
   meter->second.heard(o.now());
   // There may be a thousand of these: they get no histogram each, and their changes wait for the next turn.
   const auto one_of_many = setup_.newest.large && !is_member(from);
-  if (!one_of_many)
-    measure_way(from, msg, o);
+  if (const auto took = round_trips_.heard(from, msg, o.now());
+      took && !one_of_many && *took < setup_.suspect_after)
+    o.count_time("peer_rtt", *took, from);
   if (before.boot != 0 && msg.boot() != before.boot)
     o.count("peer_restarts", from);
   claims now{msg.fill_percent(),
@@ -176,8 +141,6 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
              msg.boot(),
              {},
              {},
-             msg.clock_ns(),
-             o.now(),
              before.figures,
              before.figures_at,
              slow_interval};
@@ -219,8 +182,12 @@ void membership::on(node_id, const disk_room& msg, out& o) {
 }
 
 void membership::on(node_id, const own_figures& msg, out& o) {
+  auto figures = msg.now;
+  for (const auto& m : setup_.members)
+    if (in_sight(m.id))
+      round_trips_.add_to(figures, m.id);
   auto& own = claims_[setup_.self];
-  own.figures = std::make_shared<const wire::Figures>(msg.now);
+  own.figures = std::make_shared<const wire::Figures>(std::move(figures));
   own.figures_at = o.now();
 }
 
@@ -228,19 +195,6 @@ void membership::on(node_id, const traced_batches& msg, out&) {
   for (const auto& one : msg.list)
     if (to_tell_.size() < traced_max)
       to_tell_.push_back(one);
-}
-
-/// How long it takes there and back, from what that node has heard of this one's clock.
-void membership::measure_way(node_id from, const wire::Heartbeat& msg, out& o) const {
-  for (int i = 0; i < std::min(msg.hears_size(), std::min(msg.echoes_ns_size(), msg.held_ns_size())); ++i) {
-    if (node_id{msg.hears(i)} != setup_.self || msg.echoes_ns(i) == 0)
-      continue;
-    const auto took = o.now() - time_point{static_cast<time_point::rep>(msg.echoes_ns(i))} -
-                      duration{static_cast<duration::rep>(msg.held_ns(i))};
-    // Else an earlier boot's clock was meant.
-    if (took > duration{0} && took < setup_.suspect_after)
-      o.count_time("peer_rtt", took, from);
-  }
 }
 
 void membership::on(timer_tag, out& o) {
@@ -272,9 +226,7 @@ wire::Heartbeat membership::own_heartbeat(time_point now) {
 void membership::add_heard(node_id node, wire::Heartbeat& msg, time_point now) {
   msg.add_hears(node.value);
   msg.add_heard_ms(static_cast<std::uint32_t>(meters_.at(node).silence(now) / std::chrono::milliseconds{1}));
-  const auto& said = claims_[node];
-  msg.add_echoes_ns(said.clock_ns);
-  msg.add_held_ns(static_cast<std::uint64_t>((now - said.said_at).count()));
+  round_trips_.add_echo(node, msg, now);
 }
 
 void membership::send_heartbeats(out& o) {
@@ -301,19 +253,15 @@ void membership::send_heartbeats(out& o) {
 }
 
 void membership::send_slow_heartbeats(out& o) {
-  const auto ticks = slow_ticks();
-  const auto interval_ms = ticks * setup_.heartbeat_every / std::chrono::milliseconds{1};
   const auto figures = is_member(setup_.self) ? claims_[setup_.self].figures : nullptr;
   for (const auto& [node, meter] : meters_) {
     if (!is_slow(node))
       continue;
-    // The IDs spread the peers over the second.
-    const auto its_turn = (number_ + node.value) % static_cast<std::uint64_t>(ticks) == 0;
     const auto traces = !to_tell_.empty() && is_member(node);
-    if (!greeted_.insert(node).second && !its_turn && !traces)
+    if (!slow_.take_turn(node, number_) && !traces)
       continue;
     auto msg = own_heartbeat(o.now());
-    msg.set_interval_ms(static_cast<std::uint32_t>(interval_ms));
+    slow_.mark(msg);
     if (figures)
       *msg.mutable_figures() = *figures;
     if (traces)
@@ -347,8 +295,11 @@ void membership::look(out& o) {
 
 bool membership::is_heard(node_id node, time_point now) const {
   const auto meter = meters_.find(node);
-  return meter != meters_.end() && meter->second.ever_heard() &&
-         meter->second.silence(now) < silence_max(node) && meter->second.phi(now) < phi_max;
+  if (meter == meters_.end() || !meter->second.ever_heard())
+    return false;
+  const auto silence = meter->second.silence(now);
+  return silence < silence_max(node) &&
+         (meter->second.phi(now) < phi_max || silence < round_trips_.silence_min(node));
 }
 
 bool membership::hears_us(node_id node, time_point now) const {
@@ -441,8 +392,8 @@ void membership::tell(out& o) {
   seen.of[setup_.self] = {true, own.fill_percent};
   for (const auto& [node, meter] : meters_) {
     const auto& said = claims_[node];
-    msg.peers[node] = {in_sight(node), heard_by(node), meter.phi(o.now()),       meter.silence(o.now()),
-                       said.disk,      said.figures,   o.now() - said.figures_at};
+    msg.peers[node] = {in_sight(node), heard_by(node), meter.phi(o.now()),        meter.silence(o.now()),
+                       said.disk,      said.figures,   o.now() - said.figures_at, round_trips_.to(node)};
     seen.of[node] = {in_sight(node), said.fill_percent};
   }
   msg.majority = majority_;

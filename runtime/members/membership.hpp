@@ -8,12 +8,14 @@
 #include "actors/role.hpp"
 #include "actors/traffic.hpp"
 #include "balancers/messages.hpp"
+#include "runtime/members/round_trip_meter.hpp"
+#include "runtime/members/silence_meter.hpp"
+#include "runtime/members/slow_heartbeats.hpp"
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/shards/shard_view.hpp"
 
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,29 +26,6 @@ namespace quorate {
 
 template <>
 inline constexpr role_kind destination_of<wire::Heartbeat> = role_kind::membership;
-
-/// How much a silence surprises, from the intervals between heartbeats so far.
-/// Source: N. Hayashibara et al., "The phi Accrual Failure Detector" (2004), section 4, with the logistic
-/// approximation of the normal distribution.
-class silence_meter {
-public:
-  /// Unless it `learns`, it always expects the same interval, and `phi` takes constant time.
-  explicit silence_meter(duration expected, bool learns = true) : expected_(expected), learns_(learns) {}
-  void heard(time_point now);
-  /// 0: as expected; 1: one silence in ten is as long as this one; 8: one in a hundred million.
-  [[nodiscard]] double phi(time_point now) const;
-  [[nodiscard]] duration silence(time_point now) const { return heard_ ? now - last_ : now - first_; }
-  void begin(time_point now) { first_ = now; }
-  [[nodiscard]] bool ever_heard() const { return heard_; }
-
-private:
-  duration expected_;
-  bool learns_;
-  std::deque<double> intervals_;  // seconds, the newest last
-  time_point first_{};
-  time_point last_{};
-  bool heard_ = false;
-};
 
 struct membership_setup {
   std::vector<member> members;
@@ -59,6 +38,7 @@ struct membership_setup {
   duration replace_after{0};  ///< absence after which a standby takes a member's place; 0: never
   epoch_view newest = {};
   bool reports_health = false;  ///< the node has a reconciler, which gets `health_changed`
+  std::shared_ptr<const link_account> account = std::make_shared<instant_links>();  ///< gets the round trips
 };
 
 /// Sends heartbeats to the other members, tells node and balancer whom it hears, and the edge what need not be tried. A
@@ -103,8 +83,6 @@ private:
     std::uint64_t boot = 0;                  ///< 0: it has said nothing yet
     std::map<node_id, duration> hears;       ///< how long ago, when it said so
     std::optional<time_point> deaf_since{};  ///< it does not hear this node since
-    std::uint64_t clock_ns = 0;              ///< its own, when it said so
-    time_point said_at{};
     std::shared_ptr<const wire::Figures> figures = {};
     time_point figures_at{};
     duration slow_interval{};  ///< 0: its heartbeats are not slow
@@ -115,12 +93,9 @@ private:
       return unheard ? unheard->contains(node) : !hears.contains(node);
     }
   };
-  void measure_way(node_id from, const wire::Heartbeat& msg, out& o) const;
 
   /// Whether this node sends slow heartbeats to that one.
   [[nodiscard]] bool is_slow(node_id node) const;
-  /// The number of heartbeat intervals between two slow heartbeats.
-  [[nodiscard]] duration::rep slow_ticks() const;
   /// The silence after which the node is unreachable.
   [[nodiscard]] duration silence_max(node_id node) const;
   /// Whether the node has not been heard yet, and its first heartbeat is not overdue.
@@ -153,6 +128,8 @@ private:
   [[nodiscard]] std::string names_of_full() const;
 
   membership_setup setup_;
+  round_trip_meter round_trips_;
+  slow_heartbeats slow_;
   std::map<node_id, silence_meter> meters_;
   std::map<node_id, bool> reachable_;
   std::map<node_id, claims> claims_;      ///< this node's own too
@@ -166,9 +143,6 @@ private:
   std::vector<traced_batch> heard_;             ///< from others, for the node
   std::map<node_id, time_point> absent_since_;  ///< members that a majority does not hear
   std::set<node_id> shard_peers_;
-  /// The peers that have been sent a slow heartbeat since they appeared or returned. Others get one in the
-  /// next turn.
-  std::set<node_id> greeted_;
   health_changed reported_;
 };
 

@@ -50,6 +50,7 @@ struct connectivity {
     disk_level disk = disk_level::roomy;                ///< as it last said
     std::shared_ptr<const wire::Figures> figures = {};  ///< as it last said; null: nothing yet
     duration figures_age{};
+    duration round_trip{};  ///< 0: not measured yet
   };
   std::map<node_id, peer> peers;
   bool majority = false;                ///< this node and the reachable ones are enough to decide

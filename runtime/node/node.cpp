@@ -82,10 +82,10 @@ void node::on(const founded& message) {
   group_->start(identity_);
   run(std::make_unique<role_host<balancer>>(
       balancer_setup{group_->members(), setup_.self, setup_.balancing, setup_.clients.requests_max}));
-  run(std::make_unique<role_host<membership>>(
-      membership_setup{group_->members(), setup_.self, setup_.timings.heartbeat_every,
-                       setup_.timings.suspect_after, setup_.clients.requests_max, setup_.boot,
-                       setup_.timings.replace_after, group_->view(), setup_.shard_host != nullptr}));
+  run(std::make_unique<role_host<membership>>(membership_setup{
+      group_->members(), setup_.self, setup_.timings.heartbeat_every, setup_.timings.suspect_after,
+      setup_.clients.requests_max, setup_.boot, setup_.timings.replace_after, group_->view(),
+      setup_.shard_host != nullptr, setup_.account}));
   // Founding answers those who come later.
   adopt(role_kind::founding);
 }

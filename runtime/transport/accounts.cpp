@@ -67,6 +67,18 @@ bool transport_accounts::background_on_its_way(node_id to) const {
   return c && c->background_on_its_way;
 }
 
+duration transport_accounts::round_trip(node_id to) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = round_trips_.find(to);
+  return found == round_trips_.end() ? duration{} : found->second.minimum();
+}
+
+void transport_accounts::record_round_trip(node_id to, duration sample) const {
+  const auto now = account_now();
+  const std::lock_guard lock{mutex_};
+  round_trips_[to].add(sample, now);
+}
+
 bool transport_accounts::arriving_in_background(node_id from) const {
   const auto c = find(from);
   return c && c->background.going_on(account_now());

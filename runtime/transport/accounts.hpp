@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link_account.hpp"
+#include "actors/round_trip_window.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -97,6 +98,8 @@ public:
   [[nodiscard]] duration transfer(node_id from) const override;
   [[nodiscard]] duration transfer_in_background(node_id from) const override;
   [[nodiscard]] bool background_on_its_way(node_id to) const override;
+  [[nodiscard]] duration round_trip(node_id to) const override;
+  void record_round_trip(node_id to, duration sample) const override;
 
 private:
   [[nodiscard]] std::shared_ptr<const connection_account> find(node_id node) const;
@@ -104,6 +107,7 @@ private:
   mutable std::mutex mutex_;
   std::map<node_id, std::shared_ptr<const connection_account>> connections_;
   std::map<node_id, std::pair<std::uint64_t, std::uint64_t>> earlier_;  ///< of connections that are gone
+  mutable std::map<node_id, round_trip_window> round_trips_;            ///< they outlast connections
 };
 
 /// The clock of these accounts.

@@ -8,6 +8,8 @@
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
 
+#include <utility>
+
 namespace quorate {
 
 namespace {
@@ -18,6 +20,8 @@ constexpr auto hello_every = std::chrono::milliseconds{500};
 // Outside the mesh, a hello is sent in each of the first rounds, and then in every eighth.
 constexpr std::uint64_t quick_hello_rounds = 6;
 constexpr std::uint64_t rounds_per_slow_hello = 8;
+// A slower handshake has waited for something else than the network.
+constexpr duration handshake_round_trip_max = std::chrono::seconds{1};
 constexpr std::size_t refusals_max = 100;  // different ones remembered, so that nobody fills our memory
 
 template <class Message>
@@ -62,7 +66,10 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
         if (const auto service = shared_->setup.links->own().find(lasting_role(role_kind::client_service)))
           enqueue(self_, service, std::move(hello));
       },
-      [this](const peer_dialled& msg) { send_hello(msg.handshake, disk_id{}, false); },
+      [this](const peer_dialled& msg) {
+        dialled_[msg.handshake->node()] = account_now();
+        send_hello(msg.handshake, disk_id{}, false);
+      },
       [this](const peer_published& msg) {
         if (!msg.handle) {
           roles_.erase(msg.address);
@@ -162,6 +169,11 @@ void peer_handshake::on(const peer_hello& msg) {
     // A new process or a new connection: whatever the link holds belongs to the old one.
     s.links->know(node).reset();
     peers_[node] = {msg.name, msg.handshake, msg.disk, msg.boot};
+    // If both nodes have dialled, neither knows what the other's messages respond to.
+    if (const auto dial = dialled_.extract(msg.handshake->node()); dial && msg.answer)
+      seed_round_trip(node, dial.mapped());
+    else if (!dial && !msg.answer)
+      peers_[node].answered_at = account_now();
     numbers_[msg.name].insert(node);
     self_->monitor(caf::actor_cast<caf::actor>(msg.handshake));
     const auto routine = shared_->policy_of(node) == connection_policy::on_demand;
@@ -177,10 +189,20 @@ void peer_handshake::on(const peer_hello& msg) {
 }
 
 void peer_handshake::on(const peer_roles& msg) {
-  for (const auto node : connected_as(msg.name, msg.boot))
+  for (const auto node : connected_as(msg.name, msg.boot)) {
+    if (const auto answered_at = std::exchange(peers_.at(node).answered_at, std::nullopt))
+      seed_round_trip(node, *answered_at);
     for (const auto& [address, handle] : msg.roles)
       if (handle)
         shared_->setup.links->know(node).add(address, handle);
+  }
+}
+
+void peer_handshake::seed_round_trip(node_id node, time_point asked_at) const {
+  const auto& accounts = shared_->setup.accounts;
+  const auto took = account_now() - asked_at;
+  if (accounts && took < handshake_round_trip_max && accounts->round_trip(node) == duration{})
+    accounts->record_round_trip(node, took);
 }
 
 void peer_handshake::acknowledge(node_id node) {
@@ -217,6 +239,8 @@ void peer_handshake::tick() {
   if (since_sweep_ >= sweep_every) {
     since_sweep_ = {};
     shared_->guard->sweep();
+    std::erase_if(dialled_,
+                  [](const auto& one) { return account_now() - one.second > handshake_round_trip_max; });
     auto& all = *shared_->setup.links;
     const auto now = std::chrono::duration_cast<time_point>(self_->clock().now().time_since_epoch());
     for (const auto& [node, link] : all.others())

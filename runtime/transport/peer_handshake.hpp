@@ -112,6 +112,8 @@ private:
     boot_id boot;
     std::uint64_t rounds = 0;  ///< of hellos, since it connected
     duration idle{};           ///< since the last message between roles
+    /// When its first hello was answered; it responds with its roles.
+    std::optional<time_point> answered_at = std::nullopt;
   };
 
   void on(const peer_hello& msg);
@@ -119,6 +121,8 @@ private:
   void send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer, bool refused = false);
   void send_roles(const caf::strong_actor_ptr& handshake,
                   std::vector<std::pair<role_address, caf::strong_actor_ptr>> list);
+  /// Gives the roles a first round trip to the node, until heartbeats measure it.
+  void seed_round_trip(node_id node, time_point asked_at) const;
   void acknowledge(node_id node);
   void lost(const caf::actor_addr& source);
   void tick();
@@ -133,6 +137,7 @@ private:
   std::map<node_id, peer> peers_;
   std::map<std::string, std::set<node_id>, std::less<>> numbers_;  ///< under which each name has connected
   std::map<node_id, std::pair<disk_id, boot_id>> newest_;          ///< ever heard of, connected or not
+  std::map<caf::node_id, time_point> dialled_;  ///< when the hello was sent that has no response yet
   duration since_sweep_{};
   duration since_hello_{};
   std::map<role_address, caf::strong_actor_ptr> roles_;
