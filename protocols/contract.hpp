@@ -28,7 +28,7 @@ struct protocol_context {
   role_limits limits{};                        ///< of the roles' memory; simulations only
   /// What all members understand; see level_newest. Members of earlier versions take part until it is raised.
   std::uint32_t level = std::numeric_limits<std::uint32_t>::max();
-  /// What of this node's long messages is on its way.
+  /// The round trips to other nodes, and which of this node's long messages are on their way.
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
 
   /// A proposer numbers its batches from here on: they have the same ids in all epochs, and each id one batch, for ever.
@@ -50,7 +50,7 @@ struct protocol_context {
 ///   learner:  emits delivered (same order everywhere, no gaps, no no-ops) and fell_behind;
 ///             takes barrier -> reached, fast_forward; one barrier is open at a time: a newer one takes the
 ///             place of one that is not reached yet, the same one again changes nothing, and the one of token
-///             0 says that nobody waits any more
+///             0 says that nobody waits any more; see `barriers_max` for several at a time
 ///   acceptor: takes forget; its floor is saved before anything is erased
 ///
 /// and whatever they exchange with one another. All of it survives the crash of any or all members at any
@@ -68,6 +68,9 @@ struct protocol {
   /// What its roles send to those of other members: whoever goes over all messages (registration, fuzzing, the table of
   /// messages) goes over these.
   std::span<const message_type* const> wire_messages = {};
+  /// How many barriers its learner keeps open at once; at most `open_barriers::overlapping_max` are used.
+  /// Above 1, the learner must honour `barrier::keep_from`, as `open_barriers` does.
+  std::size_t barriers_max = 1;
 };
 
 }  // namespace quorate

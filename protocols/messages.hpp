@@ -75,6 +75,9 @@ struct forget {
 struct barrier {
   static constexpr std::string_view name = "barrier";
   token id;
+  /// Open barriers with this token or a higher one stay open; tokens ascend. 0: this one replaces them all.
+  /// Always 0 unless the protocol's `barriers_max` is above 1. A reached barrier also stands for earlier ones.
+  token keep_from{};
 };
 
 /// learner -> replica.

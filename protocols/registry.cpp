@@ -2,6 +2,7 @@
 #include "protocols/registry.hpp"
 
 #include "actors/rows.hpp"
+#include "protocols/barriers.hpp"
 #include "protocols/mencius/mencius.hpp"
 #include "protocols/mencius/ports.hpp"
 #include "protocols/paxos/paxos.hpp"
@@ -20,11 +21,11 @@ namespace {
 std::vector<protocol>& all() {
   static std::vector<protocol> protocols{
       protocol{"mencius", true, &mencius::check_options, &mencius::make_roles, &mencius::register_messages,
-               types_of(mencius::wire_messages{})},
+               types_of(mencius::wire_messages{}), open_barriers::overlapping_max},
       protocol{"paxos", true, &paxos::check_options, &paxos::make_roles, &paxos::register_messages,
-               types_of(paxos::wire_messages{})},
+               types_of(paxos::wire_messages{}), open_barriers::overlapping_max},
       protocol{"raft", false, &raft::check_options, &raft::make_roles, &raft::register_messages,
-               types_of(raft::wire_messages{})},
+               types_of(raft::wire_messages{}), open_barriers::overlapping_max},
   };
   return protocols;
 }

@@ -105,9 +105,10 @@ void pending_writes::give_up_if_slow(pending_write& w, time_point now) {
   if (w.now != pending_write::state::handed || w.at == self_)
     return;
   const auto patience = patience_ * (1U << std::min<std::size_t>(w.others.size(), 17)) / 2;
+  const auto waited = now - std::max(w.since, w.moved);
   if (on_its_way(w, now))
     w.moved = now;
-  else if (now - std::max(w.since, w.moved) >= patience)
+  else if (waited >= patience && waited >= 4 * account_->round_trip(w.at))
     give_up(w, now);
 }
 

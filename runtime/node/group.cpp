@@ -87,6 +87,7 @@ void group::start(node_identity& who) {
     const auto own = node_.addresses.find(node_.name);
     r.seat = {node_.self, node_.name, node_.disk, own == node_.addresses.end() ? "" : own->second,
               node_.http};
+    r.seat.etcd = node_.etcd;
     r.seat.level = node_.level;
     r.seat.protocols = node_.protocols;
     if (node_.shard_host != nullptr) {
@@ -109,6 +110,10 @@ void group::start(node_identity& who) {
       return "runs a program that does not know " + quoted(name) + ": update it first";
     const auto wrong = known->check_options(options);
     return wrong ? "does not take these options of " + name + ": " + wrong->message : "";
+  };
+  r.barriers_max = [own = node_.ordering, find = node_.find_protocol](const std::string& name) {
+    const auto* known = name == own->name ? own : find ? find(name) : nullptr;
+    return known == nullptr ? std::size_t{1} : known->barriers_max;
   };
   r.machine = machine;
   r.state = node_.state;
@@ -140,12 +145,13 @@ void group::start(node_identity& who) {
     if (std::ranges::none_of(everyone, [&](const member& known) { return known.id == m.id; }))
       everyone.push_back(m);
   runner_.run(std::move(log), who.of(at));
-  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users, setup_.shard.has_value()),
+  runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users, setup_.shard.has_value(),
+                                                  node_.offload_of ? node_.offload_of(setup_.id) : nullptr),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
                                                 node_.memory, users, machine),
               who.of(lasting_role(role_kind::feed, setup_.id)));
-  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, token_boot, machine),
+  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, token_boot, machine, node_.account),
               who.of(lasting_role(role_kind::timekeeper, setup_.id)));
   // The node's strategy and sources are meant for group 0. A new shard replica must follow the log without delay.
   const auto* strategy = setup_.shard ? sync::find_strategy("push-pull") : node_.catching_up;

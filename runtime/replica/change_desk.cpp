@@ -27,6 +27,11 @@ constexpr unsigned left_behind_doublings = 5;
 constexpr std::size_t wishes_max = 64;
 constexpr std::size_t results_max = 256;
 
+/// The time for a request and its response, which waits for the disk.
+duration question_timeout(const change_desk::surroundings& around) {
+  return std::max(ask_again, 2 * around.round_trip);
+}
+
 std::string request_text(const cluster_wish& what) {
   constexpr std::string_view verbs[] = {"add ",   "remove ",  "replace ", "members ", "protocol ",
                                         "level ", "relieve ", "follow ",  "look up "};
@@ -51,13 +56,14 @@ void change_desk::look(const wire::Epoch& record) {
     described_.zone.clear();
     described_.machines.clear();
     described_.holds_shards = false;
+    described_.etcd.clear();
   }
   // The planner needs to know observers too.
   outdated_ = seat != nullptr && (is_member(record, self_) || !described_.zone.empty()) &&
               (seat->address() != seat_.address || seat->http() != seat_.http ||
                seat->level() != seat_.level || !std::ranges::equal(seat->protocols(), seat_.protocols) ||
                seat->zone() != described_.zone || seat->holds_shards() != described_.holds_shards ||
-               !std::ranges::equal(seat->machines(), described_.machines));
+               seat->etcd() != described_.etcd || !std::ranges::equal(seat->machines(), described_.machines));
   if (!outdated_)
     renewed_at_.reset();
   std::map<std::uint32_t, joiner> joining;
@@ -233,8 +239,8 @@ void change_desk::adopt_left_behind(const surroundings& around) {
     }
     if (!node.ready_at)
       node.ready_at = around.now;
-    const auto patience =
-        left_behind_after * (std::int64_t{1} << std::min(node.tries, left_behind_doublings)) * (place + 1);
+    const auto patience = std::max(left_behind_after, 8 * around.round_trip) *
+                          (std::int64_t{1} << std::min(node.tries, left_behind_doublings)) * (place + 1);
     if (around.now - *node.ready_at < patience)
       continue;
     ++node.tries;
@@ -257,8 +263,10 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
   }
   // Whoever answered a while ago may have lost its disk since: a new round asks everybody, and has twice as long.
   // Where messages get lost three of them have to, before a member counts as one that does not answer.
+  const auto first_round = question_timeout(around);
+  const auto all_rounds = answer_within * (first_round / 1ms) / (ask_again / 1ms);
   const auto lasts = std::min<duration>(
-      ask_again * (std::int64_t{1} << std::min(std::max(w.round, 1U) - 1, 4U)), 2 * answer_within);
+      first_round * (std::int64_t{1} << std::min(std::max(w.round, 1U) - 1, 4U)), 2 * all_rounds);
   const auto begins = w.round == 0 || around.now - w.since >= lasts;
   std::size_t there = 0;
   std::vector<std::string> names;
@@ -273,7 +281,7 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
   }
   if (complete && majority{p.members.size()}.reached(there))
     return true;
-  if (begins && around.now - w.began >= answer_within) {
+  if (begins && around.now - w.began >= all_rounds) {
     if (!majority{p.members.size()}.reached(there)) {
       reply(w, errc::no_majority,
             "of the " + std::to_string(p.members.size()) + " new members, " + std::to_string(there) +
@@ -312,7 +320,7 @@ std::optional<bool> change_desk::holder_answers(wish& w, const plan& p, const su
     w.question = token{(boot_.value << 24) | ++questions_};
     out.questions.push_back({w.question, {node_id{holder->id()}}, p.protocol, p.options});
   }
-  return around.now - *w.doubted >= 2 * ask_again ? std::optional{false} : std::nullopt;
+  return around.now - *w.doubted >= 2 * question_timeout(around) ? std::optional{false} : std::nullopt;
 }
 
 /// Two nodes may go by one name by mistake: whoever still votes under it is asked first, and replaced only where it is silent.
@@ -403,7 +411,7 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       if (is_member(record, node_id{id}))
         continue;
       if (!around.peers.heard_at(node_id{id})) {
-        if (w.at != stage::catching_up || around.now - w.began >= ask_again) {
+        if (w.at != stage::catching_up || around.now - w.began >= question_timeout(around)) {
           w.began = around.now;
           out.questions.push_back(
               {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});

@@ -50,6 +50,7 @@ public:
     log_index next;
     const peer_progress& peers;
     time_point now;
+    duration round_trip{};  ///< the longest to a member or observer
   };
   struct question {
     token id;

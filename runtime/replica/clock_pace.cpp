@@ -42,7 +42,7 @@ void clock_pace::observe(time_point now, std::uint64_t clock_ms, std::optional<s
 }
 
 void clock_pace::record_latency(duration latency) {
-  const auto slow = latency > slow_step_latency;
+  const auto slow = latency > std::max(slow_step_latency, 4 * expected_);
   if (!std::exchange(last_step_slow_, slow) && slow)
     return;
   latencies_.push_back(std::min(latency, step_latency_max));
@@ -52,7 +52,7 @@ void clock_pace::record_latency(duration latency) {
 
 duration clock_pace::latency() const {
   if (latencies_.empty())
-    return {};
+    return expected_ * 5 / 4;
   // The second largest, to ignore a single outlier.
   return with_margin(latencies_, latencies_.size() - std::min<std::size_t>(latencies_.size(), 2));
 }
@@ -69,7 +69,7 @@ time_point clock_pace::next_step_at() const {
 
 std::uint64_t clock_pace::wanted_lead_ms() const {
   // Steps follow one another at the usual latency, and the last one may be a slow one.
-  const auto usual = latencies_.empty() ? duration{} : with_margin(latencies_, (latencies_.size() - 1) / 2);
+  const auto usual = latencies_.empty() ? latency() : with_margin(latencies_, (latencies_.size() - 1) / 2);
   return whole_ms(std::max<duration>(interval, usual) + latency());
 }
 

@@ -23,6 +23,8 @@ public:
 
   /// The state shows these values, in ms. Without a horizon, only the time since the clock last moved is counted.
   void observe(time_point now, std::uint64_t clock_ms, std::optional<std::uint64_t> horizon_ms);
+  /// The latency to assume until a step of this node has been measured.
+  void expect_latency(duration latency) { expected_ = latency; }
   /// A step of this node took so long from its proposal to its observation.
   void record_latency(duration latency);
 
@@ -44,6 +46,7 @@ private:
   bool last_step_slow_ = false;
   time_point origin_{};  ///< the allowed value is the time since then
   duration clock_{};
+  duration expected_{};
   std::optional<duration> horizon_;
   std::deque<duration> latencies_;  ///< the most recent ones
 };

@@ -55,7 +55,9 @@ constexpr std::uint64_t far_behind = 1'024;
 replica::replica(replica_setup setup)
     : setup_(std::move(setup)), far_behind_(setup_.memory.of("replica.far_behind", far_behind)),
       executor_(*setup_.machine, *setup_.state, setup_.sessions, founding_of(setup_),
-                recent_rows{setup_.memory.of("replica.recent_bytes_max", std::size_t{16} << 20)}),
+                recent_rows{setup_.memory.of(setup_.shard ? "replica.shard_recent_bytes_max"
+                                                          : "replica.recent_bytes_max",
+                                             std::size_t{16} << 20)}),
       log_(setup_.limits), peers_(setup_.self, ids_of(setup_.members)),
       flushes_(setup_.timings.flush_every, setup_.limits), log_server_(setup_.memory),
       divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
@@ -231,7 +233,11 @@ void replica::answer_from_sessions(out& o) {
 
 // --- keeping each other informed -----------------------------------------------------------------
 
-void replica::on(timer_tag, out& o) {
+void replica::on(timer_tag tag, out& o) {
+  if (tag == next_barrier_timer) {
+    ask_for_barrier(reads_.open(o.now()), o);
+    return;
+  }
   o.set_timer(tick, setup_.timings.applied_every);
   flush_when_due(o);
   compare_states(o);
@@ -247,8 +253,9 @@ void replica::on(timer_tag, out& o) {
   trim(o);
   check_currency(o);
   publish_stats(o);
+  update_read_links();
   // The learner may have lost it while it was being started: asking again for an open one is harmless.
-  ask_for_barrier(reads_.overdue(o.now(), setup_.timings.barrier_again), o);
+  ask_for_barrier(reads_.overdue(o.now(), barrier_timeout()), o);
   if (quarantine_.repairing()) {
     advance_repair(o);
   } else if (quarantine_.may_leave()) {
@@ -354,7 +361,8 @@ void replica::trim(out& o) {
     if (last.epoch == epoch() && epochs_.is_open())
       o.send_now(to_epoch(), setup_.self, forget{last.at});
   }
-  const auto droppable = log_.droppable(setup_.state->flushed().value_or(log_index{0}), peers_.durable());
+  const auto droppable = log_.droppable(setup_.state->flushed().value_or(log_index{0}),
+                                        log_server_.with_holds(peers_.durable(), o.now()));
   if (droppable > log_.first()) {
     // The rows that a start still needed to get to the forced epoch go with the first ones behind it.
     o.erase(std::exchange(forced_, false) ? std::string{log_rows::prefix} : log_rows::key(log_.first()),

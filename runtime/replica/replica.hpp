@@ -23,6 +23,7 @@
 #include "runtime/replica/epoch_lifecycle.hpp"
 #include "runtime/replica/epoch_roster.hpp"
 #include "runtime/replica/executor.hpp"
+#include "runtime/replica/feed_backlog.hpp"
 #include "runtime/replica/flush_schedule.hpp"
 #include "runtime/replica/hash_schedule.hpp"
 #include "runtime/replica/log_server.hpp"
@@ -72,6 +73,8 @@ struct replica_setup {
   std::uint32_t level = level_implied;  ///< the feature level of the first epoch
   bool announces_cluster = false;  ///< of group 0, if the node has a reconciler: it gets `cluster_changed`
   std::optional<shard_replica_setup> shard = std::nullopt;  ///< set if the group is a shard
+  /// Returns `protocol::barriers_max` of the protocol with this name. Null: one barrier at a time.
+  std::function<std::size_t(const std::string& protocol)> barriers_max = {};
 };
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
@@ -152,6 +155,8 @@ public:
 private:
   friend struct testing::spoil<replica>;
 
+  static constexpr timer_tag next_barrier_timer{2};
+
   struct question {
     node_id from;
     token id;  ///< the edge's; none: an external client asks
@@ -213,6 +218,10 @@ private:
   void answer(waiters::answers results, out& o);
   void answer_from_sessions(out& o);
   void ask_for_barrier(const std::optional<barrier>& wanted, out& o);
+  /// Tells the pending reads the protocol's limit and the current round trips.
+  void update_read_links();
+  /// How long a barrier may stay open before it is requested again.
+  [[nodiscard]] duration barrier_timeout() const;
   void release_reads(out& o);
   void run_queries(std::vector<query> list, out& o);
   /// Parts of a long batch come in from some member.
@@ -266,6 +275,7 @@ private:
   std::optional<watch_state> watched_;      ///< by the feed
   std::optional<watch_clock> clock_asked_;  ///< by the timekeeper
   watch_currency currency_;
+  feed_backlog backlog_;
   divergence_detector divergence_;
   hash_schedule hashes_;
   quorate::quarantine quarantine_;

@@ -41,6 +41,7 @@ void replica::count_members() {
   peers_.count(ids);
   divergence_.set_members(ids);
   desk_.look(*roster_.record);
+  update_read_links();
 }
 
 void replica::mind_seal(out& o) {
@@ -189,7 +190,8 @@ void replica::on(node_id, const change_requests& msg, out& o) {
 void replica::serve_desk(out& o) {
   if (desk_.idle())
     return;
-  auto steps = desk_.turn({executor_.record(), epochs_.closed_below(), next(), peers_, o.now()});
+  auto steps = desk_.turn({executor_.record(), epochs_.closed_below(), next(), peers_, o.now(),
+                           setup_.account->longest_round_trip(others())});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
   for (const auto& line : steps.warnings)

@@ -2,6 +2,10 @@
 // How a replica serves queries: behind a barrier at a member, and behind a read point at an observer.
 #include "runtime/replica/replica.hpp"
 
+#include "actors/members.hpp"
+#include "protocols/barriers.hpp"
+
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -29,7 +33,25 @@ void replica::on(node_id, const drop_queries& msg, out& o) {
   ask_for_barrier(next ? next : closed, o);
 }
 
+void replica::update_read_links() {
+  // A member keeps only the newest read point of each observer.
+  const auto allowed = is_member() && setup_.barriers_max ? setup_.barriers_max(executor_.record().protocol())
+                                                          : std::size_t{1};
+  const auto members = ids_of(roster_.members);
+  reads_.set_links(std::min(allowed, open_barriers::overlapping_max),
+                   setup_.account->round_trip_to_nearest(majority{members.size()}.size(), members),
+                   setup_.account->longest_round_trip(members));
+}
+
+duration replica::barrier_timeout() const {
+  // An observer's request travels to a member, which then consults its majority.
+  return is_member() ? setup_.timings.barrier_again
+                     : setup_.account->suspect_after(setup_.timings.barrier_again, ids_of(roster_.members));
+}
+
 void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
+  if (const auto at = reads_.next_opening())
+    o.set_timer(next_barrier_timer, std::max<duration>(*at - o.now(), 100us));
   if (wanted)
     keep_awake(shard_sleep::work::shared, o);
   if (wanted && !is_member()) {
@@ -48,7 +70,7 @@ void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
 void replica::on(node_id, const reached& msg, out& o) {
   if (!counts(o))
     return;
-  run_queries(reads_.reached(msg.id), o);
+  run_queries(reads_.reached(msg.id, o.now()), o);
   ask_for_barrier(reads_.open(o.now()), o);
 }
 

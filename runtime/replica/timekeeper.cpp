@@ -3,6 +3,7 @@
 
 #include "actors/machine_extensions.hpp"
 #include "actors/messages.pb.h"
+#include "protocols/quorum.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/machine_view.hpp"
 
@@ -80,6 +81,7 @@ void timekeeper::read_members(const store_view& state) {
   wire::Epoch epoch;
   if (!epoch.ParseFromString(record_))
     return;
+  level_ = epoch.level();
   for (const auto& m : epoch.members())
     members_.push_back(node_id{m.id()});
   std::ranges::sort(members_);
@@ -106,7 +108,9 @@ void timekeeper::on(node_id, const clock_moved& msg, out& o) {
   auto next = time_point::max();
   auto proposed = false;
   const machine_view state{msg.view};
-  for (const auto& clock : machine_->clocks(state)) {
+  for (auto& clock : machine_->clocks(state)) {
+    clock.unfinished =
+        clock.unfinished || machine_extensions::of(*machine_).awaits_conversion(clock.service, state, level_);
     observe(clock, state, o.now());
     auto& s = clocks_[clock.service];
     const auto before = s.proposed;
@@ -125,7 +129,11 @@ time_point timekeeper::serve(seen& s, out& o) {
   const auto before_me = turn(s.clock.keeper);
   if (!before_me || (!s.clock.awaited && !s.clock.unfinished))
     return time_point::max();
-  auto at = std::max(s.since, s.proposed) + s.pace.takeover_timeout() + every * *before_me;
+  s.pace.expect_latency(account_->round_trip_to_nearest(majority{members_.size()}.size(), members_));
+  // A step of another node that is still on its way would void this one.
+  const auto longest = account_->longest_round_trip(members_);
+  auto at = std::max(s.since, s.proposed) + std::max(s.pace.takeover_timeout(), 4 * longest) +
+            std::max(every, 2 * longest) * *before_me;
   if (s.clock.unfinished && *before_me == 0)
     at = s.proposed + unfinished;
   else if (*before_me == 0)

@@ -2,6 +2,7 @@
 // Tells the state machine that time has passed.
 #pragma once
 
+#include "actors/link_account.hpp"
 #include "actors/outbox.hpp"
 #include "actors/role.hpp"
 #include "actors/state_machine.hpp"
@@ -25,8 +26,9 @@ public:
   using handles = messages<clock_moved>;
   static constexpr role_kind kind = role_kind::timekeeper;
 
-  timekeeper(node_id self, boot_id boot, std::shared_ptr<const state_machine> machine)
-      : self_(self), boot_(boot), machine_(std::move(machine)) {}
+  timekeeper(node_id self, boot_id boot, std::shared_ptr<const state_machine> machine,
+             std::shared_ptr<const link_account> account = std::make_shared<instant_links>())
+      : self_(self), boot_(boot), machine_(std::move(machine)), account_(std::move(account)) {}
 
   void start(out& o);
   void on(node_id from, const clock_moved& msg, out& o);
@@ -55,9 +57,11 @@ private:
   node_id self_;
   boot_id boot_;
   std::shared_ptr<const state_machine> machine_;
+  std::shared_ptr<const link_account> account_;
   std::map<service_id, seen> clocks_;
   std::string record_;            ///< of the epoch, as the state has it
   std::vector<node_id> members_;  ///< in order
+  std::uint32_t level_ = 0;       ///< the epoch's feature level
   std::uint64_t commands_ = 0;
   log_index at_;
   bool asked_ = false;
