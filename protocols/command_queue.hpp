@@ -18,6 +18,7 @@ namespace quorate {
 struct queued {
   command what;
   bool in_doubt = false;  ///< it may have been ordered already: cannot be taken back
+  node_id handed_by{};    ///< the member whose proposer waits to hear that it is chosen; 0: none
 };
 
 /// Commands that wait for a batch, in the order in which they came.

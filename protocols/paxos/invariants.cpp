@@ -15,7 +15,7 @@ namespace quorate::paxos {
 void proposer::verify() const {
   const auto who = [&](slot s) { return "paxos proposer " + text(self_) + ": slot " + std::to_string(s); };
   queue_.verify();
-  ENSURE(attempts_.empty() || armed_,
+  ENSURE((attempts_.empty() && delegation_.idle()) || armed_,
          "paxos proposer " + text(self_) + ": is at work, and no timer will wake it");
   std::size_t open = 0;
   std::set<std::uint64_t> rounds;

@@ -30,13 +30,14 @@ learner::learner(const protocol_context& context) : learner(context, majority{co
 learner::learner(const protocol_context& context, majority quorum)
     : self_(context.self), boot_(context.boot), members_(context.ids()), others_(context.ids()),
       quorum_(quorum), limits_(learner_limits::of(context.limits)), account_(context.account),
-      next_(context.start.value + 1), barriers_(quorum), lag_(members_.size(), quorum) {
+      next_(context.start.value + 1), barriers_(quorum, context.account), lag_(members_.size(), quorum) {
   std::erase(others_, self_);
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
 }
 
 void learner::start(out& o) {
+  round_trip_ = account_->longest_round_trip(others_);
   news_at_ = o.now();
   restart_patience(o);
   tell_position(o);  // who is ahead answers at once
@@ -102,8 +103,8 @@ void learner::choose(slot s, progress& p, const ballot& at, out& o) {
   keep_body(p, p.chosen.id, found, o);
   if (s == next_ && !p.chosen.noop && found.empty()) {
     // Its bytes are still to come. How long it took to be chosen says nothing about how long they take.
-    ask_every_ = ask_after;
-    ask_at_ = std::min(ask_at_, o.now() + ask_after);
+    ask_every_ = ask_wait(ask_after);
+    ask_at_ = std::min(ask_at_, o.now() + ask_every_);
   }
   Decided msg;
   msg.set_slot(s);
@@ -179,13 +180,17 @@ void learner::used(slot s, out& o) {
 
 void learner::restart_patience(out& o) {
   held_since_ = head_since_ = o.now();
-  ask_every_ = ask_after;
-  ask_at_ = o.now() + ask_after;
+  ask_every_ = ask_wait(ask_after);
+  ask_at_ = o.now() + ask_every_;
   const auto shortest = static_cast<std::uint64_t>(options_.takeover_after.count());
-  takeover_after_ = duration{o.prng().between(shortest, shortest * 5 / 2)};
+  // Over long links, a random part of one round trip is enough to let one member go first.
+  const auto spread = std::max(shortest * 5 / 2 - shortest, static_cast<std::uint64_t>(round_trip_.count()));
+  const auto wait = static_cast<std::uint64_t>(takeover_wait().count());
+  takeover_after_ = duration{o.prng().between(wait, wait + spread)};
 }
 
 void learner::on(timer_tag tag, out& o) {
+  round_trip_ = account_->longest_round_trip(others_);
   if (tag == position_timer) {
     tell_position(o);
     o.set_timer(position_timer, o.now() - news_at_ > news_fresh ? position_idle : position_every);
@@ -199,7 +204,7 @@ void learner::on(timer_tag tag, out& o) {
   if (held_up() && !lag_.waits_for_sync(next_, o.now())) {
     if (o.now() >= ask_at_) {
       ask(o);
-      ask_every_ = std::min(ask_every_ * 2, ask_every_max);
+      ask_every_ = std::min(ask_every_ * 2, ask_wait(ask_every_max));
       ask_at_ = o.now() + ask_every_;
     }
     const auto first = slots_.find(next_);
@@ -312,7 +317,7 @@ void learner::on(node_id from, const fast_forward& msg, out& o) {
 void learner::on(node_id from, const barrier& msg, out& o) {
   if (from != self_)
     return;
-  if (const auto number = barriers_.open(msg.id, o.now()))
+  if (const auto number = barriers_.open(msg.id, msg.keep_from, o.now()))
     query(*number, members_, o);
   arm(o);
 }

@@ -114,6 +114,10 @@ private:
   [[nodiscard]] bool behind(time_point now) const;
   void check_behind(out& o);
   void restart_patience(out& o);
+  /// The wait before a question is asked or repeated: `local`, and at least 1.5 round trips.
+  [[nodiscard]] duration ask_wait(duration local) const { return std::max(local, round_trip_ * 3 / 2); }
+  /// How long a slot must be without news before it is taken over.
+  [[nodiscard]] duration takeover_wait() const { return std::max(options_.takeover_after, 4 * round_trip_); }
   [[nodiscard]] Position position() const;
   void tell_position(out& o);
   void arm(out& o);
@@ -127,8 +131,9 @@ private:
   options options_;
   std::shared_ptr<const link_account> account_;
 
-  slot next_;         ///< the lowest that is not delivered
-  slot highest_ = 0;  ///< the highest that is known to be in use
+  duration round_trip_{};  ///< the longest to a member, as of the last timer
+  slot next_;              ///< the lowest that is not delivered
+  slot highest_ = 0;       ///< the highest that is known to be in use
   std::uint64_t generation_ = 0;
   std::map<slot, progress> slots_;  ///< from next_
   std::size_t body_bytes_ = 0;

@@ -27,9 +27,8 @@ bool learner::worth_waiting(time_point now) const {
   duration longest{};
   for (const auto n : others_)
     longest = std::max(longest, account_->transfer(n));
-  return on_its_way() &&
-         now - head_since_ <=
-             (longest == duration{} ? transfer_unknown : options_.takeover_after + transfers * longest);
+  return on_its_way() && now - head_since_ <= (longest == duration{} ? transfer_unknown
+                                                                     : takeover_wait() + transfers * longest);
 }
 
 void learner::ask(out& o) {
@@ -75,7 +74,7 @@ void learner::take_over(out& o) {
     while (it != slots_.end() && it->first < s)
       ++it;
     const auto* p = it != slots_.end() && it->first == s ? &it->second : nullptr;
-    if (p && (p->chosen_at || o.now() - p->heard < options_.takeover_after))
+    if (p && (p->chosen_at || o.now() - p->heard < takeover_wait()))
       continue;
     Takeover msg;
     msg.set_slot(s);

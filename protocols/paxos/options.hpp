@@ -18,7 +18,7 @@ struct options {
 
   /// `takeover_after_ms`, milliseconds, 5 to 10000, default 20: how long a slot may hold up others before a
   /// node takes it over, plus a random part of up to one and a half times that. Lower: shorter gaps after a
-  /// crash. Higher: fewer duels with proposers that are only slow; set it above a round trip and two fsyncs.
+  /// crash. Higher: fewer duels with proposers that are only slow. It is at least 4 of the longest round trips.
   duration takeover_after = std::chrono::milliseconds{20};
 
   /// `resend_after_ms`, milliseconds, 5 to 10000, default 30: after how long of silence a proposer repeats

@@ -10,10 +10,11 @@
 namespace quorate::paxos {
 
 /// What its members send to one another, and its roles within a node.
-using ports = message_ports<
-    role_port<role_kind::acceptor, Prepare, with_payload<Accept>, Ask, BarrierQuery>,
-    role_port<role_kind::proposer, with_payload<Promise>, Nack, Decided, Advanced, Takeover, InUse>,
-    role_port<role_kind::learner, with_payload<Accepted>, Forgotten, BarrierReply, Position>>;
+using ports =
+    message_ports<role_port<role_kind::acceptor, Prepare, with_payload<Accept>, Ask, BarrierQuery>,
+                  role_port<role_kind::proposer, with_payload<Promise>, Nack, Decided, Advanced, Takeover,
+                            InUse, with_payload<Delegate>, Ordered>,
+                  role_port<role_kind::learner, with_payload<Accepted>, Forgotten, BarrierReply, Position>>;
 template <class M>
 ports ports_of(messages<M>);
 using wire_messages = ports::all;

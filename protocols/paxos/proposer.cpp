@@ -21,7 +21,8 @@ proposer::proposer(const protocol_context& context) : proposer(context, majority
 
 proposer::proposer(const protocol_context& context, majority quorum)
     : self_(context.self), boot_(context.boot), members_(context.ids()), quorum_(quorum),
-      account_(context.account), next_free_(context.start.value + 1) {
+      account_(context.account), hands_off_(context.level >= delegation::level),
+      next_free_(context.start.value + 1) {
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
   batches_ = context.batches_before();
@@ -48,6 +49,7 @@ void proposer::on(node_id from, const withdraw_proposal& msg, out& o) {
   o.send_now(from, queue_.take_back(msg, [&](const auto& has_left) {
     for (const auto& [s, a] : attempts_)
       has_left(a.commands);
+    delegation_.each_open(has_left);
   }));
 }
 
@@ -57,6 +59,19 @@ void proposer::on(node_id from, const step_aside& msg, out& o) {
 }
 
 // --- the two phases ------------------------------------------------------------------------------
+
+duration proposer::resend_after() const {
+  return account_->repeat_after(options_.resend_after, members_);
+}
+
+duration proposer::retry_wait(const attempt& a, node_id rival) const {
+  // The rival needs two round trips to its majority, which is at most as far as ours by way of this node.
+  const auto rival_round =
+      std::min(account_->longest_round_trip(members_),
+               account_->round_trip_to_nearest(quorum_.size(), members_) + account_->round_trip(rival));
+  return std::max(std::min(retry_after * (1U << std::min(a.retries, 10U)), retry_max * 2 / 5),
+                  2 * rival_round);
+}
 
 ballot proposer::next_ballot(out& o) {
   const auto round = next_round_++;
@@ -73,7 +88,7 @@ void proposer::prepare(slot s, attempt& a, out& o) {
   a.promises.clear();
   a.best.reset();
   a.retry_at.reset();
-  a.silence = options_.resend_after;
+  a.silence = resend_after();
   a.repeat_at = o.now() + a.silence;
   send_prepare(s, a, o);
   arm(o);
@@ -125,7 +140,7 @@ void proposer::propose_value(slot s, attempt& a, out& o) {
   }
   a.now = phase::accepting;
   a.retry_at.reset();
-  a.silence = options_.resend_after;
+  a.silence = resend_after();
   a.repeat_at = o.now() + a.silence;
   a.gate = {};
   send_accept(s, a, members_, o);
@@ -161,6 +176,7 @@ void proposer::on(node_id, const Nack& msg, out& o) {
          "slot " + std::to_string(msg.slot()) + ": " + text(a.at) + " is below " + text(promised));
   if (!a.stays()) {
     attempts_.erase(found);
+    lose_slot(promised.node, o);
     fill_window(o);
     return;
   }
@@ -168,8 +184,7 @@ void proposer::on(node_id, const Nack& msg, out& o) {
     return;
   // The other proposer is given time to finish; the random part ends duels. This ballot may still get
   // through.
-  const auto shortest = std::min(retry_after * (1U << std::min(a.retries, 10U)), retry_max * 2 / 5);
-  const auto wait = static_cast<std::uint64_t>(shortest.count());
+  const auto wait = static_cast<std::uint64_t>(retry_wait(a, promised.node).count());
   a.retry_at = o.now() + duration{o.prng().between(wait, wait * 5 / 2)};
   ++a.retries;
   arm(o);
@@ -177,11 +192,12 @@ void proposer::on(node_id, const Nack& msg, out& o) {
 
 void proposer::on(timer_tag, out& o) {
   armed_ = false;
+  take_back_overdue(o);
   for (auto& [s, a] : attempts_) {
     if (a.retry_at && *a.retry_at <= o.now()) {
       prepare(s, a, o);
     } else if (a.repeat_at <= o.now()) {
-      a.silence = std::min(a.silence * 2, silence_max);
+      a.silence = std::min(a.silence * 2, account_->repeat_after(silence_max, members_));
       a.repeat_at = o.now() + a.silence;
       if (a.now == phase::preparing) {
         send_prepare(s, a, o);
@@ -195,7 +211,7 @@ void proposer::on(timer_tag, out& o) {
 }
 
 void proposer::arm(out& o) {
-  if (armed_ || attempts_.empty())
+  if (armed_ || (attempts_.empty() && delegation_.idle()))
     return;
   armed_ = true;
   o.set_timer(proposer_timer, tick);
@@ -204,6 +220,8 @@ void proposer::arm(out& o) {
 // --- which slots ---------------------------------------------------------------------------------
 
 void proposer::fill_window(out& o) {
+  if (hand_off(o))
+    return;
   std::size_t open = 0;
   std::size_t room_bytes = 0;  // for waiting commands, in slots that are still being prepared
   std::size_t room_commands = 0;
@@ -256,12 +274,21 @@ void proposer::on(node_id from, const Decided& msg, out& o) {
   if (from != self_)
     return;
   heard_of(msg.slot());
+  const auto chosen = quorate::from_wire(msg.value().id());
+  if (delegation_.delegate() != node_id{} && chosen.node != self_ && !msg.value().noop())
+    delegation_.decided(chosen.node, hand_off_timeout(), o.now());
   const auto found = attempts_.find(msg.slot());
   if (found == attempts_.end())
     return;
   auto& a = found->second;
-  if (a.own && a.own->id != quorate::from_wire(msg.value().id()))
+  if (a.own && a.own->id == chosen) {
+    delegation_.won();
+    confirm(a.commands, o);
+  } else if (a.own) {
     put_back(a, false);
+  }
+  if (!a.takeover)
+    lose_slot(chosen.node, o);
   attempts_.erase(found);
   fill_window(o);
 }

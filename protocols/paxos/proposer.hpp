@@ -7,6 +7,7 @@
 #include "actors/traffic.hpp"
 #include "protocols/command_queue.hpp"
 #include "protocols/contract.hpp"
+#include "protocols/paxos/delegation.hpp"
 #include "protocols/paxos/options.hpp"
 #include "protocols/paxos/ports.hpp"
 #include "protocols/quorum.hpp"
@@ -28,9 +29,10 @@ namespace quorate::paxos {
 /// Source: L. Lamport, "Paxos Made Simple" (2001), sections 2.2 to 2.4, without a distinguished proposer.
 class proposer {
 public:
-  using out = outbox<Prepare, with_payload<Accept>, proposal_withdrawn, stepped_aside>;
+  using out = outbox<Prepare, with_payload<Accept>, with_payload<Delegate>, Ordered, proposal_withdrawn,
+                     stepped_aside>;
   using handles = messages<propose, withdraw_proposal, step_aside, with_payload<Promise>, Nack, Decided,
-                           Advanced, Takeover, InUse>;
+                           Advanced, Takeover, InUse, with_payload<Delegate>, Ordered>;
   static constexpr role_kind kind = role_kind::proposer;
   static constexpr role_kind place = kind;  ///< the former name
 
@@ -57,6 +59,8 @@ public:
   void on(node_id from, const Advanced& msg, out& o);
   void on(node_id from, const Takeover& msg, out& o);
   void on(node_id from, const InUse& msg, out& o);
+  void on(node_id from, const with_payload<Delegate>& msg, out& o);
+  void on(node_id from, const Ordered& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -99,6 +103,18 @@ private:
   [[nodiscard]] ballot next_ballot(out& o);
   void heard_of(slot s);
   void arm(out& o);
+  [[nodiscard]] duration resend_after() const;
+  /// The shortest wait before a slot is prepared again that `rival` has taken.
+  [[nodiscard]] duration retry_wait(const attempt& a, node_id rival) const;
+
+  // Hand-off (proposer_hand_off.cpp).
+  void lose_slot(node_id winner, out& o);
+  /// Sends the queue to the delegate. Returns false if there is none.
+  [[nodiscard]] bool hand_off(out& o);
+  /// Tells the proposers that handed these commands here that they are chosen.
+  static void confirm(const std::vector<queued>& commands, out& o);
+  void take_back_overdue(out& o);
+  [[nodiscard]] duration hand_off_timeout() const;
 
   node_id self_;
   boot_id boot_;
@@ -107,6 +123,8 @@ private:
   options options_;
   std::shared_ptr<const link_account> account_;
 
+  bool hands_off_;
+  delegation delegation_;
   command_queue queue_;
   std::map<slot, attempt> attempts_;
   slot next_free_;  ///< nobody is known to be at this slot, or above
