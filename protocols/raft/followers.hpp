@@ -18,6 +18,9 @@ struct follower {
   bool probing = true;   ///< where the logs meet is not known: one small message at a time
   bool reading = false;  ///< its next entry's bytes are being read
   time_point heard{};
+  time_point heard_directly{};  ///< its last response to a heartbeat that was not relayed
+  time_point relay_chosen{};
+  bool relay_works = false;  ///< it has responded through the present relay
 
   std::deque<std::size_t> sizes;  ///< of the entries before `next` that were sent and not acknowledged
   std::size_t bytes = 0;          ///< all of them

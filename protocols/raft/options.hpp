@@ -13,7 +13,7 @@ namespace quorate::raft {
 struct options {
   /// `election_timeout_ms`, milliseconds, 10 to 50000, default 150: how long a member hears no leader, at least, before it
   /// wants to lead itself. Lower: shorter pauses after a leader's death. Higher: fewer elections where nodes stand still
-  /// for moments; set it above ten round trips and syncs.
+  /// for moments. It is at least 4 of the longest round trips.
   duration election_timeout = std::chrono::milliseconds{150};
 
   /// `election_timeout_max_ms`, milliseconds, up to 60000, default 300: each wait is drawn between the two, so that members

@@ -12,7 +12,8 @@ namespace quorate::raft {
 
 /// What its members send to one another, and its roles within a node.
 using ports = message_ports<
-    port<role_kind::acceptor, RequestVote, with_payload<Append>, Heartbeat, TimeoutNow>,
+    port<role_kind::acceptor, RequestVote, with_payload<Append>, Heartbeat, TimeoutNow,
+         with_payload<Relayed>>,
     port<role_kind::proposer, Vote, Appended, Refused, Heard, with_payload<Forward>, Placed, ReadIndex>,
     port<role_kind::learner, ReadAt, Forgotten>>;
 template <class M>

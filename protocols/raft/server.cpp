@@ -15,7 +15,8 @@ server::server(const protocol_context& context) : server(context, majority{conte
 server::server(const protocol_context& context, majority quorum)
     : self_(context.self), boot_(context.boot), members_(context.ids()), others_(context.ids()),
       quorum_(quorum), limits_(server_limits::of(context.limits)), account_(context.account),
-      start_(position_of(context.start)), log_(limits_.recent_bytes_max), batches_(context.batches_before()),
+      start_(position_of(context.start)), relays_(context.level >= relay_level), detours_(context.self),
+      log_(limits_.recent_bytes_max), batches_(context.batches_before()),
       reads_(limits_.reads_max, limits_.read_bytes_max) {
   std::erase(others_, self_);
   const auto wrong = read_options(context.options, options_);
@@ -55,7 +56,7 @@ void server::start(out& o) {
   // A new epoch must not wait for an election timeout: all know of it, and one after the other campaigns.
   if (blank) {
     const auto before = std::find(members_.begin(), members_.end(), self_) - members_.begin();
-    patience_ = before * first_after;
+    patience_ = before * std::max(first_after, 3 * account_->longest_round_trip(others_));
     o.set_timer(election_timer, patience_);
   }
   arm(o);
@@ -76,6 +77,7 @@ void server::adopt(term newer, out& o) {
 
 void server::lose_leader() {
   leader_ = {};
+  detours_.clear();
   matched_ = 0;
   early_.clear();
   early_bytes_ = 0;
@@ -105,6 +107,23 @@ void server::fall_back(out& o) {
 
 // --- time ----------------------------------------------------------------------------------------
 
+duration server::election_timeout() const {
+  return account_->suspect_after(options_.election_timeout, others_);
+}
+
+duration server::resend_after(node_id to) const {
+  return detours_.via(to) == node_id{} ? account_->repeat_after(options_.resend_after, to)
+                                       : forward_again_after();
+}
+
+duration server::forward_again_after() const {
+  return std::max(options_.resend_after, 3 * account_->longest_round_trip(others_));
+}
+
+bool server::has_long_links() const {
+  return 2 * account_->longest_round_trip(others_) >= std::chrono::milliseconds{5};
+}
+
 void server::on(timer_tag tag, out& o) {
   if (tag == election_timer)
     return now_ == standing::leader ? check_quorum(o) : run_out_of_patience(o);
@@ -116,9 +135,9 @@ void server::on(timer_tag tag, out& o) {
   armed_ = false;
   for (auto& [number, b] : open_)
     if (b.placed == 0 && leader_ != node_id{} && leader_ != self_ && b.repeat_at <= o.now()) {
-      b.silence = std::min(b.silence * 2, silence_max);
+      b.silence = std::min(b.silence * 2, std::max(silence_max, 3 * account_->longest_round_trip(others_)));
       b.repeat_at = o.now() + b.silence;
-      if (b.gate.opens(*account_, leader_))
+      if (b.gate.opens(*account_, detours_.first_hop(leader_)))
         hand(number, b, o);
     }
   for (auto& f : followers_) {
@@ -133,9 +152,9 @@ void server::on(timer_tag tag, out& o) {
         silent.push_back(n);
     request_votes(silent, o);
   }
+  // The leader's response waits for a majority of all members.
   if (leader_ != node_id{})
-    barriers_.ask_again(o.now(), {leader_},
-                        [&](std::uint64_t number, const auto&) { ask_leader(number, o); });
+    barriers_.ask_again(o.now(), members_, [&](std::uint64_t number, const auto&) { ask_leader(number, o); });
   if (leaving_ && leaving_until_ <= o.now())
     o.send_now(self_, stepped_aside{*std::exchange(leaving_, std::nullopt)});
   deliver(o);

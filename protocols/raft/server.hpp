@@ -9,6 +9,7 @@
 #include "protocols/contract.hpp"
 #include "protocols/disk_reads.hpp"
 #include "protocols/quorum.hpp"
+#include "protocols/raft/detours.hpp"
 #include "protocols/raft/entry_log.hpp"
 #include "protocols/raft/followers.hpp"
 #include "protocols/raft/options.hpp"
@@ -51,12 +52,14 @@ struct server_limits {
 /// so that it knows of each batch whether it has been ordered; entries that overtake others wait for these.
 class server {
 public:
-  using out = outbox<RequestVote, Vote, with_payload<Append>, Appended, Refused, Heartbeat, Heard,
-                     with_payload<Forward>, Placed, ReadIndex, ReadAt, Forgotten, TimeoutNow, delivered,
-                     reached, fell_behind, proposal_withdrawn, stepped_aside>;
-  using handles = messages<with_payload<Append>, Appended, Heartbeat, Heard, propose, with_payload<Forward>,
-                           ReadIndex, ReadAt, barrier, RequestVote, Vote, Refused, Placed, Forgotten,
-                           TimeoutNow, withdraw_proposal, fast_forward, forget, step_aside>;
+  using out =
+      outbox<RequestVote, Vote, with_payload<Append>, Appended, Refused, Heartbeat, Heard,
+             with_payload<Forward>, Placed, ReadIndex, ReadAt, Forgotten, TimeoutNow, with_payload<Relayed>,
+             delivered, reached, fell_behind, proposal_withdrawn, stepped_aside>;
+  using handles =
+      messages<with_payload<Append>, Appended, Heartbeat, Heard, propose, with_payload<Forward>, ReadIndex,
+               ReadAt, barrier, RequestVote, Vote, Refused, Placed, Forgotten, TimeoutNow, withdraw_proposal,
+               fast_forward, forget, step_aside, with_payload<Relayed>>;
   static constexpr role_kind kind = role_kind::acceptor;
   static constexpr std::array also = {role_kind::proposer, role_kind::learner};
 
@@ -85,6 +88,7 @@ public:
   void on(node_id from, const Appended& msg, out& o);
   void on(node_id from, const Refused& msg, out& o);
   void on(node_id from, const Heard& msg, out& o);
+  void on(node_id from, const with_payload<Relayed>& msg, out& o);
 
   void on(node_id from, const propose& msg, out& o);
   void on(node_id from, const withdraw_proposal& msg, out& o);
@@ -128,6 +132,15 @@ private:
     payload body;
   };
 
+  // Timeouts: the options, or what the round trips need if that is more.
+  [[nodiscard]] duration election_timeout() const;
+  /// For a message that this member responds to by itself.
+  [[nodiscard]] duration resend_after(node_id to) const;
+  /// For a batch, which the leader has to commit first.
+  [[nodiscard]] duration forward_again_after() const;
+  /// Whether round trips are so long that reads should not wait for one another.
+  [[nodiscard]] bool has_long_links() const;
+
   // Terms and elections.
   void adopt(term newer, out& o);
   void lose_leader();
@@ -166,6 +179,16 @@ private:
   void take_office(out& o);
   void hand_over(out& o);
 
+  // Detours. A `relay` of 0 is the direct link.
+  void take_heartbeat(node_id from, node_id relay, const Heartbeat& msg, out& o);
+  void take_heard(node_id from, node_id relay, const Heard& msg, out& o);
+  /// At a leader: picks a relay for a silent follower, or the next one.
+  void choose_relay(follower& f, out& o);
+  /// At a leader: the follower has responded to a heartbeat on this route.
+  void note_route(follower& f, node_id relay, out& o);
+  /// At a follower: uses the route that the leader has named.
+  void follow_detour(node_id relay, out& o);
+
   // Commands.
   [[nodiscard]] bool can_hand() const;
   void fill_window(out& o);
@@ -197,6 +220,8 @@ private:
   server_limits limits_;
   std::shared_ptr<const link_account> account_;
   position start_;
+  bool relays_;  ///< all members understand Relayed
+  detours detours_;
 
   // Saved.
   term term_ = 0;
@@ -225,6 +250,7 @@ private:
   place durable_ = 0;   ///< of the own log
   bool ready_ = false;  ///< its empty entry is committed: it knows all that earlier leaders have committed
   read_rounds rounds_;
+  bool overlaps_ = false;         ///< `has_long_links`, as of the last check of the quorum
   std::vector<foreign> held_;     ///< until it is ready
   std::optional<token> leaving_;  ///< this node is about to stop; the question's name
   time_point leaving_until_{};
@@ -234,9 +260,9 @@ private:
   std::map<std::uint64_t, own_batch> open_;  ///< by number
   std::uint64_t batches_ = 0;
 
-  open_barriers barriers_{majority{1}};  ///< one answer is enough: a leader's
-  disk_reads<node_id> reads_;            ///< for a follower, or for the own replica
-  bool reading_ = false;                 ///< for the latter
+  open_barriers barriers_{majority{1}, account_};  ///< one answer is enough: a leader's
+  disk_reads<node_id> reads_;                      ///< for a follower, or for the own replica
+  bool reading_ = false;                           ///< for the latter
   time_point complain_at_{};
   bool armed_ = false;
 };

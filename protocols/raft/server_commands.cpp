@@ -23,7 +23,7 @@ void server::fill_window(out& o) {
     own_batch b;
     b.commands = queue_.take_batch();
     b.body = encode(b.commands);
-    b.silence = options_.resend_after;
+    b.silence = forward_again_after();
     b.repeat_at = o.now() + b.silence;
     const auto number = ++batches_;
     o.mark({self_, boot_, number}, batch_stage::proposed);
@@ -42,13 +42,13 @@ void server::hand(std::uint64_t number, own_batch& b, out& o) {
   with_payload<Forward> msg{{}, b.body};
   quorate::to_wire(id, msg.head.mutable_batch());
   // Nothing of it is promised to anybody yet.
-  o.send_now(leader_, std::move(msg));
+  detours_.send_now(leader_, std::move(msg), o);
 }
 
 void server::hand_all(out& o) {
   for (auto& [number, b] : open_) {
     b.placed = 0;
-    b.silence = options_.resend_after;
+    b.silence = forward_again_after();
     b.repeat_at = o.now() + b.silence;
     b.gate = {};
     if (can_hand())
@@ -88,7 +88,7 @@ void server::on(node_id from, const with_payload<Forward>& msg, out& o) {
   *answer.mutable_batch() = msg.head.batch();
   answer.set_place(*known);
   // Only for as long as we lead in this term: what we put into the log then stays there.
-  o.send_now(from, std::move(answer));
+  detours_.send_now(from, std::move(answer), o);
 }
 
 void server::on(node_id from, const Placed& msg, out& o) {

@@ -117,7 +117,7 @@ void server::on(node_id from, const forget& msg, out& o) {
 void server::on(node_id from, const barrier& msg, out& o) {
   if (from != self_)
     return;
-  if (const auto number = barriers_.open(msg.id, o.now()))
+  if (const auto number = barriers_.open(msg.id, msg.keep_from, o.now()))
     ask_leader(*number, o);
   arm(o);
 }
@@ -132,7 +132,7 @@ void server::ask_leader(std::uint64_t number, out& o) {
   ReadIndex msg;
   msg.set_token(number);
   msg.set_boot(boot_.value);
-  o.send_now(leader_, std::move(msg));  // a question
+  detours_.send_now(leader_, std::move(msg), o);  // a question
 }
 
 void server::on(node_id from, const ReadIndex& msg, out& o) {
@@ -144,7 +144,7 @@ void server::on(node_id from, const ReadIndex& msg, out& o) {
 
 void server::begin_round(out& o) {
   // Before its own entry is committed a leader does not know how far earlier ones have come.
-  if (!ready_ || !rounds_.begin())
+  if (!ready_ || !rounds_.begin(overlaps_ ? open_barriers::overlapping_max * members_.size() : 1, commit_))
     return;
   answer(rounds_.heard(self_, rounds_.round(), quorum_), o);
   heartbeat(o);
@@ -155,8 +155,9 @@ void server::answer(const std::vector<read_rounds::question>& list, out& o) {
     ReadAt msg;
     msg.set_token(q.token);
     msg.set_boot(q.boot);
-    msg.set_commit(commit_);
-    o.send_now(q.from, std::move(msg));  // durable with a majority
+    // Either is late enough. A distant follower would wait long for what was committed during the round.
+    msg.set_commit(overlaps_ ? q.commit : commit_);
+    detours_.send_now(q.from, std::move(msg), o);  // durable with a majority
   }
 }
 

@@ -10,12 +10,18 @@ namespace quorate::raft {
 
 void server::wait_anew(out& o) {
   waits_since_ = o.now();
-  patience_ = duration{o.prng().between(static_cast<std::uint64_t>(options_.election_timeout.count()),
-                                        static_cast<std::uint64_t>(options_.election_timeout_max.count()))};
+  const auto shortest = election_timeout();
+  const auto spread = std::max(options_.election_timeout_max - options_.election_timeout,
+                               2 * account_->longest_round_trip(others_));
+  patience_ = duration{o.prng().between(static_cast<std::uint64_t>(shortest.count()),
+                                        static_cast<std::uint64_t>((shortest + spread).count()))};
   o.set_timer(election_timer, patience_);
 }
 
 void server::run_out_of_patience(out& o) {
+  // After a restart, the round trips become known only once the wait has begun.
+  if (const auto needed = account_->suspect_after({}, others_); leader_ != node_id{} && patience_ < needed)
+    patience_ += needed;
   // It was not set anew each time that the leader was heard of.
   if (const auto left = waits_since_ + patience_ - o.now(); left > duration{}) {
     // A clock that is slow would ring too early for ever.
@@ -51,7 +57,7 @@ void server::campaign(bool trial, out& o) {
 }
 
 void server::request_votes(const std::vector<node_id>& of, out& o) {
-  ask_votes_at_ = o.now() + options_.resend_after;
+  ask_votes_at_ = o.now() + account_->repeat_after(options_.resend_after, of);
   if (of.empty())
     return;
   RequestVote msg;
@@ -65,7 +71,7 @@ void server::request_votes(const std::vector<node_id>& of, out& o) {
 
 bool server::loyal(time_point now) const {
   return now_ == standing::leader ||
-         (leader_ != node_id{} && leader_heard_ && now - *leader_heard_ < options_.election_timeout);
+         (leader_ != node_id{} && leader_heard_ && now - *leader_heard_ < election_timeout());
 }
 
 void server::on(node_id from, const RequestVote& msg, out& o) {
@@ -147,11 +153,12 @@ void server::lead(out& o) {
     follower f;
     f.node = n;
     f.next = log_.last() + 1;
-    f.heard = o.now();
-    f.silence = options_.resend_after;
+    f.heard = f.heard_directly = o.now();
+    f.silence = resend_after(n);
     followers_.push_back(std::move(f));
   }
-  o.set_timer(election_timer, options_.election_timeout);
+  overlaps_ = has_long_links();
+  o.set_timer(election_timer, election_timeout());
   o.set_timer(heartbeat_timer, options_.heartbeat);
   // Section 5.4.2: what earlier leaders have left counts only with an entry of this term behind it.
   put({self_, boot_, ++batches_}, true, {}, o);
@@ -160,14 +167,16 @@ void server::lead(out& o) {
 }
 
 void server::check_quorum(out& o) {
-  const auto heard = std::ranges::count_if(
-      followers_, [&](const follower& f) { return o.now() - f.heard <= options_.election_timeout; });
+  overlaps_ = has_long_links();
+  const auto timeout = election_timeout();
+  const auto heard =
+      std::ranges::count_if(followers_, [&](const follower& f) { return o.now() - f.heard <= timeout; });
   if (!quorum_.reached(static_cast<std::size_t>(heard) + 1)) {
     o.note(severity::info, "lost contact with the majority");
     fall_back(o);
     return;
   }
-  o.set_timer(election_timer, options_.election_timeout);
+  o.set_timer(election_timer, timeout);
 }
 
 }  // namespace quorate::raft

@@ -47,7 +47,7 @@ void server::refuse(node_id to, place before, out& o) {
   msg.set_term(term_);
   msg.set_before(before);
   msg.set_last(last);
-  o.send(to, std::move(msg));
+  detours_.send(to, std::move(msg), o);
 }
 
 bool server::fits(const position& before) const {
@@ -71,7 +71,7 @@ void server::on(node_id from, const with_payload<Append>& msg, out& o) {
   Appended answer;
   answer.set_term(term_);
   answer.set_match(matched_);
-  o.send(from, std::move(answer));
+  detours_.send(from, std::move(answer), o);
   leader_commit_ = std::max<place>(leader_commit_, msg.head.commit());
   commit_to(std::min(leader_commit_, matched_), o);
 }
@@ -127,6 +127,10 @@ void server::cut(place from, out& o) {
 }
 
 void server::on(node_id from, const Heartbeat& msg, out& o) {
+  take_heartbeat(from, {}, msg, o);
+}
+
+void server::take_heartbeat(node_id from, node_id relay, const Heartbeat& msg, out& o) {
   if (!hear_leader(from, msg.term(), o))
     return;
   if (msg.round() > 0) {
@@ -134,7 +138,12 @@ void server::on(node_id from, const Heartbeat& msg, out& o) {
     answer.set_term(term_);
     answer.set_round(msg.round());
     // Says only that no later term was heard of before: that holds whatever is lost with this process.
-    o.send_now(from, std::move(answer));
+    // It returns on the heartbeat's route, so that the leader learns which routes work.
+    if (relay == node_id{})
+      o.send_now(from, std::move(answer));
+    else
+      o.send_now(relay, detours_.wrap(from, std::move(answer)));
+    follow_detour(node_id{msg.via()}, o);
   }
   // Up to there our logs are the same: the leader has heard it from us, perhaps before we started anew.
   const auto same = std::min<place>(msg.commit(), log_.last());

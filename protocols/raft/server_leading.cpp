@@ -69,7 +69,7 @@ void server::send_entry(follower& f, payload body, out& o) {
     f.repeat_at = o.now() + f.silence;
   f.sent(log_.at(f.next).size);
   // Needs no save of our own first: it is counted only when that is done, and the term was saved before the votes.
-  o.send_now(f.node, std::move(msg));
+  detours_.send_now(f.node, std::move(msg), o);
 }
 
 void server::probe(follower& f, out& o) {
@@ -79,20 +79,20 @@ void server::probe(follower& f, out& o) {
     msg.set_term(term_);
     msg.set_floor(log_.floor().at);
     // The floor was saved before anything was forgotten, and whoever needs it is told again.
-    o.send_now(f.node, std::move(msg));
+    detours_.send_now(f.node, std::move(msg), o);
     return;
   }
   // An entry without bytes costs nothing.
   with_payload<Append> msg{next_for(f, log_.has(f.next) && log_.at(f.next).noop), {}};
   msg.head.set_urgent(true);
-  o.send_now(f.node, std::move(msg));  // as above
+  detours_.send_now(f.node, std::move(msg), o);  // as above
 }
 
 void server::repeat(follower& f, out& o) {
-  f.silence = std::min(f.silence * 2, silence_max);
+  f.silence = std::min(f.silence * 2, std::max(silence_max, 3 * account_->round_trip(f.node)));
   f.repeat_at = o.now() + f.silence;
   if (!f.probing) {
-    if (!f.gate.opens(*account_, f.node))
+    if (!f.gate.opens(*account_, detours_.first_hop(f.node)))
       return;
     f.probe(f.match + 1);
   }
@@ -112,7 +112,7 @@ void server::on(node_id from, const Appended& msg, out& o) {
     return;
   f->heard = o.now();
   if (f->acknowledge(upto)) {
-    f->silence = options_.resend_after;
+    f->silence = resend_after(from);
     f->repeat_at = o.now() + f->silence;
     f->gate = {};
     count(o);
@@ -142,10 +142,15 @@ void server::on(node_id from, const Refused& msg, out& o) {
 }
 
 void server::on(node_id from, const Heard& msg, out& o) {
+  take_heard(from, {}, msg, o);
+}
+
+void server::take_heard(node_id from, node_id relay, const Heard& msg, out& o) {
   auto* const f = follower_of(from);
   if (f == nullptr || msg.term() != term_)
     return;
   f->heard = o.now();
+  note_route(*f, relay, o);
   answer(rounds_.heard(from, msg.round(), quorum_), o);
   begin_round(o);
 }
@@ -153,12 +158,17 @@ void server::on(node_id from, const Heard& msg, out& o) {
 void server::heartbeat(out& o) {
   o.set_timer(heartbeat_timer, options_.heartbeat);
   for (auto& f : followers_) {
+    choose_relay(f, o);
     Heartbeat msg;
     msg.set_term(term_);
     msg.set_commit(std::min(commit_, f.match));
     msg.set_round(rounds_.round());
     f.told = std::max<place>(f.told, msg.commit());
     // What is committed is durable with a majority, and the term was saved before the votes.
+    if (const auto relay = detours_.via(f.node); relay != node_id{}) {
+      msg.set_via(relay.value);
+      o.send_now(relay, detours_.wrap(f.node, msg));
+    }
     o.send_now(f.node, std::move(msg));
   }
 }
@@ -186,7 +196,7 @@ void server::tell_commit(out& o) {
     Heartbeat msg;
     msg.set_term(term_);
     msg.set_commit(upto);
-    o.send_now(f.node, std::move(msg));  // as in a heartbeat
+    detours_.send_now(f.node, std::move(msg), o);  // as in a heartbeat
   }
 }
 
@@ -208,13 +218,15 @@ void server::on(node_id from, const step_aside& msg, out& o) {
     return;
   }
   leaving_ = msg.id;
-  leaving_until_ = o.now() + options_.election_timeout;
+  leaving_until_ = o.now() + election_timeout();
   hand_over(o);
   arm(o);
 }
 
 void server::hand_over(out& o) {
-  const auto next = std::ranges::find(followers_, log_.last(), &follower::match);
+  const auto next = std::ranges::find_if(followers_, [&](const follower& f) {
+    return f.match == log_.last() && detours_.via(f.node) == node_id{};
+  });
   if (next == followers_.end())
     return;
   TimeoutNow msg;
