@@ -21,6 +21,7 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds tick_every{10};
 constexpr milliseconds hello_retry{100};
+constexpr duration round_trip_max = std::chrono::seconds{1};
 constexpr duration starts_within = std::chrono::seconds{1};
 constexpr duration silent_within = std::chrono::seconds{5};  // a node binds its port before it reads its disk
 constexpr std::size_t message_bytes_max = std::size_t{1} << 20;  // of several queries
@@ -105,6 +106,7 @@ private:
   }
 
   void send_hello(const caf::strong_actor_ptr& to, std::uint64_t attempt) {
+    hello_sent_[attempt % client_nodes_max] = now();
     enqueue(to, client_hello{.cluster = setup_.cluster,
                              .client = number_,
                              .attempt = attempt,
@@ -157,6 +159,12 @@ private:
     services_[node] = msg.service;
     reached_ = true;
     inbox_->never_reached = false;
+    // A slower handshake has waited for something else than the network.
+    if (const auto took = now() - hello_sent_[node]; setup_.connections != nullptr && took < round_trip_max) {
+      core_.set_round_trip(node, took);
+      reads_.set_round_trip(node, took);
+      keyspaces_.set_round_trip(msg.node, took);
+    }
     core_.connected(node, now());
     reads_.connected(node, now());
     streams_.connected(node, now());
@@ -451,6 +459,7 @@ private:
   bool reached_ = false;              ///< some node has served us
   std::vector<caf::strong_actor_ptr> services_;
   std::vector<std::uint64_t> attempts_;
+  std::map<std::size_t, time_point> hello_sent_;              ///< by node
   std::vector<std::pair<client::callback, bool>> callbacks_;  ///< by token, with whether it is a query's
   std::vector<token> free_;
   std::vector<backend::request> taken_;  ///< from the inbox

@@ -13,6 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr duration patience_max = std::chrono::seconds{2};
+constexpr duration near_node_tried_again_after = std::chrono::seconds{5};
 // What is outstanding travels in so many messages, each of which becomes a batch: while one is on the disks, the next is
 // sent and the last executed. In one batch, client and members would take turns.
 constexpr std::size_t pipeline_depth = 4;
@@ -110,7 +111,7 @@ std::size_t client_core::choose(std::size_t but) {
     if (!nodes_[n].connected)
       continue;
     const auto r = (nodes_[n].silent ? 0 : 2) + (n == but ? 0 : 1);
-    if (r > rank) {
+    if (r > rank || (r == rank && !nodes_[n].left_at && distances_.is_nearer(n, best))) {
       rank = r;
       best = n;
     }
@@ -120,8 +121,9 @@ std::size_t client_core::choose(std::size_t but) {
   return best;
 }
 
-duration client_core::patience(std::uint32_t attempts) const {
-  return std::min(patience_max, limits_.retry_after * (std::int64_t{1} << std::min(attempts, 8U)));
+duration client_core::patience(std::size_t node, std::uint32_t attempts) const {
+  return std::min(patience_max, distances_.timeout(node, limits_.retry_after) *
+                                    (std::int64_t{1} << std::min(attempts, 8U)));
 }
 
 void client_core::open_session(time_point now) {
@@ -190,12 +192,13 @@ void client_core::hand_in(std::size_t node, const std::vector<entry*>& entries, 
     a.commands.emplace_back(e->what.id.number, e->attempts);
     list.push_back(e->what);
   }
-  overdue_at_.emplace(now + patience(most - 1), std::move(a));
+  overdue_at_.emplace(now + patience(node, most - 1), std::move(a));
 }
 
 void client_core::retry(const std::vector<sequence>& numbers, std::size_t but, time_point now) {
   if (numbers.empty())
     return;
+  nodes_[but].left_at = now;
   const auto node = choose(but);
   if (node == nobody)
     return;  // `tick` tries again
@@ -275,6 +278,8 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
       // This node has skipped the place where it may stand; another one knows.
       ask_others.push_back(one.id.number);
     } else {
+      if (one.code == errc::ok && e->attempts == 1)
+        distances_.responded(node, now - (e->deadline - limits_.deadline));
       complete(*e, one.code, one.body);
       effects_.results.back().shown = one.shown;
       effects_.results.back().shown_before = one.shown_before;
@@ -298,7 +303,10 @@ void client_core::renew_session(time_point now) {
 }
 
 void client_core::tick(time_point now) {
-  if (!window_.is_open() && now - opening_at_ >= patience(0))
+  for (auto& node : nodes_)
+    if (node.left_at && now - *node.left_at >= near_node_tried_again_after)
+      node.left_at.reset();
+  if (!window_.is_open() && now - opening_at_ >= patience(opening_node_, 0))
     open_session(now);
   expire(now);
   withdraw_late(now);
@@ -337,7 +345,7 @@ void client_core::retry_overdue(time_point now) {
 
 void client_core::withdraw_late(time_point now) {
   std::map<std::size_t, std::vector<command_id>> by_node;
-  const auto early = std::min(withdrawn_before, limits_.deadline / 4);
+  const auto early = std::min(std::max(withdrawn_before, 2 * distances_.longest()), limits_.deadline / 4);
   window_.each([&](entry& e) {
     if (e.deadline - early > now)
       return false;

@@ -4,6 +4,7 @@
 
 #include "actors/command.hpp"
 #include "actors/prng.hpp"
+#include "runtime/client/node_distances.hpp"
 #include "runtime/messages/session_window.hpp"
 
 #include <deque>
@@ -62,6 +63,8 @@ public:
   /// There is one more node; it has the next number.
   void add_node() { nodes_.emplace_back(); }
   void submit(token id, std::string key, payload body, time_point now, std::string idempotency = {});
+  /// The round trip of a new connection; call it before `connected`.
+  void set_round_trip(std::size_t node, duration round_trip) { distances_.set(node, round_trip); }
   void connected(std::size_t node, time_point now);
   void lost(std::size_t node, time_point now);
   void on(std::size_t node, const std::vector<outcome>& list, time_point now);
@@ -97,6 +100,8 @@ private:
     bool connected = false;
     bool silent = false;  ///< has let commands wait too long, and said nothing since
     time_point heard{};
+    /// When commands last moved on from it. For a while, it is then not preferred for being near.
+    std::optional<time_point> left_at = std::nullopt;
   };
   /// Commands that were submitted together.
   struct attempt {
@@ -120,13 +125,14 @@ private:
   /// Asks those who hold what is about to miss its deadline to take it back.
   void withdraw_late(time_point now);
   void complete(entry& e, errc code, payload body);
-  /// The next node to ask, rather one that answers and rather not `but`; nobody where none is connected.
+  /// The next node to ask, rather one that answers, not `but`, and near; nobody where none is connected.
   [[nodiscard]] std::size_t choose(std::size_t but = nobody);
-  [[nodiscard]] duration patience(std::uint32_t attempts) const;
+  [[nodiscard]] duration patience(std::size_t node, std::uint32_t attempts) const;
 
   client_limits limits_;
   prng prng_;
   std::vector<peer> nodes_;
+  node_distances distances_;
   std::size_t current_ = 0;
 
   std::uint64_t opening_;  ///< nonce

@@ -16,7 +16,8 @@ constexpr duration refetch_every = std::chrono::milliseconds{100};
 constexpr std::size_t keyspace_stream_credits = 256 * 1024;
 
 shard_router_setup router_setup_of(const client_keyspaces::setup& client,
-                                   std::shared_ptr<routing_policy> policy) {
+                                   std::shared_ptr<routing_policy> policy,
+                                   std::shared_ptr<const link_account> links) {
   shard_router_setup setup;
   setup.caller = client.client;
   setup.next_nonce = [random = prng{client.seed ^ client.client}]() mutable {
@@ -30,6 +31,7 @@ shard_router_setup router_setup_of(const client_keyspaces::setup& client,
   setup.session_window = limits::session_window / 2;
   setup.stream_timeout.reset();
   setup.policy = std::move(policy);
+  setup.account = std::move(links);
   return setup;
 }
 
@@ -44,9 +46,23 @@ public:
   std::string reason;
 };
 
+/// Tells the router the round trips of the handshakes. Only the client's actor uses it.
+class client_keyspaces::client_links final : public link_account {
+public:
+  [[nodiscard]] mark handed(node_id) const override { return {}; }
+  [[nodiscard]] bool taken(node_id, const mark&) const override { return true; }
+  [[nodiscard]] bool arriving(node_id) const override { return false; }
+  [[nodiscard]] bool arriving_in_background(node_id) const override { return false; }
+  [[nodiscard]] duration round_trip(node_id node) const override {
+    const auto found = round_trips.find(node);
+    return found == round_trips.end() ? duration{} : found->second;
+  }
+  std::map<node_id, duration> round_trips;
+};
+
 client_keyspaces::client_keyspaces(setup settings)
     : setup_(std::move(settings)), policy_(std::make_shared<client_policy>()),
-      router_(router_setup_of(setup_, policy_)) {}
+      links_(std::make_shared<client_links>()), router_(router_setup_of(setup_, policy_, links_)) {}
 
 // --- connections ---------------------------------------------------------------------------------
 
@@ -55,6 +71,10 @@ std::optional<std::size_t> client_keyspaces::connection_to(node_id node) const {
     if (to.supported && (to.node == node || setup_.relayed))
       return number;
   return std::nullopt;
+}
+
+void client_keyspaces::set_round_trip(node_id node, duration round_trip) {
+  links_->round_trips[node] = round_trip;
 }
 
 void client_keyspaces::connected(std::size_t connection, node_id node, bool supported, time_point now) {
@@ -172,6 +192,7 @@ void client_keyspaces::continue_lookup(const std::string& keyspace, lookup& stat
     if (!next->second.supported)
       continue;
     asked_last_ = next->first;
+    state.ask_at = now + links_->suspect_after(lookup_again_after, {next->second.node});
     effects_.lookups.emplace_back(asked_last_,
                                   routes_request{setup_.client, state.id, keyspace, state.router_waits});
     return;

@@ -46,6 +46,7 @@ public:
   explicit client_keyspaces(setup settings);
 
   /// `supported`: the node's release has keyspaces.
+  void set_round_trip(node_id node, duration round_trip);
   void connected(std::size_t connection, node_id node, bool supported, time_point now);
   void lost(std::size_t connection, time_point now);
   void on(std::size_t connection, const shard_replies& replies, time_point now);
@@ -67,6 +68,7 @@ public:
 
 private:
   class client_policy;
+  class client_links;
   struct connection {
     node_id node;
     bool supported = false;
@@ -100,6 +102,7 @@ private:
 
   setup setup_;
   std::shared_ptr<client_policy> policy_;
+  std::shared_ptr<client_links> links_;
   shard_router router_;
   std::map<std::size_t, connection> connections_;
   std::size_t asked_last_ = 0;  ///< the connection of the latest lookup

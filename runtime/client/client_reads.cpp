@@ -25,7 +25,9 @@ void client_reads::ask_next(token id, entry& e, time_point now) {
     if (!connected_[node] || (node == e.node && !only))
       continue;
     e.node = node;
-    e.ask_again_at = now + retry_after_ * (std::int64_t{1} << std::min(e.attempts, 8U));
+    e.asked_at = now;
+    e.ask_again_at =
+        now + distances_.timeout(node, retry_after_) * (std::int64_t{1} << std::min(e.attempts, 8U));
     ++e.attempts;
     effects_.asks.push_back({node, id, e.linearizable, e.request, e.deadline - now});
     return;
@@ -37,6 +39,9 @@ void client_reads::ask_next(token id, entry& e, time_point now) {
 
 void client_reads::connected(std::size_t node, time_point now) {
   connected_[node] = true;
+  for (std::size_t other = 0; other < connected_.size(); ++other)
+    if (connected_[other] && distances_.is_nearer(other, current_))
+      current_ = other;
   for (auto& [id, e] : open_)
     if (e.node == nobody)
       ask_next(id, e, now);
@@ -50,12 +55,18 @@ void client_reads::lost(std::size_t node, time_point now) {
 }
 
 void client_reads::on(std::size_t node, const result& answer, time_point now) {
+  // A near node that was slow once is used again when its late response arrives.
+  if (!never_ordered(answer.code) && distances_.is_nearer(node, current_))
+    current_ = node;
   const auto found = open_.find(answer.id);
   if (found == open_.end())
     return;
   auto& e = found->second;
   if (!never_ordered(answer.code)) {
-    current_ = node;
+    if (!connected_[current_] || !distances_.is_nearer(current_, node))
+      current_ = node;
+    if (e.linearizable && e.attempts == 1 && answer.code == errc::ok)
+      distances_.responded(node, now - e.asked_at);
     effects_.results.push_back({e.id, answer.code, answer.body, node});
     open_.erase(found);
     return;

@@ -5,6 +5,7 @@
 #include "actors/command.hpp"
 #include "actors/errors.hpp"
 #include "actors/ids.hpp"
+#include "runtime/client/node_distances.hpp"
 
 #include <cstddef>
 #include <map>
@@ -43,6 +44,8 @@ public:
   /// There is one more node; it has the next number.
   void add_node() { connected_.push_back(false); }
   void submit(token id, bool linearizable, payload request, time_point deadline, time_point now);
+  /// The round trip of a new connection; call it before `connected`.
+  void set_round_trip(std::size_t node, duration round_trip) { distances_.set(node, round_trip); }
   void connected(std::size_t node, time_point now);
   void lost(std::size_t node, time_point now);
   void on(std::size_t node, const result& answer, time_point now);
@@ -63,6 +66,7 @@ private:
     bool linearizable = true;
     payload request;
     time_point deadline{};
+    time_point asked_at{};
     time_point ask_again_at{};
     std::size_t node = nobody;  ///< that was asked last
     std::uint32_t attempts = 0;
@@ -75,6 +79,7 @@ private:
 
   std::vector<bool> connected_;
   duration retry_after_;
+  node_distances distances_;
   std::size_t current_ = 0;      ///< asked first, as long as it answers
   std::map<token, entry> open_;  ///< by an id of our own, never used again: answers may come late
   std::uint64_t count_ = 0;

@@ -39,8 +39,8 @@ time_point call_attempts::check(routing_context& context, shard_holders& holders
   auto& node = context.nodes[last_];
   const auto is_own = last_ == context.setup.self;
   const auto is_long = !is_own && bytes > link_account::short_bytes_max;
-  const auto wait =
-      timeout(node) + (is_long ? transfer_per_byte * static_cast<duration::rep>(bytes) : duration{0});
+  const auto wait = std::max(timeout(node), holders.timeout_min(last_)) +
+                    (is_long ? transfer_per_byte * static_cast<duration::rep>(bytes) : duration{0});
   const auto silent_at = is_own ? distant_future : std::max(last_sent_, node.heard) + wait;
   const auto stalled_at = last_sent_ + std::min(stall_factor * wait, wait + stall_extra_max);
   if (const auto due = std::min(silent_at, stalled_at); now < due)
@@ -78,7 +78,7 @@ void call_attempts::refused(time_point now) {
 void call_attempts::answered(routing_context& context, node_id by, time_point now) const {
   // A node that answers after the call has moved on is measured too, or a slow link would never be learned.
   if (by == first_ || by == last_)
-    context.nodes[by].add_response_time(now - (by == first_ ? first_sent_ : last_sent_));
+    context.nodes[by].add_response_time(now - (by == first_ ? first_sent_ : last_sent_), now);
 }
 
 }  // namespace quorate

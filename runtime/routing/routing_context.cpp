@@ -26,11 +26,17 @@ duration node_observations::timeout() const {
   return std::clamp(4 * usual, node_timeout_min, node_timeout_max);
 }
 
-void node_observations::add_response_time(duration took) {
+void node_observations::add_response_time(duration took, time_point now) {
+  // All calls that an outage has held up are answered together. They are one observation, not many.
+  if (took > timeout()) {
+    if (now - took < last_late)
+      return;
+    last_late = now;
+  }
   // The estimate rises faster than it falls, so that quick reads do not make slow writes look lost. One long
   // stall counts only a little.
   took = std::min(took, 2 * timeout());
-  usual += (took - usual) / (took > usual ? 4 : 16);
+  usual = std::min(usual + (took - usual) / (took > usual ? 4 : 16), node_timeout_max / 4);
 }
 
 payload why_refused(errc code, const shard_selector& shard) {

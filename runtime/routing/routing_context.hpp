@@ -22,13 +22,14 @@ struct node_observations {
   node_hint hint;
   bool silent = false;  ///< it let a call time out, and has sent nothing since
   time_point heard = distant_past;
-  time_point lost_at = distant_past;  ///< when it became unreachable
-  duration usual{};                   ///< response time
+  time_point lost_at = distant_past;    ///< when it became unreachable
+  duration usual{};                     ///< response time
+  time_point last_late = distant_past;  ///< when a response that had timed out was last counted
 
   [[nodiscard]] bool responsive() const { return hint.reachable && !silent; }
   /// How long it may be silent before its calls go elsewhere: max(50 ms, 4 x `usual`), and at most 2 s.
   [[nodiscard]] duration timeout() const;
-  void add_response_time(duration took);
+  void add_response_time(duration took, time_point now);
 };
 
 struct merged_read;

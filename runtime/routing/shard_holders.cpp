@@ -15,6 +15,8 @@ constexpr duration holder_avoided_for = std::chrono::milliseconds{250};
 constexpr duration report_lifetime = std::chrono::milliseconds{100};
 /// Nodes are also unreachable for a moment after they have started or learned of each other.
 constexpr duration holder_lost_after = std::chrono::seconds{1};
+/// A smaller difference between round trips does not outweigh the larger batches at one member.
+constexpr duration holder_nearer_by = std::chrono::milliseconds{10};
 
 }  // namespace
 
@@ -34,6 +36,30 @@ void shard_holders::update(const shard_route& route) {
   }
   holders_ = std::move(next);
   route_ = route;
+}
+
+duration shard_holders::timeout_min(node_id node) const {
+  const auto& account = *context_.setup.account;
+  return 2 * (account.round_trip(node) + account.longest_round_trip(route_.nodes));
+}
+
+duration shard_holders::timeout_min() const {
+  return context_.setup.account->suspect_after({}, route_.nodes);
+}
+
+std::size_t shard_holders::preferred() const {
+  const auto& account = *context_.setup.account;
+  std::size_t best = 0;
+  auto bound = holders_.empty() ? duration{} : account.round_trip(holders_.front().node) - holder_nearer_by;
+  for (std::size_t i = 1; i < holders_.size() && holders_[i].member && bound > duration{}; ++i) {
+    const auto round_trip = account.round_trip(holders_[i].node);
+    const auto is_known = round_trip > duration{} || holders_[i].node == context_.setup.self;
+    if (is_known && round_trip < bound && holders_[i].seen->responsive()) {
+      best = i;
+      bound = round_trip;
+    }
+  }
+  return best;
 }
 
 bool shard_holders::in_doubt() const {
@@ -58,6 +84,8 @@ shard_holders::choice shard_holders::choose(call_kind kind, time_point now, node
     start = previous + 1;
   else if (const auto own = position(context_.setup.self); !is_write && own < route_.members)
     start = own;
+  else
+    start = preferred();
 
   const holder* avoided = nullptr;
   for (std::size_t i = 0; i < holders_.size(); ++i) {
@@ -100,7 +128,8 @@ errc shard_holders::refusal(call_kind kind, time_point now) const {
       const auto code = h.status.verdict(kind);
       if (code == errc::disk_full || (code == errc::no_quorum && reported == errc::ok))
         reported = code;
-    } else if (h.seen->hint.reachable && now - h.awaited_since < h.seen->timeout()) {
+    } else if (h.seen->hint.reachable &&
+               now - h.awaited_since < context_.setup.account->repeat_after(h.seen->timeout(), h.node)) {
       return errc::ok;  // it may be on the majority's side of a partition
     }
     if (h.member && (h.seen->hint.reachable || now - h.seen->lost_at < holder_lost_after))

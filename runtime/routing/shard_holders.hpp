@@ -24,14 +24,20 @@ public:
   shard_holders(routing_context& context, const shard_route& route);
 
   void update(const shard_route& route);
-  /// Returns the first usable holder, or for a read the router's own node if it is a member. With `after`,
-  /// the search starts behind that node. Sends the probes that are due.
+  /// Returns the first usable holder, or for a read the router's own node if it is a member. A member that is
+  /// much nearer than the first takes its place. With `after`, the search starts behind that node. Sends the
+  /// probes that are due.
   [[nodiscard]] choice choose(call_kind kind, time_point now, node_id after = {});
   void report(node_id node, const shard_status& status, time_point now);
   /// The node responds but does not complete calls, so others are preferred for a while.
   void avoid(node_id node, time_point now);
   /// A call has completed.
   void progress() { pause_ = pause_min; }
+  /// The time that a call to this node needs for the round trips alone, with a margin: to the node, and from
+  /// there to a majority of the shard.
+  [[nodiscard]] duration timeout_min(node_id node) const;
+  /// The same for the farthest holder.
+  [[nodiscard]] duration timeout_min() const;
   /// How long to wait before choosing again if no holder was found.
   [[nodiscard]] duration pause() const { return pause_; }
   /// Whether a choice has found no holder since the last call.
@@ -52,6 +58,8 @@ private:
     time_point avoided_until = distant_past;
   };
 
+  /// The position of the member that gets calls first.
+  [[nodiscard]] std::size_t preferred() const;
   /// Whether the hints suggest that the shard has no majority or no room.
   [[nodiscard]] bool in_doubt() const;
   [[nodiscard]] errc refusal(call_kind kind, time_point now) const;

@@ -224,7 +224,8 @@ void shard_streams::retire(const failure& why) {
 
 void shard_streams::check(stream& s, time_point now) {
   if (s.at) {
-    const auto confirm_within = std::max(stream_confirm_min, 4 * context_.nodes[s.at->node].timeout());
+    const auto confirm_within = std::max(
+        {stream_confirm_min, 4 * context_.nodes[s.at->node].timeout(), holders_.timeout_min(s.at->node)});
     const auto limit =
         s.at->next == 0 ? confirm_within * (1 + s.failures) : confirm_within + stream_silence_max;
     if (now - s.at->advanced >= limit && !context_.setup.account->arriving(s.at->node))

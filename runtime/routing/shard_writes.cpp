@@ -9,8 +9,8 @@ namespace {
 
 /// How long a holder keeps an opening. The router repeats it for as long as writes wait.
 constexpr duration opening_lifetime = std::chrono::seconds{5};
-/// An opening outlives the writes that caused it, and an outage lengthens its timeout to seconds. So that a
-/// lost one does not hold up later writes, its attempts start again after this long.
+/// An opening has no deadline, so its back-off would grow to seconds in an outage and hold up later writes.
+/// Its attempts therefore start again after this long, or after the round trips that they need.
 constexpr duration opening_backoff_span = std::chrono::milliseconds{500};
 
 payload write_in_doubt() {
@@ -152,6 +152,10 @@ void shard_writes::resend(time_point now) {
   });
 }
 
+time_point shard_writes::opening_restart() const {
+  return opening_.first_sent() + std::max(opening_backoff_span, holders_.timeout_min());
+}
+
 void shard_writes::open_session(time_point now) {
   if (!opening_.waiting())
     return;
@@ -164,10 +168,10 @@ void shard_writes::open_session(time_point now) {
     return;
   if (!nonce_)
     nonce_ = context_.setup.next_nonce();
-  if (now >= opening_.first_sent() + opening_backoff_span)
+  if (now >= opening_restart())
     opening_ = {};
   wake(opening_.send(context_, to.node, now));
-  wake(opening_.first_sent() + opening_backoff_span);
+  wake(opening_restart());
   auto& calls = context_.calls.entry(to.node, holders_.route().group);
   calls.timeout = std::max(calls.timeout, opening_lifetime);
   calls.commands.push_back({session_window<entry>::opening(*nonce_), true});
@@ -304,7 +308,7 @@ void shard_writes::tick(time_point now) {
   if (due_ > now)
     return;
   due_ = opening_.check(context_, holders_, 0, now);
-  if (const auto restart_at = opening_.first_sent() + opening_backoff_span; now >= restart_at)
+  if (const auto restart_at = opening_restart(); now >= restart_at)
     opening_.abandon();
   else if (!opening_.waiting())
     wake(restart_at);

@@ -65,6 +65,8 @@ private:
   void send_queued(time_point now);
   void resend(time_point now);
   void open_session(time_point now);
+  /// When the back-off of the opening starts again.
+  [[nodiscard]] time_point opening_restart() const;
   void on_opening(node_id from, const outcome& result, bool refused, time_point now);
   /// The shard has said that it will never execute the command under its ID, unless it did so earlier.
   void on_expired(entry& e, node_id from);
