@@ -8,6 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <cmath>
+
 namespace quorate::cli {
 
 namespace {
@@ -83,6 +85,34 @@ int list_members(const invocation& args, bool detailed) {
             {text_of(node, "name"), role + (is_down ? ", unreachable" : ""), text_of(node, "applied")});
     }
   print_listing(args.as_json(), response.body, rows);
+  return done;
+}
+
+/// Prints the round trips between the members, and each member's round trip to its nearest majority.
+int run_member_latency(const invocation& args) {
+  const auto view = parse_object(args.send({"GET", "/cluster"}).body);
+  const auto& members = list_of(view, "members");
+  const auto in_ms = [](const json& object, const std::string& key) {
+    if (!object.contains(key) || !object.at(key).is_number())
+      return std::string{"-"};
+    const auto tenths = std::llround(object.at(key).get<double>() * 10);
+    return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
+  };
+  table rows{{"FROM", "LIMIT_MS"}};
+  auto listing = json::array();
+  for (const auto& from : members) {
+    const auto name = text_of(from, "name");
+    const auto round_trips = from.value("round_trips_ms", json::object());
+    rows.front().push_back(name);
+    std::vector<std::string> row{name, in_ms(from, "quorum_round_trip_ms")};
+    for (const auto& to : members)
+      row.push_back(text_of(to, "name") == name ? "0.0" : in_ms(round_trips, text_of(to, "name")));
+    rows.push_back(std::move(row));
+    listing.push_back({{"name", name},
+                       {"quorum_round_trip_ms", from.value("quorum_round_trip_ms", json{})},
+                       {"round_trips_ms", round_trips}});
+  }
+  print_listing(args.as_json(), json{{"members", listing}}.dump(), rows);
   return done;
 }
 
@@ -245,6 +275,8 @@ void add_cluster_commands(command& root) {
   auto& member = root.add("member", "List, add, remove and replace nodes", "quorate member list");
   member.add("list", "List the nodes with their roles and states", "quorate member list", {},
              [](const invocation& args) { return list_members(args, true); });
+  member.add("latency", "Show the round trips between the members, and the lowest possible latency at each",
+             "quorate member latency", {}, run_member_latency);
   member.add("add", "Make a started node a voting member, and wait until it has caught up",
              "quorate member add n4", {name, wait, expect, force}, run_member_add);
   member.add("remove", "Move a node's shard replicas away and remove it; it can be stopped afterwards",

@@ -7,6 +7,7 @@ import {Failed, Field, Quiet} from "./controls.js";
 import {Data} from "./data.js";
 import {duration} from "./format.js";
 import {Keyspaces} from "./keyspaces.js";
+import {RoundTrips} from "./latency.js";
 import {ask, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
@@ -165,6 +166,7 @@ function Cluster() {
   const members = membersOf(view);
   const props = {view, members, mayChange: page.admin};
   return html`<${Glance} ...${props} judged=${verdict(view, members)}/><${Members} ...${props}/><${History} ...${props}/>
+    <${RoundTrips} view=${view}/>
     <div class="pair narrow"><${Balancer} ...${props}/><${Log} ...${props}/></div>`;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/members.hpp"
 #include "actors/wording.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
 
 #include <nlohmann/json.hpp>
@@ -15,6 +16,22 @@ namespace quorate {
 
 namespace {
 
+void add_round_trips(nlohmann::ordered_json& entry, node_id node, node_id self,
+                     const status_board::contents& board) {
+  const auto row = round_trips_of(node, self, board);
+  if (!row)
+    return;
+  const auto in_ms = [](duration time) {
+    return static_cast<double>(std::chrono::ceil<std::chrono::microseconds>(time).count()) / 1'000;
+  };
+  auto round_trips = nlohmann::ordered_json::object();
+  for (const auto& [other, time] : row->to)
+    round_trips[name_of(other, board.members)] = in_ms(time);
+  entry["round_trips_ms"] = std::move(round_trips);
+  if (row->quorum)
+    entry["quorum_round_trip_ms"] = in_ms(*row->quorum);
+}
+
 nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
                                     const status_board::contents& board, std::uint64_t all_taken) {
   nlohmann::ordered_json entry;
@@ -25,6 +42,8 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
     for (const auto& published : record->members())
       if (published.id() == m.id.value) {
         entry["http"] = published.http();
+        if (!published.etcd().empty())
+          entry["etcd"] = published.etcd();
         entry["zone"] = published.zone();
         entry["holds_shards"] = published.holds_shards();
       }
@@ -39,6 +58,7 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
     commands["failing"] = a.failures;
     commands["pickable"] = a.pickable;
   }
+  add_round_trips(entry, m.id, facts.self, board);
   if (m.id == facts.self) {
     entry["self"] = true;
     entry["reachable"] = true;
@@ -82,6 +102,8 @@ nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page
       {"holds_shards", node.holds_shards()},
       {"purpose",
        std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(observer.purpose()) % 3]}};
+  if (!node.etcd().empty())
+    entry["etcd"] = node.etcd();
   if (const auto& view = facts.shards.view)
     if (const auto known = view->health.find(node_id{node.id()}); known != view->health.end())
       entry["reachable"] = known->second.reachable;

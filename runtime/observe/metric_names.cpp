@@ -84,6 +84,10 @@ constexpr std::array names{
     metric_name{"peer_returns_total", counter, "peer", "Times the peer became reachable."},
     metric_name{"peer_restarts_total", counter, "peer", "Observed restarts of the peer."},
     metric_name{"peer_rtt_seconds", histogram, "peer", "Heartbeat round-trip time to the peer."},
+    metric_name{"peer_min_rtt_seconds", gauge, "peer",
+                "Shortest round trip to the peer in the last 10 seconds."},
+    metric_name{"quorum_rtt_seconds", gauge, "",
+                "Round trip to the nearest majority: the lower limit of this node's latency."},
     metric_name{"peer_in_flight_bytes", gauge, "peer", "Bytes sent to the peer and not yet acknowledged."},
     metric_name{
         "peer_dropped_messages_total", counter, "peer",

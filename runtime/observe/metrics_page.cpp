@@ -6,6 +6,7 @@
 #include "actors/members.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/metric_names.hpp"
+#include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
 
 #include <prometheus/text_serializer.h>
@@ -188,6 +189,9 @@ void put_peers(page_writer& out, const metric_facts& f) {
   each("peer_reachable", [&](node_id n) { return peers.at(n).reachable; });
   each("peer_connected", [&](node_id n) { return std::ranges::count(f.page.connected, n); });
   each("peer_silence_seconds", [&](node_id n) { return seconds(peers.at(n).silence); });
+  each("peer_min_rtt_seconds", [&](node_id n) { return seconds(peers.at(n).round_trip); });
+  if (const auto own = round_trips_of(f.page.self, f.page.self, f.board); own && own->quorum)
+    out.put("quorum_rtt_seconds", seconds(*own->quorum));
   const auto of_link = [&](auto member) {
     return [&, member](node_id n) {
       const auto found = f.page.links.find(n);

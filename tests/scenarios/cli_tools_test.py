@@ -33,7 +33,7 @@ class Offline(unittest.TestCase):
 
     def check_completion(self, complete):
         self.assertEqual(complete("--timeout", "5", "member", ""),
-                         ["list", "add", "remove", "replace", "set"])
+                         ["list", "latency", "add", "remove", "replace", "set"])
         self.assertEqual(complete("dev", "--protocol", ""), ["mencius", "paxos", "raft"])
         self.assertIn("snapshot", complete("--json", ""))
         self.assertLessEqual({"--forget-old", "--dir", "--json"}, set(complete("cert", "authority", "--")))

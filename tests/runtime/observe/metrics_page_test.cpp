@@ -19,10 +19,12 @@ namespace {
 metric_facts full() {
   metric_facts f;
   f.page.cluster = "a \"quoted\" name\\";
+  f.page.self = node_id{1};
   f.board.founded = true;
   f.board.protocol = "mencius";
   f.board.members = {{node_id{1}, "n1", disk_id{1}}, {node_id{2}, "n2", disk_id{2}}};
   f.board.peers.peers[node_id{2}].reachable = true;
+  f.board.peers.peers[node_id{2}].round_trip = std::chrono::milliseconds{3};
   f.board.replica.others[node_id{2}] = 7;
   f.board.balancer.of[node_id{2}];
   f.http.pages["POST /append_log"].statuses[200] = 3;
