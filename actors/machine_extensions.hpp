@@ -5,9 +5,15 @@
 #include "actors/event_window.hpp"
 #include "actors/state_machine.hpp"
 
+#include <functional>
 #include <optional>
 
 namespace quorate {
+
+/// How much of an event its subscribers need. The key and the metadata are always delivered.
+enum class event_detail : std::uint8_t { metadata, value, value_and_previous };
+/// The detail that is needed for the events of a key. An empty function asks for everything.
+using event_filter = std::function<event_detail(std::string_view key)>;
 
 /// A second base class for a state machine. Its functions are called from any thread.
 class machine_extensions {
@@ -26,6 +32,28 @@ public:
                                                                     const store_view& /*state*/) const {
     return std::nullopt;
   }
+
+  /// An event row as subscribers receive it, or nothing if it is stored in that form. A stored row may refer
+  /// to other rows, so `state` must be a view that contains `row`. Values that `wanted` does not ask for may
+  /// be left empty.
+  /// May be called from within a scan of `state`. Throws if the state is damaged.
+  [[nodiscard]] virtual std::optional<std::string> expand_event_row(service_id /*service*/,
+                                                                    std::string_view /*row*/,
+                                                                    const store_view& /*state*/,
+                                                                    const event_filter& /*wanted*/) const {
+    return std::nullopt;
+  }
+
+  /// Whether a service has rows to convert at this feature level and needs a command to begin. Its clock then
+  /// counts as `unfinished`, so that an idle cluster converts them too.
+  [[nodiscard]] virtual bool awaits_conversion(service_id /*service*/, const store_view& /*state*/,
+                                               std::uint32_t /*level*/) const {
+    return false;
+  }
+
+  /// Whether any call of the view may throw during this query, after which the query is run again. The
+  /// machine must let the exception pass, and leave its cache (see cached_view) valid.
+  [[nodiscard]] virtual bool may_interrupt_query(std::string_view /*request*/) const { return false; }
 
   /// The horizon of a service's clock, in ms: new deadlines are counted from it, the next command cannot move the clock past it,
   /// and it never decreases. Without a horizon, the clock loses the time that its commands take to commit.

@@ -279,6 +279,23 @@ std::optional<event_window> services::retained_events(service_id service, const 
   return of(*machines_.at(service)).retained_events(service, part_of<store_view>{service, state});
 }
 
+std::optional<std::string> services::expand_event_row(service_id service, std::string_view row,
+                                                      const store_view& state,
+                                                      const event_filter& wanted) const {
+  return of(*machines_.at(service))
+      .expand_event_row(service, row, part_of<store_view>{service, state}, wanted);
+}
+
+bool services::awaits_conversion(service_id service, const store_view& state, std::uint32_t level) const {
+  return of(*machines_.at(service)).awaits_conversion(service, part_of<store_view>{service, state}, level);
+}
+
+bool services::may_interrupt_query(std::string_view request) const {
+  const auto found =
+      request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
+  return found != machines_.end() && of(*found->second).may_interrupt_query(request.substr(1));
+}
+
 std::optional<std::uint64_t> services::clock_horizon(service_id service, const store_view& state) const {
   return of(*machines_.at(service)).clock_horizon(service, part_of<store_view>{service, state});
 }

@@ -2,6 +2,10 @@
 #include "runtime/machines/kv/batch.hpp"
 
 #include "actors/limits.hpp"
+#include "runtime/machines/kv/import.hpp"
+#include "runtime/machines/kv/plain_put.hpp"
+#include "runtime/machines/kv/refusals.hpp"
+#include "runtime/machines/kv/values.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -11,10 +15,10 @@ namespace quorate::kvs {
 
 namespace {
 
-failure too_many_keys() {
+failure too_many_keys(std::size_t bytes_max) {
   return {errc::too_large, "One command deletes, compares and reads at most " +
                                std::to_string(command_keys_max) + " keys, which have " +
-                               std::to_string(command_rows_max) + " bytes: do it in parts."};
+                               std::to_string(bytes_max) + " bytes: do it in parts."};
 }
 
 failure too_many_rows() {
@@ -22,35 +26,35 @@ failure too_many_rows() {
                                " rows, with those of deleted keys: do it in parts, or compact the history."};
 }
 
-change last_of(std::string_view row_of_changes) {
-  const change_row row{row_of_changes};
-  const auto last = row.size() == 0 ? std::nullopt : row.at(row.size() - 1);
-  if (!last)
-    throw damaged{"a row of changes is damaged"};
-  return *last;
+machine_answer batch_is_full() {
+  return {errc::overloaded, "Too much is changed at the same time; this command was not executed."};
 }
 
-/// The keys of the current rows of the keys that were deleted.
-std::vector<std::string> deleted_keys_in(const change_row& row) {
-  std::vector<std::string> keys;
-  for (std::size_t i = 0; i < row.size(); ++i)
-    if (const auto c = row.at(i); c && decode_entry(c->now).value_or(entry{}).deleted)
-      keys.push_back(current_key(c->key));
-  return keys;
+failure unknown_command() {
+  return invalid("The key-value store does not know this command.");
 }
 
 }  // namespace
 
+batch::batch(machine_state& rows, const history_limits& history) : rows_(rows), head_(head_of(rows)) {
+  // Written down with the first batch, so that they are the cluster's and not the program's.
+  if (head_.revisions_max == 0)
+    head_.revisions_max = history.revisions;
+  if (head_.bytes_max == 0)
+    head_.bytes_max = history.bytes;
+  if (head_.layout == row_layout::converting)
+    unconverted_from_ = rows_.get(conversion_key).value_or("");
+  else if (head_.layout == row_layout::inline_values && rows_.level() >= value_rows_level)
+    head_.layout = head_.keys == 0 ? row_layout::value_rows : row_layout::converting;
+}
+
 // --- changes of one key --------------------------------------------------------------------------
 
 batch::pair batch::find(std::string_view key) const {
-  pair out{rows_.get(current_key(key)), std::nullopt};
+  pair out{rows_.get(row_key_.assign(current_prefix).append(key)), std::nullopt};
   if (!out.row)
     return out;
-  const auto e = decode_entry(*out.row);
-  if (!e)
-    throw damaged{"an entry of the key-value store is damaged"};
-  if (!e->deleted)
+  if (const auto e = stored_entry(*out.row); !e.deleted)
     out.live = e;
   return out;
 }
@@ -62,13 +66,39 @@ void batch::write(std::string_view key, entry next, const pair& before) {
     changing_ = true;
   }
   // Its last change is in the row that is being made, so that it can still be marked.
-  if (changes_.bytes() >= change_row_bytes)
+  // The limit is on the row as subscribers receive it, with all values.
+  if (changes_.bytes() + referenced_ >= change_row_bytes)
     write_changes();
   next.mod = {head_.revision, sub_++};
-  auto row = encode(next);
+  const auto written_before = written_;
+  auto row = store(next);
   changes_.add({next.mod, false, key, row, before.row ? std::string_view{*before.row} : std::string_view{}});
+  // The replaced value belongs to the history from now on.
+  const std::size_t replaced = before.live ? before.live->referenced_bytes : 0;
+  head_.history_bytes += replaced;
+  replaced_ += replaced;
+  referenced_ += replaced + (written_ - written_before);
+  ++changed_;
+  write_current(key, next, std::move(row), before);
+}
+
+std::string batch::store(entry e) {
+  if (has_value_rows() && e.value.size() > inline_value_bytes_max) {
+    rows_.put(value_key(e.mod), std::string{e.value});
+    written_ += e.value.size();
+    e.referenced_bytes = static_cast<std::uint32_t>(e.value.size());
+    e.value = {};
+  }
+  return encode(e);
+}
+
+void batch::write_current(std::string_view key, const entry& next, std::string row, const pair& before) {
   head_.keys += next.deleted ? 0 : 1;
   head_.keys -= before.live ? 1 : 0;
+  if (head_.layout == row_layout::value_rows || key < unconverted_from_) {
+    head_.live_bytes += next.deleted ? 0 : key.size() + next.value_bytes();
+    head_.live_bytes -= before.live ? key.size() + before.live->value_bytes() : 0;
+  }
   move_ties(key, before.live.value_or(entry{}), next);
   rows_.put(current_key(key), std::move(row));
 }
@@ -106,6 +136,7 @@ void batch::write_changes() {
   auto row = changes_.finish();
   head_.history_bytes += row.size();
   written_ += row.size();
+  referenced_ = 0;
   rows_.put(change_key(first), std::move(row));
 }
 
@@ -113,8 +144,7 @@ void batch::write_changes() {
 
 std::optional<failure> check_key(std::string_view key) {
   if (key.empty() || key.size() > key_bytes_max)
-    return invalid("A key has 1 to " + std::to_string(key_bytes_max) + " bytes, and this one has " +
-                   std::to_string(key.size()) + ".");
+    return key_length_refusal(key.size());
   return std::nullopt;
 }
 
@@ -125,16 +155,13 @@ batch::refusal batch::check(const msg::Put& put) const {
     return failure{errc::too_large,
                    "A content type has at most " + std::to_string(content_type_bytes_max) + " bytes."};
   if (put.key().size() + put.value().size() + put.content_type().size() > pair_bytes_max)
-    return failure{errc::too_large,
-                   "A value with its key has at most " + std::to_string(pair_bytes_max) + " bytes."};
+    return refusal_for(refusal_reason::value_too_large);
   if (put.ttl_ms() < 0 || static_cast<std::uint64_t>(put.ttl_ms()) > ttl_ms_max)
     return invalid("A key lives for at least a millisecond, and at most " + std::to_string(ttl_ms_max) + ".");
-  if (put.ignore_value() && !put.value().empty())
-    return invalid("A put that keeps the value has none of its own.");
-  if (put.ignore_lease() && (put.lease() != 0 || put.ttl_ms() != 0))
-    return invalid("A put that keeps the lease has none of its own.");
+  if (auto wrong = check_request(put))
+    return wrong;
   if ((put.ignore_value() || put.ignore_lease()) && !find(put.key()).live)
-    return failure{errc::precondition_failed, "There is no such key, of which something could be kept."};
+    return refusal_for(refusal_reason::key_not_found);
   if (put.lease() != 0 && !find_lease(static_cast<std::uint64_t>(put.lease())))
     return failure{errc::no_such_lease, "There is no lease " + std::to_string(put.lease()) + "."};
   return std::nullopt;
@@ -150,8 +177,9 @@ void batch::put(const msg::Put& put, msg::PutAnswer& out) {
   next.lease = static_cast<std::uint64_t>(put.lease());
   if (put.ttl_ms() > 0)
     next.expires_at = horizon_of(head_) + static_cast<std::uint64_t>(put.ttl_ms());
+  std::string kept;
   if (put.ignore_value() && before.live) {
-    next.value = before.live->value;
+    next.value = with_value(rows_, *before.live, kept).value;
     next.content_type = before.live->content_type;
   }
   if (put.ignore_lease() && before.live) {
@@ -159,41 +187,59 @@ void batch::put(const msg::Put& put, msg::PutAnswer& out) {
     next.expires_at = before.live->expires_at;
   }
   if (put.prev_kv() && before.live &&
-      room_.take(put.key().size() + before.live->value.size() + before.live->content_type.size() + 64))
-    *out.mutable_previous() = pair_of(put.key(), *before.live, head_.clock_ms);
+      room_.take(put.key().size() + before.live->value_bytes() + before.live->content_type.size() + 64))
+    *out.mutable_previous() = loaded_pair_of(rows_, put.key(), *before.live, head_.clock_ms);
   out.set_version(static_cast<std::int64_t>(next.version));
   out.set_create_revision(static_cast<std::int64_t>(next.create));
   write(put.key(), next, before);
 }
 
+machine_answer batch::put_plain(std::string_view key, std::string_view value) {
+  if (history_written() >= batch_changes_max)
+    return batch_is_full();
+  if (head_.closed) {
+    auto why = refusal_for(refusal_reason::importing);
+    return {why.code, std::move(why.message)};
+  }
+  const auto before = find(key);
+  entry next;
+  next.create = before.live ? before.live->create : next_revision();
+  next.version = before.live ? before.live->version + 1 : 1;
+  next.value = value;
+  write(key, next, before);
+  end_revision();
+  return {errc::ok, plain_put_answer(head_.revision, next.version, next.create)};
+}
+
 void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
   std::vector<std::pair<std::string, std::string>> keys;
-  moment{rows_, now}.scan(key_range::of(range.key(), range.range_end()),
-                          [&](std::string_view key, std::string_view row) {
-                            keys.emplace_back(key, row);
-                            return true;
-                          });
+  moment{rows_, now}.scan_stored(key_range::of(range.key(), range.range_end()),
+                                 [&](std::string_view key, std::string_view row) {
+                                   keys.emplace_back(key, row);
+                                   return true;
+                                 });
   for (auto& [key, row] : keys) {
     pair before{std::move(row), std::nullopt};
     before.live = decode_entry(*before.row);
     if (range.prev_kv() &&
-        room_.take(key.size() + before.live->value.size() + before.live->content_type.size() + 64))
-      *out.add_previous() = pair_of(key, *before.live, head_.clock_ms);
+        room_.take(key.size() + before.live->value_bytes() + before.live->content_type.size() + 64))
+      *out.add_previous() = loaded_pair_of(rows_, key, *before.live, head_.clock_ms);
     erase(key, before);
   }
   out.set_deleted(static_cast<std::int64_t>(keys.size()));
 }
 
 batch::refusal batch::count(const key_range& range, extent& all, place before) const {
-  const auto fits = [&all] { return all.keys <= command_keys_max && all.bytes <= command_rows_max; };
-  moment{rows_, before, &changes_, &all.rows}.scan(range, [&](std::string_view key, std::string_view row) {
-    ++all.keys;
-    all.bytes += key.size() + row.size();
-    return fits();
-  });
+  const auto fits = [&] { return all.keys <= command_keys_max && all.bytes <= command_bytes_max(); };
+  moment{rows_, before, &changes_, &all.rows}.scan_stored(
+      range, [&](std::string_view key, std::string_view row) {
+        ++all.keys;
+        all.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
+        return fits();
+      });
   if (all.rows.exceeded)
     return too_many_rows();
-  return fits() ? std::nullopt : refusal{too_many_keys()};
+  return fits() ? std::nullopt : refusal{too_many_keys(command_bytes_max())};
 }
 
 batch::refusal batch::execute(const msg::Put& command, msg::Answer& out) {
@@ -219,7 +265,8 @@ batch::refusal batch::execute(const msg::Increment& command, msg::Answer& out) {
   const auto before = find(command.key());
   std::int64_t number = 0;
   if (before.live) {
-    const auto text = before.live->value;
+    std::string buffer;
+    const auto text = with_value(rows_, *before.live, buffer).value;
     const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
     if (failed != std::errc{} || end != text.data() + text.size())
       return invalid("The value is no number of 64 bits in decimal digits.");
@@ -232,6 +279,7 @@ batch::refusal batch::execute(const msg::Increment& command, msg::Answer& out) {
   next.create = before.live ? next.create : next_revision();
   ++next.version;
   next.value = text;
+  next.referenced_bytes = 0;
   write(command.key(), next, before);
   out.set_number(sum);
   return std::nullopt;
@@ -275,19 +323,10 @@ bool compares(const msg::Compare& asked, const std::optional<entry>& e) {
   }
 }
 
-bool batch::holds(const msg::Compare& compare) const {
-  auto any = false;
-  auto all = true;
-  moment{rows_, now}.scan(key_range::of(compare.key(), compare.range_end()), [&](auto, std::string_view row) {
-    any = true;
-    all = compares(compare, decode_entry(row));
-    return all;
-  });
-  return any ? all : compares(compare, std::nullopt);
-}
-
 void batch::decide(const msg::Txn& txn) {
-  const auto yes = std::ranges::all_of(txn.compare(), [this](const auto& c) { return holds(c); });
+  const auto yes = std::ranges::all_of(txn.compare(), [this](const auto& c) {
+    return moment{rows_, now}.satisfies(c);
+  });
   path_.push_back(yes);
   for (const auto& op : yes ? txn.success() : txn.failure())
     if (op.has_txn())
@@ -334,7 +373,8 @@ void batch::run(const msg::Txn& txn, msg::TxnAnswer& out) {
       delete_range(op.delete_range(), *answer.mutable_delete_range());
     } else if (op.has_range()) {
       moment at{rows_, place_of(op.range().revision()), &changes_};
-      *answer.mutable_range() = read_range(at, op.range(), head_, room_);
+      *answer.mutable_range() =
+          read_range(at, op.range(), head_, room_, {.sorts_in_room = !has_value_rows()});
     } else if (op.has_txn()) {
       run(op.txn(), *answer.mutable_txn());
     }
@@ -369,106 +409,30 @@ batch::refusal batch::execute(const msg::Txn& command, msg::Answer& out) {
   return std::nullopt;
 }
 
-// --- history -------------------------------------------------------------------------------------
-
-batch::refusal batch::execute(const msg::Compact& command, msg::Answer&) {
-  if (command.revision() > 0 && static_cast<std::uint64_t>(command.revision()) > head_.revision)
-    return check_revision(command.revision(), head_);
-  if (command.revision() <= 0 || static_cast<std::uint64_t>(command.revision()) <= head_.compacted)
-    return failure{errc::compacted,
-                   "What was before revision " + std::to_string(head_.compacted) + " is forgotten already."};
-  head_.compacted = static_cast<std::uint64_t>(command.revision());
-  head_.sweeping = 1;
-  return std::nullopt;
-}
-
-batch::refusal batch::execute(const msg::KeepHistory& command) {
-  if (command.revisions() < 0 || command.bytes() < 0 ||
-      (command.bytes() > 0 && static_cast<std::uint64_t>(command.bytes()) < history_bytes_min))
-    return invalid("The history keeps at least one revision, and at least " +
-                   std::to_string(history_bytes_min) + " bytes.");
-  if (command.revisions() > 0)
-    head_.revisions_max = static_cast<std::uint64_t>(command.revisions());
-  if (command.bytes() > 0)
-    head_.bytes_max = static_cast<std::uint64_t>(command.bytes());
-  return std::nullopt;
-}
-
-void batch::forget_old() {
-  auto upto = head_.compacted;
-  if (head_.revision > head_.revisions_max)
-    upto = std::max(upto, head_.revision - head_.revisions_max);
-  // While rows are being erased nobody knows yet how much is left.
-  if (head_.sweeping == 0 && head_.history_bytes > head_.bytes_max) {
-    auto excess = head_.history_bytes - head_.bytes_max;
-    std::size_t rows = 0;
-    std::size_t read = 0;
-    rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
-      // The newest revision stays readable, whatever it takes.
-      upto = std::max(upto, std::min(last_of(bytes).at.main + 1, head_.revision));
-      excess -= std::min<std::uint64_t>(excess, bytes.size());
-      read += bytes.size();
-      return excess > 0 && ++rows < swept_rows_max && read < swept_bytes_max;
-    });
-  }
-  if (upto > head_.compacted) {
-    head_.compacted = upto;
-    head_.sweeping = 1;
-  }
-}
-
-void batch::sweep() {
-  std::size_t erased = 0;
-  for (std::size_t rows = 0;
-       head_.sweeping != 0 && (rows < swept_rows || (erased < 2 * written_ && rows < swept_rows_max));
-       ++rows) {
-    std::string key;
-    std::string bytes;
-    rows_.scan(change_key({head_.swept, 0}), behind(change_prefix),
-               [&](std::string_view first, std::string_view row) {
-                 if (last_of(row).at.main < head_.compacted) {
-                   key = first;
-                   bytes = row;
-                 }
-                 return false;
-               });
-    if (key.empty()) {
-      head_.sweeping = 0;
-      return;
-    }
-    const change_row row{bytes};
-    if (auto deleted = deleted_keys_in(row); deleted.size() > 1)
-      rows_.prefetch(std::move(deleted));
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      const auto c = row.at(i);
-      const auto e = c ? decode_entry(c->now) : std::nullopt;
-      if (!e)
-        throw damaged{"a change of the key-value store is damaged"};
-      head_.swept = c->at.main + (c->last ? 1 : 0);
-      if (!e->deleted)
-        continue;
-      // Nobody can ask any more when it was deleted.
-      const auto current = rows_.get(current_key(c->key));
-      if (const auto still = current ? decode_entry(*current) : std::nullopt; still && still->mod == c->at)
-        rows_.erase(current_key(c->key));
-    }
-    head_.history_bytes -= std::min<std::uint64_t>(head_.history_bytes, bytes.size());
-    erased += bytes.size();
-    rows_.erase(std::move(key));
-  }
-}
-
 void batch::finish() {
   write_changes();
   forget_old();
   sweep();
+  if (head_.layout == row_layout::converting)
+    convert_some();
   rows_.put(std::string{head_key}, encode(head_));
 }
 
 // --- all of them ---------------------------------------------------------------------------------
 
+batch::refusal batch::execute(const msg::Import& command, msg::Answer& out) {
+  if (!has_value_rows())
+    return unknown_command();
+  // Not in needs_of, which must judge this command as older members do.
+  if (!who_.name.empty() && !who_.is_admin)
+    return failure{errc::forbidden, "Only an administrator may import keys."};
+  return execute_import(*this, command, out);
+}
+
 batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg::Answer& out) {
   using what = msg::Command;
+  if (head_.closed && !command.has_import_step() && !command.has_advance())
+    return refusal_for(refusal_reason::importing);
   switch (command.what_case()) {
   case what::kPut:
     return execute(command.put(), out);
@@ -490,17 +454,19 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
     return execute(command.keep_history());
   case what::kAdvance:
     return from_node ? execute(command.advance(), out) : refusal{invalid("Only nodes tell the time.")};
+  case what::kImportStep:
+    return execute(command.import_step(), out);
   case what::WHAT_NOT_SET:
     break;
   }
-  return invalid("The key-value store does not know this command.");
+  return unknown_command();
 }
 
 machine_answer batch::execute(const msg::Command& command, bool from_node, const principal_view& who) {
   who_ = who;
   // All of it is in memory until the batch is written.
-  if (written_ + changes_.bytes() >= batch_changes_max)
-    return {errc::overloaded, "Too much is changed at the same time; this command was not executed."};
+  if (history_written() >= batch_changes_max)
+    return batch_is_full();
   const auto room = std::min(limits::shown_bytes_max / 2,
                              limits::shown_of_batch_max - std::min(shown_, limits::shown_of_batch_max));
   room_ = {room, false};

@@ -16,19 +16,42 @@ namespace quorate::kvs {
 /// all changes of a revision stand in the history, with what was there before.
 class batch {
 public:
-  batch(machine_state& rows, const history_limits& history) : rows_(rows), head_(head_of(rows)) {
-    // Written down with the first batch, so that they are the cluster's and not the program's.
-    if (head_.revisions_max == 0)
-      head_.revisions_max = history.revisions;
-    if (head_.bytes_max == 0)
-      head_.bytes_max = history.bytes;
-  }
+  batch(machine_state& rows, const history_limits& history);
 
   /// `from_node`: of a role of a node, not of a client. `who`: who has sent it; empty where nobody is judged.
   [[nodiscard]] machine_answer execute(const msg::Command& command, bool from_node,
                                        const principal_view& who = {});
+  /// Does what `execute` does for a put with only a key and a value, without Protobuf objects.
+  /// \pre the key and the value are within their limits
+  [[nodiscard]] machine_answer put_plain(std::string_view key, std::string_view value);
   /// Writes what the batch has in common, and erases some of what is forgotten.
   void finish();
+
+  [[nodiscard]] const head& state() const { return head_; }
+
+  // --- for imports, from feature level 5 on; these check nothing ---
+  [[nodiscard]] machine_state& rows() { return rows_; }
+  /// A closed store refuses all commands but imports, and its clock stands still.
+  void set_closed(bool closed) { head_.closed = closed; }
+  /// Erases all keys, values, changes and leases, and skips to `revision`.
+  void clear(std::uint64_t revision);
+  /// Continues at `revision`, with everything before it compacted. \pre there is no history
+  void skip_to(std::uint64_t revision);
+  /// Writes a key with its metadata as given, and no history. `e.mod.sub` is ignored. The lease need not
+  /// exist yet.
+  void load(std::string_view key, entry e);
+  /// Puts or deletes a key in revision `e.mod.main`. \pre that is the open revision, or the next one
+  void replay(std::string_view key, const entry& e);
+  /// Marks the last change of the open revision, if there is one.
+  void end_revision();
+  /// Leaves the open revision to a later command. \returns the argument for `resume_revision`
+  [[nodiscard]] std::uint32_t suspend_revision();
+  /// \pre a change follows in this command
+  void resume_revision(std::uint32_t changes);
+  /// Creates a lease without an owner.
+  [[nodiscard]] std::optional<failure> grant(std::int64_t id, std::int64_t ttl_seconds);
+  /// The bytes of changes and of long values that this batch has written.
+  [[nodiscard]] std::size_t history_written() const { return written_ + changes_.bytes(); }
 
 private:
   /// What is wrong with a request, found before anything is changed.
@@ -42,11 +65,17 @@ private:
   };
   [[nodiscard]] pair find(std::string_view key) const;
   void write(std::string_view key, entry next, const pair& before);
+  /// Encodes an entry, and writes its value to a row of its own if the layout calls for that.
+  [[nodiscard]] std::string store(entry e);
+  void write_current(std::string_view key, const entry& next, std::string row, const pair& before);
   void erase(std::string_view key, const pair& before);
   void move_ties(std::string_view key, const entry& before, const entry& next);
   [[nodiscard]] std::uint64_t next_revision() const { return head_.revision + (changing_ ? 0 : 1); }
-  void end_revision();
   void write_changes();
+  [[nodiscard]] bool has_value_rows() const { return head_.layout != row_layout::inline_values; }
+  [[nodiscard]] std::size_t command_bytes_max() const {
+    return has_value_rows() ? command_rows_max_at_level_5 : command_rows_max;
+  }
 
   // --- commands ---
   [[nodiscard]] refusal check(const msg::Put& put) const;
@@ -59,7 +88,6 @@ private:
   [[nodiscard]] refusal check(const msg::Range& range, extent& all) const;
   [[nodiscard]] refusal count(const key_range& range, extent& all, place before = now) const;
   [[nodiscard]] refusal check_path(const msg::Txn& txn, extent& all) const;
-  [[nodiscard]] bool holds(const msg::Compare& compare) const;
   void decide(const msg::Txn& txn);
 
   void put(const msg::Put& put, msg::PutAnswer& out);
@@ -76,6 +104,7 @@ private:
   [[nodiscard]] refusal execute(const msg::LeaseRevoke& command, msg::Answer& out);
   [[nodiscard]] refusal execute(const msg::KeepAlive& command, msg::Answer& out);
   [[nodiscard]] refusal execute(const msg::Advance& command, msg::Answer& out);
+  [[nodiscard]] refusal execute(const msg::Import& command, msg::Answer& out);
   [[nodiscard]] refusal dispatch(const msg::Command& command, bool from_node, msg::Answer& out);
 
   // --- leases and what ends by itself ---
@@ -90,8 +119,14 @@ private:
   std::size_t end_lease(std::uint64_t id, lease_row lease);
   void end_what_is_due();
 
+  // --- compaction ---
   void forget_old();
   void sweep();
+  /// Erases the deleted keys and the replaced values of a compacted row.
+  void release(const change_row& row);
+
+  /// Moves the long values of some current rows, written below feature level 5, to rows of their own.
+  void convert_some();
 
   machine_state& rows_;
   head head_;
@@ -99,10 +134,15 @@ private:
   bool changing_ = false;    ///< the command has a revision
   std::uint32_t sub_ = 0;    ///< changes in it
   change_writer changes_;
-  std::size_t written_ = 0;  ///< bytes of rows of changes
-  answer_room room_;         ///< of the command that is executed
-  std::size_t shown_ = 0;    ///< bytes of entries that the batch's answers have
-  std::vector<bool> path_;   ///< which branch each transaction takes, in the order in which they are met
+  std::size_t written_ = 0;       ///< bytes of rows of changes and of long values
+  std::size_t referenced_ = 0;    ///< bytes of the long values that `changes_` refers to
+  std::size_t replaced_ = 0;      ///< bytes of the long values that this batch has replaced or deleted
+  std::size_t changed_ = 0;       ///< changes in this batch
+  std::string unconverted_from_;  ///< while converting: the first key whose row may be in the old layout
+  mutable std::string row_key_;   ///< a buffer for lookups
+  answer_room room_;              ///< of the command that is executed
+  std::size_t shown_ = 0;         ///< bytes of entries that the batch's answers have
+  std::vector<bool> path_;        ///< which branch each transaction takes, in the order in which they are met
   std::size_t at_path_ = 0;
 };
 
@@ -116,7 +156,7 @@ private:
 bool strip(msg::Answer& answer);
 bool strip(msg::TxnAnswer& answer);
 
-/// Whether `a` and `b` compare as is asked.
+/// Whether `a` and `b` compare as is asked. \pre to compare values, `e` contains its value
 [[nodiscard]] bool compares(const msg::Compare& asked, const std::optional<entry>& e);
 
 }  // namespace quorate::kvs

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What can be said of a transaction without looking at the store.
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/refusals.hpp"
 
 #include <algorithm>
 #include <string>
@@ -38,13 +39,9 @@ public:
     const auto most = std::max({txn.compare_size(), txn.success_size(), txn.failure_size()});
     parts_ += txn.compare_size() + txn.success_size() + txn.failure_size();
     if (most > ops_max || parts_ > txn_parts_max)
-      return failure{errc::too_large,
-                     "A transaction has at most " + std::to_string(txn_ops_max) +
-                         " comparisons and operations, with those that are nested in it, and " +
-                         std::to_string(txn_parts_max) + " in all."};
+      return refusal_for(refusal_reason::too_many_operations);
     if (depth > txn_depth_max)
-      return failure{errc::too_large,
-                     "Transactions are nested at most " + std::to_string(txn_depth_max) + " deep."};
+      return refusal_for(refusal_reason::nested_too_deeply);
     for (const auto& c : txn.compare())
       if (auto wrong = check_key(c.key()))
         return wrong;
@@ -89,7 +86,7 @@ private:
       if (wrong)
         return wrong;
       if (own.collides(all))
-        return failure{errc::invalid_command, "A transaction writes a key twice."};
+        return refusal_for(refusal_reason::duplicate_key);
       all.add(std::move(own));
     }
     return std::nullopt;

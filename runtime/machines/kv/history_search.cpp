@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace quorate::kvs {
 
@@ -18,6 +19,7 @@ constexpr std::uint64_t steps_before_forward_scan = 4;
 constexpr std::uint64_t steps_before_bisection = 64;
 
 constexpr std::size_t first_changes_bytes_max = 16u << 20;
+constexpr std::size_t read_rows_bytes_max = 32u << 20;
 constexpr std::size_t map_entry_bytes = 96;
 
 std::int64_t cost_of_bytes(std::string_view row) {
@@ -26,9 +28,10 @@ std::int64_t cost_of_bytes(std::string_view row) {
 
 }  // namespace
 
-std::optional<std::string> scan_changes(const store_view& rows, std::string_view from_row,
-                                        std::int64_t& allowance,
-                                        const std::function<bool(const change&)>& each) {
+std::optional<std::string>
+scan_changes(const store_view& rows, std::string_view from_row, std::int64_t& allowance,
+             const std::function<bool(const change&)>& each,
+             const std::function<void(std::string_view, std::string_view)>& after_row) {
   std::optional<std::string> rest;
   rows.scan(from_row, behind(change_prefix), [&](std::string_view key, std::string_view bytes) {
     const change_row row{bytes};
@@ -40,6 +43,8 @@ std::optional<std::string> scan_changes(const store_view& rows, std::string_view
         throw damaged{"a change of the key-value store is damaged"};
       more = each(*c) && more;
     }
+    if (after_row)
+      after_row(key, bytes);
     if (!more)
       rest = std::string{key} + '\0';
     return more;
@@ -77,14 +82,29 @@ change history_search::find(place at) {
   if (!found)
     found = change_row{row_}.find(at);
   if (!found) {
-    if (auto row = rows_.last(change_prefix, change_key(at)))
-      row_ = std::move(row->second);
+    row_ = row_with(at);
     charge(seek_cost + cost_of_bytes(row_));
     found = change_row{row_}.find(at);
   }
   if (!found)
     throw damaged{"a change of the key-value store is missing"};
   return *found;
+}
+
+std::string_view history_search::row_with(place at) {
+  const auto key = change_key(at);
+  if (const auto after = read_rows_.upper_bound(key); after != read_rows_.begin())
+    if (const auto& known = std::prev(after)->second; change_row{known}.find(at))
+      return known;
+  auto row = rows_.last(change_prefix, key);
+  if (!row)
+    return {};
+  if (read_rows_bytes_ > read_rows_bytes_max) {
+    read_rows_.clear();
+    read_rows_bytes_ = 0;
+  }
+  read_rows_bytes_ += row->second.size() + map_entry_bytes;
+  return read_rows_.insert(std::move(*row)).first->second;
 }
 
 void history_search::scan_forward(std::string_view key, std::int64_t allowance) {
@@ -99,13 +119,24 @@ void history_search::scan_forward(std::string_view key, std::int64_t allowance) 
       from = std::move(containing->first);
   }
   const auto available = forward_allowance_;
-  forward_row_ = scan_changes(rows_, from, forward_allowance_, [&](const change& c) {
+  // Later keys of a range profit if the allowance is spent in full. Under a budget that would change the
+  // charges.
+  const auto reads_ahead = budget_ == nullptr && !range_.one_key();
+  auto row_is_needed = false;
+  const auto note_change = [&](const change& c) {
     if (c.at >= before_ && c.key >= key && range_.contains(c.key) && !first_changes_.contains(c.key)) {
       first_changes_.emplace(c.key, c.at);
       first_changes_bytes_ += c.key.size() + map_entry_bytes;
+      row_is_needed = true;
     }
-    return !first_changes_.contains(key);
-  });
+    return reads_ahead || !first_changes_.contains(key);
+  };
+  const auto keep_row = [&](std::string_view row_key, std::string_view bytes) {
+    if (std::exchange(row_is_needed, false) && read_rows_bytes_ <= read_rows_bytes_max &&
+        read_rows_.emplace(row_key, bytes).second)
+      read_rows_bytes_ += bytes.size() + map_entry_bytes;
+  };
+  forward_row_ = scan_changes(rows_, from, forward_allowance_, note_change, keep_row);
   charge(seek_cost + available - forward_allowance_);
 }
 

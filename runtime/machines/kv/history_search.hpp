@@ -10,10 +10,12 @@ namespace quorate::kvs {
 
 /// Calls `each` for the changes in the rows from key `from_row` on, in order, and subtracts each row's cost from `allowance`:
 /// 1 per row, per 8 changes and per KiB. Stops after the row that uses it up, or for which `each` returned false.
+/// `after_row`, if set, gets the key and the bytes of each row after its changes.
 /// \returns the key at which to continue, or nothing at the end of the history
-std::optional<std::string> scan_changes(const store_view& rows, std::string_view from_row,
-                                        std::int64_t& allowance,
-                                        const std::function<bool(const change&)>& each);
+std::optional<std::string>
+scan_changes(const store_view& rows, std::string_view from_row, std::int64_t& allowance,
+             const std::function<bool(const change&)>& each,
+             const std::function<void(std::string_view, std::string_view)>& after_row = {});
 
 /// Looks up the past entries of keys in one range, in ascending order of the keys.
 ///
@@ -36,6 +38,8 @@ public:
 private:
   /// The result is valid until the next call.
   [[nodiscard]] change find(place at);
+  /// The row of changes that contains `at`, from the cache if possible; empty if there is none.
+  [[nodiscard]] std::string_view row_with(place at);
   /// Extends `first_changes_`, for keys from `key` on.
   void scan_forward(std::string_view key, std::int64_t allowance);
   /// A change of `key` between `before_` and its change `latest`, as early as can be found.
@@ -47,7 +51,11 @@ private:
   place before_;
   const change_writer* pending_;
   row_budget* budget_;
-  std::string row_;  ///< the change row that was read last
+  /// Rows of changes that were read, by key, since many keys share a row. Charges to the budget do not depend
+  /// on it.
+  std::map<std::string, std::string, std::less<>> read_rows_;
+  std::size_t read_rows_bytes_ = 0;
+  std::string_view row_;  ///< the one in `read_rows_` that was used last
 
   std::map<std::string, place, std::less<>> first_changes_;  ///< from `before_` on, found by the forward scan
   std::size_t first_changes_bytes_ = 0;

@@ -4,8 +4,16 @@
 #include "actors/cached_view.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
+#include "runtime/machines/kv/import.hpp"
+#include "runtime/machines/kv/key_hash.hpp"
 #include "runtime/machines/kv/needs.hpp"
+#include "runtime/machines/kv/page_counts.hpp"
+#include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
+#include "runtime/machines/kv/refusals.hpp"
+#include "runtime/machines/kv/values.hpp"
+
+#include <google/protobuf/arena.h>
 
 #include <algorithm>
 #include <utility>
@@ -19,6 +27,9 @@ using namespace kvs;
 bool parse(google::protobuf::MessageLite& to, std::string_view bytes) {
   return to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
 }
+
+/// Where no current row is long, the keys of this many commands are fetched together.
+constexpr std::size_t short_rows_read_ahead = 1'024;
 
 /// The keys whose rows a transaction reads for sure, or nearly.
 void keys_of(const msg::Txn& txn, std::vector<std::string>& out) {
@@ -64,10 +75,31 @@ machine_answer answered(const google::protobuf::MessageLite& answer) {
   return {errc::ok, answer.SerializeAsString()};
 }
 
+/// What queries leave for later ones.
+struct query_cache {
+  std::uint32_t generation = 0;
+  deleted_ranges deleted;
+  page_counts counts;
+};
+
+/// Null if the view has no cache.
+query_cache* cache_in(const store_view& rows, const head& h) {
+  auto* cache = cached_view::cache_of<query_cache>(rows);
+  if (cache != nullptr && cache->generation != h.generation)
+    *cache = {h.generation, {}, {}};
+  return cache;
+}
+
+range_options options_of_query(const store_view& rows, const head& h) {
+  auto* cache = cache_in(rows, h);
+  return {.is_query = true, .counts = cache != nullptr ? &cache->counts : nullptr};
+}
+
 /// The store at `revision`, or now if that is 0, for a query.
 moment moment_of_query(const store_view& rows, const head& h, std::int64_t revision, row_budget* budget) {
   moment at{rows, std::cmp_equal(revision, h.revision) ? now : place_of(revision), nullptr, budget};
-  at.use_cache(cached_view::cache_of<deleted_ranges>(rows), h);
+  if (auto* cache = cache_in(rows, h))
+    at.use_cache(&cache->deleted, h);
   return at;
 }
 
@@ -75,14 +107,7 @@ moment moment_of_query(const store_view& rows, const head& h, std::int64_t revis
 std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const head& h, answer_room& room,
                             row_budget& budget, msg::TxnAnswer& out) {
   out.set_succeeded(std::ranges::all_of(txn.compare(), [&](const msg::Compare& c) {
-    auto any = false;
-    auto all = true;
-    moment_of_query(rows, h, 0, &budget)
-        .scan(key_range::of(c.key(), c.range_end()), [&](auto, std::string_view row) {
-          any = true;
-          return all = compares(c, decode_entry(row));
-        });
-    return any ? all : compares(c, std::nullopt);
+    return moment_of_query(rows, h, 0, &budget).satisfies(c);
   }));
   for (const auto& op : out.succeeded() ? txn.success() : txn.failure()) {
     auto& answer = *out.add_responses();
@@ -98,7 +123,7 @@ std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const h
     if (auto wrong = check_revision(op.range().revision(), h))
       return wrong;
     auto at = moment_of_query(rows, h, op.range().revision(), &budget);
-    *answer.mutable_range() = read_range(at, op.range(), h, room);
+    *answer.mutable_range() = read_range(at, op.range(), h, room, {.is_query = true});
   }
   if (budget.exceeded)
     return failure{errc::too_large, "A multi-part query may scan at most " + std::to_string(looked_rows_max) +
@@ -109,8 +134,8 @@ std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const h
 /// Makes again what a command has shown, from what was remembered of it.
 class repetition {
 public:
-  repetition(const store_view& rows, head h, std::int64_t revision)
-      : rows_(rows), head_(h), at_{static_cast<std::uint64_t>(revision), 0} {
+  repetition(const store_view& rows, head h, std::int64_t revision, std::size_t bytes_max)
+      : rows_(rows), head_(h), at_{static_cast<std::uint64_t>(revision), 0}, room_{bytes_max, false} {
     head_.revision = static_cast<std::uint64_t>(revision);
   }
 
@@ -176,7 +201,7 @@ private:
   const store_view& rows_;
   head head_;
   place at_;
-  answer_room room_{read_bytes_max, false};
+  answer_room room_;
   row_budget budget_;
   bool forgotten_ = false;
 };
@@ -198,7 +223,7 @@ machine_answer repeat(const msg::Again& asked, const store_view& rows, const hea
     return forgotten;
   if (auto wrong = check_revision(answer.revision(), h))
     return refused(*wrong);
-  repetition again{rows, h, answer.revision()};
+  repetition again{rows, h, answer.revision(), asked.large() ? large_again_bytes_max : read_bytes_max};
   if (answer.has_put() && command.has_put())
     again.put(command.put(), *answer.mutable_put());
   else if (answer.has_delete_range() && command.has_delete_range())
@@ -216,6 +241,7 @@ machine_answer repeat(const msg::Again& asked, const store_view& rows, const hea
 
 machine_answer leases(const msg::LeaseQuery& asked, const store_view& rows, const head& h) {
   msg::LeaseAnswers out;
+  out.set_revision(static_cast<std::int64_t>(h.revision));
   const auto add = [&](std::uint64_t id, const std::optional<lease_row>& lease) {
     auto& one = *out.add_list();
     one.set_id(static_cast<std::int64_t>(id));
@@ -232,7 +258,7 @@ machine_answer leases(const msg::LeaseQuery& asked, const store_view& rows, cons
         return true;
       });
   };
-  if (asked.id() != 0) {
+  if (asked.id() != 0 || asked.single()) {
     const auto id = static_cast<std::uint64_t>(asked.id());
     const auto row = rows.get(lease_key(id));
     add(id, row ? decode_lease(*row) : std::nullopt);
@@ -260,11 +286,16 @@ machine_answer status_of(const head& h) {
   out.set_history_bytes(static_cast<std::int64_t>(h.history_bytes));
   out.set_history_revisions_max(static_cast<std::int64_t>(h.revisions_max));
   out.set_history_bytes_max(static_cast<std::int64_t>(h.bytes_max));
+  out.set_live_bytes(static_cast<std::int64_t>(h.live_bytes));
+  out.set_converting(h.layout == row_layout::converting);
+  out.set_closed(h.closed);
   return answered(out);
 }
 
 machine_answer answer(const msg::Query& asked, const store_view& rows) {
   const auto h = head_of(rows);
+  if (h.closed && asked.what_case() != msg::Query::kStatus && !asked.has_import_query())
+    return refused(refusal_for(refusal_reason::importing));
   switch (asked.what_case()) {
   case msg::Query::kRange: {
     // The next page of a range begins at the last key plus a zero byte, which may be one byte longer than a key.
@@ -278,7 +309,7 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
     auto at = moment_of_query(rows, h, asked.range().revision(), nullptr);
     const auto read_entries = [&](const msg::Range& range) {
       answer_room room{read_bytes_max, false};
-      return read_range(at, range, h, room);
+      return read_range(at, range, h, room, options_of_query(rows, h));
     };
     return answered(asked.has_merge() ? read_for_merge(asked, read_entries) : read_entries(asked.range()));
   }
@@ -302,6 +333,12 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
     return repeat(asked.again(), rows, h);
   case msg::Query::kStatus:
     return status_of(h);
+  case msg::Query::kHash:
+    if (auto wrong = check_revision(asked.hash().revision(), h))
+      return refused(*wrong);
+    return answered(hash_keys(asked.hash(), rows, h));
+  case msg::Query::kImportQuery:
+    return query_import(asked.import_query(), rows, h);
   case msg::Query::WHAT_NOT_SET:
     break;
   }
@@ -314,25 +351,44 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
                       std::vector<machine_answer>& answers) {
   kvs::batch all{state, history_};
   answers.reserve(answers.size() + commands.size());
+  struct parsed {
+    std::optional<plain_put> put;
+    msg::Command* command = nullptr;  ///< in the arena; null if `put` is set or the bytes are no command
+  };
+  google::protobuf::Arena arena;
+  std::vector<parsed> read;
+  const auto read_ahead =
+      all.state().layout == row_layout::value_rows ? short_rows_read_ahead : commands_read_ahead;
   // Not all at once: what they are about may be long.
   while (!commands.empty()) {
-    const auto some = commands.first(std::min(commands.size(), commands_read_ahead));
+    const auto some = commands.first(std::min(commands.size(), read_ahead));
     commands = commands.subspan(some.size());
-    std::vector<std::optional<msg::Command>> read(some.size());
+    read.assign(some.size(), {});
     std::vector<std::string> keys;
+    keys.reserve(some.size());
     for (std::size_t i = 0; i < some.size(); ++i) {
-      if (!parse(read[i].emplace(), some[i].body))
-        read[i].reset();
-      else
-        keys_of(*read[i], keys);
+      if (const auto put = parse_plain_put(some[i].body)) {
+        read[i].put = put;
+        keys.push_back(current_key(put->key));
+        continue;
+      }
+      auto* command = google::protobuf::Arena::CreateMessage<msg::Command>(&arena);
+      if (parse(*command, some[i].body)) {
+        read[i].command = command;
+        keys_of(*command, keys);
+      }
     }
     state.prefetch(std::move(keys));
     for (std::size_t i = 0; i < some.size(); ++i) {
-      const auto& command = read[i];
-      if (!command)
+      const auto& [put, command] = read[i];
+      if (put)
+        answers.push_back(all.put_plain(put->key, put->value));
+      else if (command == nullptr)
         answers.push_back({errc::invalid_command, "The key-value store cannot read this command."});
       else if (in_shard_ && uses_leases(*command))
         answers.push_back({errc::cross_shard, std::string{no_leases_in_keyspaces}});
+      else if (in_shard_ && command->has_import_step())
+        answers.push_back({errc::cross_shard, "An import cannot write to a keyspace."});
       else
         answers.push_back(all.execute(*command, some[i].kind == command_kind::node, some[i].who));
     }
@@ -371,8 +427,9 @@ std::vector<event_rows> key_value::events() const {
 
 std::vector<machine_clock> key_value::clocks(const store_view& state) const {
   const auto h = head_of(state);
-  return {
-      {0, h.clock_ms, node_id{static_cast<std::uint32_t>(h.keeper)}, h.due > 0, h.sweeping + h.overdue > 0}};
+  const auto unfinished =
+      h.sweeping != 0 || (h.overdue != 0 && !h.closed) || h.layout == row_layout::converting;
+  return {{0, h.clock_ms, node_id{static_cast<std::uint32_t>(h.keeper)}, h.due > 0 && !h.closed, unfinished}};
 }
 
 std::vector<std::pair<std::string, double>> key_value::figures(const store_view& state) const {
@@ -381,6 +438,7 @@ std::vector<std::pair<std::string, double>> key_value::figures(const store_view&
           {"kv_compacted_revision", static_cast<double>(h.compacted)},
           {"kv_keys", static_cast<double>(h.keys)},
           {"kv_leases", static_cast<double>(h.leases)},
+          {"kv_live_bytes", static_cast<double>(h.live_bytes)},
           {"kv_history_bytes", static_cast<double>(h.history_bytes)}};
 }
 
@@ -392,6 +450,20 @@ std::optional<event_window> key_value::retained_events(service_id /*service*/,
   if (const auto newest = skipped ? state.last(change_prefix, change_key({h.revision, 0})) : std::nullopt)
     skipped = !change_row{newest->second}.find({h.revision, 0});
   return event_window{h.compacted, h.revision + 1, skipped};
+}
+
+std::optional<std::string> key_value::expand_event_row(service_id /*service*/, std::string_view row,
+                                                       const store_view& state,
+                                                       const event_filter& wanted) const {
+  return expand_changes(row, state, wanted);
+}
+
+bool key_value::awaits_conversion(service_id /*service*/, const store_view& state,
+                                  std::uint32_t level) const {
+  if (level < value_rows_level)
+    return false;
+  const auto h = head_of(state);
+  return h.layout == row_layout::inline_values && h.keys > 0;
 }
 
 std::optional<std::uint64_t> key_value::clock_horizon(service_id /*service*/, const store_view& state) const {

@@ -3,8 +3,10 @@
 #include "runtime/machines/kv/batch.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/machines/kv/refusals.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::kvs {
 
@@ -67,12 +69,12 @@ void batch::clear_due(std::uint64_t at, due_kind kind, std::string_view name) {
 
 batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) {
   const auto id = static_cast<std::uint64_t>(command.id());
-  if (command.id() <= 0)
+  if (command.id() == 0 || (command.id() < 0 && !has_value_rows()))
     return invalid("A lease needs a number of its own, from 1 on.");
   const auto seconds_max = static_cast<std::int64_t>(ttl_ms_max / 1'000);
   if (command.ttl() < 0 || command.ttl() > seconds_max || command.ttl_ms() < 0 ||
       static_cast<std::uint64_t>(command.ttl_ms()) > ttl_ms_max || command.ttl() + command.ttl_ms() == 0)
-    return invalid("A lease lives for 1 to " + std::to_string(seconds_max) + " seconds.");
+    return refusal_for(refusal_reason::lease_ttl_out_of_range);
   if (find_row(id))
     return failure{errc::lease_exists, "There is a lease " + std::to_string(id) + " already."};
   if (head_.leases >= leases_max)
@@ -100,6 +102,17 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
   return std::nullopt;
 }
 
+std::optional<failure> batch::grant(std::int64_t id, std::int64_t ttl_seconds) {
+  msg::LeaseGrant command;
+  command.set_id(id);
+  command.set_ttl(ttl_seconds);
+  msg::Answer unused;
+  const auto sender = std::exchange(who_, {});
+  auto wrong = execute(command, unused);
+  who_ = sender;
+  return wrong;
+}
+
 std::size_t batch::end_lease(std::uint64_t id, lease_row lease) {
   std::vector<std::string> keys;
   const auto prefix = attached_key(id, {});
@@ -107,11 +120,11 @@ std::size_t batch::end_lease(std::uint64_t id, lease_row lease) {
     keys.emplace_back(key.substr(prefix.size()));
     return keys.size() <= command_keys_max;
   });
-  const auto before = written_ + changes_.bytes();
+  const auto before = history_written() + replaced_;
   std::size_t gone = 0;
   // All in one revision, as long as one command can do it.
   while (gone < std::min(keys.size(), command_keys_max) &&
-         written_ + changes_.bytes() - before < command_rows_max) {
+         history_written() + replaced_ - before < command_bytes_max()) {
     erase(keys[gone], find(keys[gone]));
     ++gone;
   }
@@ -163,8 +176,10 @@ batch::refusal batch::execute(const msg::Advance& command, msg::Answer&) {
       command.to_ms() > horizon_of(head_))
     return failure{errc::precondition_failed,
                    "The store's clock stands at " + std::to_string(head_.clock_ms) + " ms."};
-  head_.clock_ms = command.to_ms();
   head_.keeper = command.by();
+  if (head_.closed)
+    return std::nullopt;
+  head_.clock_ms = command.to_ms();
   if (rows_.level() >= 4) {
     const auto horizon =
         std::max(head_.horizon_ms, std::min(command.horizon_ms(), head_.clock_ms + horizon_lead_ms_max));

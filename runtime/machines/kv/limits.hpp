@@ -17,6 +17,7 @@ inline constexpr int txn_depth_max = 8;
 inline constexpr int txn_parts_max = 1'024;  ///< comparisons and operations, with all that are nested
 inline constexpr std::size_t command_keys_max = 100'000;    ///< that one command deletes, compares or reads
 inline constexpr std::size_t command_rows_max = 32u << 20;  ///< bytes of them
+inline constexpr std::size_t command_rows_max_at_level_5 = 128u << 20;
 /// That one command passes, or a query of several parts: deleted keys have rows for as long as their history is kept. Twice what it
 /// keeps by itself.
 inline constexpr std::size_t looked_rows_max = 2'000'000;
@@ -38,8 +39,15 @@ inline constexpr std::size_t swept_rows = 4;  ///< with each batch; more where i
 inline constexpr std::size_t swept_rows_max = 1'024;
 inline constexpr std::size_t swept_bytes_max = 4u << 20;  ///< read by a batch that finds out what is too much
 inline constexpr std::size_t read_bytes_max = 64u << 20;  ///< of entries in the answer to one query
+/// The same for Again with `large`: the previous entries of the largest delete.
+inline constexpr std::size_t large_again_bytes_max = command_rows_max_at_level_5 + 64 * command_keys_max;
 /// Revisions that may have been given out and lost, when a cluster goes on from an earlier moment.
 inline constexpr std::uint64_t lost_revisions = 1'000'000'000;
+
+/// From this feature level on, long values have rows of their own.
+inline constexpr std::uint32_t value_rows_level = 5;
+/// A longer value gets its own row. Up to here, three copies cost less than one more row and its erasure.
+inline constexpr std::size_t inline_value_bytes_max = 256;
 
 /// Shards store this text with a command's result, so changing it needs a new feature level.
 inline constexpr std::string_view no_leases_in_keyspaces =

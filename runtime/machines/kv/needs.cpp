@@ -150,7 +150,14 @@ list needs_of(const msg::Query& query) {
   }
   case msg::Query::kLease:
     // The names of all its keys.
+    if (!query.lease().single() || query.lease().keys())
+      out.push_back({access_verb::read});
+    break;
+  case msg::Query::kHash:
     out.push_back({access_verb::read});
+    break;
+  case msg::Query::kImportQuery:
+    out.push_back({access_verb::admin});
     break;
   case msg::Query::kStatus:
     out.push_back(any_key(access_verb::read));
@@ -192,6 +199,13 @@ std::optional<list> alternative_needs_of(std::string_view request, const princip
   if (query.what_case() == msg::Query::kStatus)
     return list{{access_verb::observe}};
   const auto id = static_cast<std::uint64_t>(query.lease().id());
+  if (query.lease().single()) {
+    list keys;
+    add_attached_keys(keys, id, SIZE_MAX, rows);
+    for (auto& need : keys)
+      need.what = access_verb::read;
+    return keys;
+  }
   if (id == 0)
     return std::nullopt;
   const auto owner = owner_of_lease(id, rows);

@@ -1,51 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/reading.hpp"
 
+#include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/history_search.hpp"
+#include "runtime/machines/kv/values.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace quorate::kvs {
-
-namespace {
-
-/// Where a query's entries begin to be sorted otherwise than by their keys.
-struct sorting {
-  msg::Range::Target by = msg::Range::KEY;
-  bool descending = false;
-
-  explicit sorting(const msg::Range& asked)
-      : by(asked.sort_target()), descending(asked.sort_order() == msg::Range::DESCEND) {
-    if (asked.sort_order() == msg::Range::NONE && by == msg::Range::KEY)
-      descending = false;
-  }
-  [[nodiscard]] bool is_by_key() const { return by == msg::Range::KEY && !descending; }
-  [[nodiscard]] bool operator()(const msg::KeyValue& a, const msg::KeyValue& b) const {
-    const auto key = [this](const msg::KeyValue& kv) {
-      return by == msg::Range::VERSION  ? kv.version()
-             : by == msg::Range::CREATE ? kv.create_revision()
-                                        : kv.mod_revision();
-    };
-    if (by == msg::Range::KEY)
-      return descending ? a.key() > b.key() : a.key() < b.key();
-    if (by == msg::Range::VALUE)
-      return descending ? a.value() > b.value() : a.value() < b.value();
-    return descending ? key(a) > key(b) : key(a) < key(b);
-  }
-};
-
-bool is_wanted(const msg::Range& asked, const entry& e) {
-  const auto within = [](std::uint64_t revision, std::int64_t least, std::int64_t most) {
-    const auto r = static_cast<std::int64_t>(revision);
-    return (least <= 0 || r >= least) && (most <= 0 || r <= most);
-  };
-  return within(e.mod.main, asked.min_mod_revision(), asked.max_mod_revision()) &&
-         within(e.create, asked.min_create_revision(), asked.max_create_revision());
-}
-
-}  // namespace
 
 key_range key_range::of(std::string_view key, std::string_view range_end) {
   // "\0" stands for the end, and in front of a range for its beginning.
@@ -71,17 +35,36 @@ head head_of(const store_view& rows) {
 }
 
 std::optional<std::string> moment::get(std::string_view key) {
-  auto bytes = rows_.get(current_key(key));
+  auto bytes = get_stored(key);
   if (!bytes)
     return std::nullopt;
-  const auto range = key_range::of(key, {});
-  return history_search{rows_, range, before_, pending_, budget_}.entry_of(key, std::move(*bytes));
+  std::string buffer;
+  return encode(with_value(rows_, stored_entry(*bytes), buffer));
 }
 
 void moment::scan(const key_range& range,
                   const std::function<bool(std::string_view, std::string_view)>& take) {
+  std::string buffer;
+  scan_stored(range, [&](std::string_view key, std::string_view bytes) {
+    const auto e = stored_entry(bytes);
+    return e.referenced_bytes == 0 ? take(key, bytes) : take(key, encode(with_value(rows_, e, buffer)));
+  });
+}
+
+std::optional<std::string> moment::get_stored(std::string_view key) {
+  auto bytes = rows_.get(current_key(key));
+  if (!bytes)
+    return std::nullopt;
+  if (const auto e = stored_entry(*bytes); e.mod < before_)
+    return e.deleted ? std::nullopt : std::move(bytes);
+  const auto range = key_range::of(key, {});
+  return history_search{rows_, range, before_, pending_, budget_}.entry_of(key, std::move(*bytes));
+}
+
+void moment::scan_stored(const key_range& range,
+                         const std::function<bool(std::string_view, std::string_view)>& take) {
   if (range.one_key()) {
-    if (const auto bytes = get(range.from))
+    if (const auto bytes = get_stored(range.from))
       take(range.from, *bytes);
     return;
   }
@@ -105,6 +88,45 @@ void moment::scan(const key_range& range,
                const auto then = history.entry_of(key, std::string{bytes});
                return !then || take(key, *then);
              });
+}
+
+std::uint64_t moment::count(const key_range& range) {
+  std::uint64_t keys = 0;
+  if (before_ == now || range.one_key() || (!range.to.empty() && range.to <= range.from)) {
+    scan_stored(range, [&keys](std::string_view, std::string_view) {
+      ++keys;
+      return true;
+    });
+    return keys;
+  }
+  history_search history{rows_, range, before_, pending_, budget_};
+  rows_.scan(current_key(range.from), range.to.empty() ? behind(current_prefix) : current_key(range.to),
+             [&](std::string_view key, std::string_view bytes) {
+               if (budget_ != nullptr && !budget_->take())
+                 return false;
+               const auto e = stored_entry(bytes);
+               if (e.mod < before_)
+                 keys += e.deleted ? 0 : 1;
+               else if ((!e.deleted && e.create < before_.main) ||
+                        history.entry_of(key.substr(current_prefix.size()), std::string{bytes}))
+                 ++keys;
+               return true;
+             });
+  return keys;
+}
+
+bool moment::satisfies(const msg::Compare& compare) {
+  auto any = false;
+  auto all = true;
+  std::string buffer;
+  scan_stored(
+      key_range::of(compare.key(), compare.range_end()), [&](std::string_view, std::string_view bytes) {
+        const auto e = stored_entry(bytes);
+        any = true;
+        all = compares(compare, compare.target() == msg::Compare::VALUE ? with_value(rows_, e, buffer) : e);
+        return all;
+      });
+  return any ? all : compares(compare, std::nullopt);
 }
 
 bool answer_room::take(std::size_t bytes) {
@@ -137,54 +159,10 @@ msg::KeyValue past_pair_of(std::string_view key, const entry& e) {
   return out;
 }
 
-msg::RangeAnswer read_range(moment& at, const msg::Range& asked, const head& h, answer_room& room) {
-  msg::RangeAnswer out;
-  out.set_revision(static_cast<std::int64_t>(h.revision));
-  out.set_moment(asked.revision() > 0 ? asked.revision() : static_cast<std::int64_t>(h.revision));
-  const sorting order{asked};
-  const auto limit = asked.limit() > 0 ? static_cast<std::size_t>(asked.limit()) : SIZE_MAX;
-  const auto bytes_max = asked.bytes_max() > 0 ? asked.bytes_max() : UINT64_MAX;
-  std::vector<msg::KeyValue> found;
-  std::uint64_t bytes = 0;
-  std::int64_t count = 0;
-  auto more = false;
-  at.scan(key_range::of(asked.key(), asked.range_end()), [&](std::string_view key, std::string_view row) {
-    ++count;
-    const auto e = *decode_entry(row);
-    if (asked.count_only() || more || !is_wanted(asked, e))
-      return !more || !asked.no_count();
-    if (order.is_by_key() && (found.size() == limit || (!found.empty() && bytes >= bytes_max))) {
-      more = true;
-      return !asked.no_count();
-    }
-    const auto size = key.size() + (asked.keys_only() ? 0 : e.value.size() + e.content_type.size()) + 64;
-    bytes += size;
-    if (!room.take(size)) {
-      more = true;
-      return !asked.no_count();
-    }
-    found.push_back(
-        pair_of(key, e, h.clock_ms, asked.keys_only() && asked.sort_target() != msg::Range::VALUE));
-    return true;
-  });
-  if (!order.is_by_key()) {
-    std::ranges::stable_sort(found, order);
-    if (found.size() > limit) {
-      more = true;
-      found.resize(limit);
-    }
-    if (asked.keys_only())
-      for (auto& kv : found) {
-        kv.clear_value();
-        kv.clear_content_type();
-      }
-  }
-  out.set_keys_only(asked.keys_only());
-  out.set_more(more);
-  out.set_count(asked.no_count() ? 0 : count);
-  for (auto& kv : found)
-    *out.add_entries() = std::move(kv);
-  return out;
+msg::KeyValue loaded_pair_of(const store_view& rows, std::string_view key, const entry& e,
+                             std::uint64_t clock_ms) {
+  std::string buffer;
+  return pair_of(key, with_value(rows, e, buffer), clock_ms);
 }
 
 std::optional<failure> check_revision(std::int64_t revision, const head& h) {

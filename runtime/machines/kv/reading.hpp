@@ -85,6 +85,19 @@ public:
   void scan(const key_range& range,
             const std::function<bool(std::string_view key, std::string_view bytes)>& take);
 
+  /// The same two with entries as they are stored: a long value is a reference, and is not read. See
+  /// values.hpp.
+  [[nodiscard]] std::optional<std::string> get_stored(std::string_view key);
+  void scan_stored(const key_range& range,
+                   const std::function<bool(std::string_view key, std::string_view bytes)>& take);
+  /// The number of keys. Reads no long value, and searches the history only for keys created or deleted
+  /// since.
+  [[nodiscard]] std::uint64_t count(const key_range& range);
+  /// Whether every key in the comparison's range satisfies it; an empty range is compared as one missing key.
+  [[nodiscard]] bool satisfies(const msg::Compare& compare);
+
+  [[nodiscard]] const store_view& rows() const { return rows_; }
+
 private:
   const store_view& rows_;
   place before_;
@@ -108,9 +121,23 @@ struct answer_room {
 /// Of a change: what was left of its time then is not known.
 [[nodiscard]] msg::KeyValue past_pair_of(std::string_view key, const entry& e);
 
+/// pair_of for a stored entry, whose value may have to be loaded from `rows`.
+[[nodiscard]] msg::KeyValue loaded_pair_of(const store_view& rows, std::string_view key, const entry& e,
+                                           std::uint64_t clock_ms);
+
+class page_counts;
+
+struct range_options {
+  bool is_query = false;  ///< `after_key` and `measure` apply, and `truncated` is set
+  /// For commands below feature level 5: a sorted range needs room for all its entries, and ignores
+  /// `bytes_max`.
+  bool sorts_in_room = false;
+  page_counts* counts = nullptr;  ///< may be set if the moment is the end of a revision
+};
+
 /// What a range holds at a moment. \pre the range's revision was looked at
 [[nodiscard]] msg::RangeAnswer read_range(moment& at, const msg::Range& asked, const head& h,
-                                          answer_room& room);
+                                          answer_room& room, const range_options& options = {});
 
 /// Whether this revision can be read; else what is wrong.
 [[nodiscard]] std::optional<failure> check_revision(std::int64_t revision, const head& h);

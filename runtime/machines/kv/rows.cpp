@@ -10,15 +10,21 @@ namespace quorate::kvs {
 
 namespace {
 
-enum entry_flag : std::uint8_t { is_deleted = 1, has_lease = 2, has_end = 4, has_type = 8 };
+enum entry_flag : std::uint8_t {
+  is_deleted = 1,
+  has_lease = 2,
+  has_end = 4,
+  has_type = 8,
+  has_reference = 16
+};
 
 constexpr std::uint8_t last_of_revision = 1;
 
 /// The keys that a flag says are there cost nothing where it does not.
 std::uint8_t flags_of(const entry& e) {
-  return static_cast<std::uint8_t>((e.deleted ? is_deleted : 0) | (e.lease != 0 ? has_lease : 0) |
-                                   (e.expires_at != 0 ? has_end : 0) |
-                                   (!e.content_type.empty() ? has_type : 0));
+  return static_cast<std::uint8_t>(
+      (e.deleted ? is_deleted : 0) | (e.lease != 0 ? has_lease : 0) | (e.expires_at != 0 ? has_end : 0) |
+      (!e.content_type.empty() ? has_type : 0) | (e.referenced_bytes != 0 ? has_reference : 0));
 }
 
 void put_text(std::string& out, std::string_view text) {
@@ -35,17 +41,15 @@ std::string_view take_text(byte_reader& in) {
 std::string encode(const entry& e) {
   std::string out;
   out.reserve(64 + e.content_type.size() + e.value.size());
-  put_little(out, flags_of(e));
-  put_little(out, e.mod.main);
-  put_little(out, e.mod.sub);
-  put_little(out, e.create);
-  put_little(out, e.version);
+  put_little(out, flags_of(e), e.mod.main, e.mod.sub, e.create, e.version);
   if (e.lease != 0)
     put_little(out, e.lease);
   if (e.expires_at != 0)
     put_little(out, e.expires_at);
   if (!e.content_type.empty())
     put_text(out, e.content_type);
+  if (e.referenced_bytes != 0)
+    put_little(out, e.referenced_bytes);
   out += e.value;
   return out;
 }
@@ -65,6 +69,8 @@ std::optional<entry> decode_entry(std::string_view bytes) {
     e.expires_at = in.little<std::uint64_t>();
   if ((flags & has_type) != 0)
     e.content_type = take_text(in);
+  if ((flags & has_reference) != 0)
+    e.referenced_bytes = in.little<std::uint32_t>();
   e.value = in.take(in.left());
   return in.ok() ? std::optional{e} : std::nullopt;
 }
@@ -73,9 +79,7 @@ void change_writer::add(const change& c) {
   if (ends_.empty())
     first_ = c.at;
   last_flag_ = changes_.size();
-  put_little(changes_, c.last ? last_of_revision : std::uint8_t{0});
-  put_little(changes_, c.at.main);
-  put_little(changes_, c.at.sub);
+  put_little(changes_, c.last ? last_of_revision : std::uint8_t{0}, c.at.main, c.at.sub);
   put_text(changes_, c.key);
   put_text(changes_, c.now);
   changes_ += c.before;
@@ -150,7 +154,10 @@ std::string encode(const head& h) {
   for (const auto number : {h.revision, h.compacted, h.swept, h.clock_ms, h.keys, h.leases, h.due,
                             h.history_bytes, h.sweeping, h.overdue, h.keeper, h.revisions_max, h.bytes_max})
     put_little(out, number);
-  if (h.horizon_ms != 0)
+  if (h.layout != row_layout::inline_values)
+    put_little(out, h.horizon_ms, static_cast<std::uint8_t>(h.layout), static_cast<std::uint8_t>(h.closed),
+               h.live_bytes, h.loaded, h.generation);
+  else if (h.horizon_ms != 0)
     put_little(out, h.horizon_ms);
   return out;
 }
@@ -167,6 +174,15 @@ std::optional<head> decode_head(std::string_view bytes) {
     *number = in.little<std::uint64_t>();
   if (in.ok() && !in.at_end())
     h.horizon_ms = in.little<std::uint64_t>();
+  if (in.ok() && !in.at_end()) {
+    h.layout = static_cast<row_layout>(in.little<std::uint8_t>());
+    h.closed = in.little<std::uint8_t>() != 0;
+    h.live_bytes = in.little<std::uint64_t>();
+    h.loaded = in.little<std::uint32_t>();
+    h.generation = in.little<std::uint32_t>();
+    if (h.layout != row_layout::converting && h.layout != row_layout::value_rows)
+      return std::nullopt;
+  }
   return in.ok() && in.at_end() ? std::optional{h} : std::nullopt;
 }
 
@@ -189,11 +205,22 @@ std::optional<lease_row> decode_lease(std::string_view bytes) {
 }
 
 std::string current_key(std::string_view key) {
-  return std::string{current_prefix}.append(key);
+  std::string out;
+  // The spare bytes let the layers below add their prefixes in place.
+  out.reserve(key.size() + 4);
+  out.append(current_prefix).append(key);
+  return out;
 }
 
 std::string change_key(place at) {
   std::string out{change_prefix};
+  put_big(out, at.main);
+  put_big(out, at.sub);
+  return out;
+}
+
+std::string value_key(place at) {
+  std::string out{value_prefix};
   put_big(out, at.main);
   put_big(out, at.sub);
   return out;

@@ -28,6 +28,11 @@ struct entry {
   bool deleted = false;
   std::string_view content_type;
   std::string_view value;
+  /// Not 0: `value` is empty, and the value, of this length, is in the row value_key(mod). See values.hpp.
+  /// Entries that clients receive never have this.
+  std::uint32_t referenced_bytes = 0;
+
+  [[nodiscard]] std::size_t value_bytes() const { return value.size() + referenced_bytes; }
 };
 
 [[nodiscard]] std::string encode(const entry& e);
@@ -85,6 +90,12 @@ private:
   std::size_t last_flag_ = 0;
 };
 
+enum class row_layout : std::uint8_t {
+  inline_values,  ///< below feature level 5: every entry contains its value
+  converting,     ///< current rows from the key in `conversion_key` on may still contain long values
+  value_rows,     ///< no current row contains a long value
+};
+
 /// What is known of the whole store, written with every batch.
 struct head {
   std::uint64_t revision = 1;
@@ -101,6 +112,13 @@ struct head {
   std::uint64_t revisions_max = 0;  ///< that the history keeps; 0: as many as ever (history_limits)
   std::uint64_t bytes_max = 0;      ///< of rows of changes; 0: the same
   std::uint64_t horizon_ms = 0;     ///< see horizon_of; 0, and not stored, unless it lies beyond one step
+  // The remaining fields are stored from feature level 5 on.
+  row_layout layout = row_layout::inline_values;
+  bool closed = false;           ///< an import is in progress
+  std::uint64_t live_bytes = 0;  ///< of the current keys and values that the conversion has passed
+  std::uint32_t loaded = 0;      ///< keys that an import has loaded; makes their places unique
+  /// How often an import has emptied the store, after which a revision may be used again.
+  std::uint32_t generation = 0;
   friend bool operator==(const head&, const head&) = default;
 };
 
@@ -130,11 +148,14 @@ inline constexpr std::string_view lease_prefix = "l";  ///< + id
 inline constexpr std::string_view owned_prefix = "o";  ///< + who: how many leases he has, if any
 inline constexpr std::string_view attached_prefix = "k";  ///< + id + key: keys of a lease
 inline constexpr std::string_view due_prefix = "d";       ///< + time + kind + name: what ends when
+inline constexpr std::string_view value_prefix = "v";     ///< + place: the long value that was written there
+inline constexpr std::string_view conversion_key = "m";   ///< the first key that is not converted yet
 
 enum class due_kind : char { lease = 0, key = 1 };
 
 [[nodiscard]] std::string current_key(std::string_view key);
 [[nodiscard]] std::string change_key(place at);
+[[nodiscard]] std::string value_key(place at);
 [[nodiscard]] std::string lease_key(std::uint64_t id);
 [[nodiscard]] std::string attached_key(std::uint64_t id, std::string_view key);
 [[nodiscard]] std::string due_key(std::uint64_t at, due_kind kind, std::string_view name);

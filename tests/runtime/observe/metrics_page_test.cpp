@@ -31,13 +31,16 @@ metric_facts full() {
   f.http.pages["POST /append_log"].took.add(std::chrono::milliseconds{2});
   f.http.commands[errc::ok] = 3;
   f.http.commands[errc::no_quorum] = 1;
+  auto& put = f.etcd.emplace().methods["etcdserverpb.KV/Put"];
+  put.codes["OK"] = 2;
+  put.took.add(std::chrono::milliseconds{2});
   f.certificate_end = 1.9e9;
   f.log_lines["info"] = 4;
   f.page.shards.replicas[group_id{1}] = {.keyspace = "users", .shard = 0, .asleep = true};
   f.page.shards.replicas[group_id{2}] = {.keyspace = "users", .shard = 1};
   f.page.shards.totals["users"].commands = 9;
-  for (const auto* name :
-       {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_history_bytes", "other"})
+  for (const auto* name : {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_live_bytes",
+                           "kv_history_bytes", "other"})
     f.machine.emplace_back(name, 5);
   measures_board roles;
   for (const auto& m : metric_names()) {

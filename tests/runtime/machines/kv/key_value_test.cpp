@@ -9,6 +9,7 @@
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/kv/rows.hpp"
 #include "runtime/replica/machine_view.hpp"
+#include "tests/runtime/machines/kv/command_generator.hpp"
 #include "tests/runtime/machines/kv/dumb_store.hpp"
 #include "tests/tier.hpp"
 
@@ -77,7 +78,7 @@ struct store_on_disk {
       v.who = who;
       views.push_back(v);
     }
-    batch_state state{&rows};
+    batch_state state{&rows, level};
     faulty_state own{state, wrong};
     std::vector<machine_answer> answers;
     machine.apply(log_index{batches}, views, own, answers);
@@ -101,6 +102,7 @@ struct store_on_disk {
   memory_store rows;
   row_fault wrong;
   std::uint64_t batches = 0;
+  std::uint32_t level = 5;
   principal_view who = {};  ///< who sends what is executed; nobody: users are not judged
 };
 
@@ -109,155 +111,6 @@ msg::Answer answer_in(const machine_answer& a) {
   REQUIRE(out.ParseFromString(a.shown.empty() ? a.body : a.shown));
   return out;
 }
-
-// --- what is drawn -------------------------------------------------------------------------------
-
-class generator {
-public:
-  generator(std::uint64_t seed, const dumb_store& model) : random_(seed), model_(model) {}
-
-  msg::Command command() {
-    msg::Command c;
-    const auto what = random_.below(100);
-    if (what < 35) {
-      put(*c.mutable_put());
-    } else if (what < 50) {
-      delete_range(*c.mutable_delete_range());
-    } else if (what < 75) {
-      txn(*c.mutable_txn(), 1);
-    } else if (what < 78) {
-      c.mutable_compact()->set_revision(revision());
-    } else if (what < 83) {
-      c.mutable_increment()->set_key(key());
-      c.mutable_increment()->set_by(number(0, 9) - 4);
-    } else if (what < 87) {
-      c.mutable_grant()->set_id(lease());
-      c.mutable_grant()->set_ttl_ms(number(1, 4'000));
-    } else if (what < 89) {
-      c.mutable_revoke()->set_id(lease());
-    } else if (what < 92) {
-      c.mutable_keep_alive()->add_ids(lease());
-      c.mutable_keep_alive()->add_ids(lease());
-    } else {
-      const auto from =
-          static_cast<std::uint64_t>(model_.clock) - (random_.chance(5) && model_.clock > 0 ? 1 : 0);
-      c.mutable_advance()->set_from_ms(from);
-      c.mutable_advance()->set_to_ms(from + random_.between(0, 250));
-    }
-    return c;
-  }
-
-  void range(msg::Range& r) {
-    key_and_end(r);
-    if (random_.chance(50))
-      r.set_revision(revision());
-    if (random_.chance(30))
-      r.set_limit(number(1, 3));
-    r.set_keys_only(random_.chance(20));
-    r.set_count_only(random_.chance(10));
-    if (random_.chance(40)) {
-      r.set_sort_target(static_cast<msg::Range::Target>(random_.below(5)));
-      r.set_sort_order(static_cast<msg::Range::Order>(random_.below(3)));
-    }
-    if (random_.chance(20))
-      r.set_min_mod_revision(revision());
-    if (random_.chance(20))
-      r.set_max_create_revision(revision());
-  }
-
-private:
-  std::string key() {
-    constexpr const char* keys[] = {"a", "ab", "b", "c", "d"};
-    return random_.chance(1) ? std::string{} : keys[random_.below(5)];
-  }
-  std::int64_t lease() { return static_cast<std::int64_t>(random_.between(1, 3)); }
-  std::int64_t revision() {
-    return static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(model_.revision) + 2));
-  }
-  template <class M>
-  void key_and_end(M& m) {
-    m.set_key(key());
-    if (random_.chance(50)) {
-      const auto end = random_.chance(40) ? std::string(1, '\0') : key();
-      m.set_range_end(end);
-      if (random_.chance(20) && !end.empty())
-        m.set_key(std::string(1, '\0'));
-    }
-  }
-  void put(msg::Put& p) {
-    p.set_key(key());
-    p.set_value(random_.chance(50) ? std::to_string(random_.below(20))
-                                   : "v" + std::to_string(random_.below(9)));
-    p.set_prev_kv(random_.chance(40));
-    if (random_.chance(20))
-      p.set_lease(lease());
-    if (random_.chance(20))
-      p.set_ttl_ms(number(1, 3'000));
-    if (random_.chance(20))
-      p.set_content_type("text/plain");
-    if (random_.chance(5)) {
-      p.set_ignore_value(true);
-      p.clear_value();
-    }
-    if (random_.chance(5)) {
-      p.set_ignore_lease(true);
-      p.clear_lease();
-      p.clear_ttl_ms();
-    }
-  }
-  void delete_range(msg::DeleteRange& d) {
-    key_and_end(d);
-    d.set_prev_kv(random_.chance(40));
-  }
-  void txn(msg::Txn& t, int depth) {
-    for (auto n = random_.below(3); n > 0; --n) {
-      auto& c = *t.add_compare();
-      key_and_end(c);
-      c.set_result(static_cast<msg::Compare::Result>(random_.below(4)));
-      switch (random_.below(5)) {
-      case 0:
-        c.set_target(msg::Compare::VERSION);
-        c.set_version(number(0, 3));
-        break;
-      case 1:
-        c.set_target(msg::Compare::CREATE);
-        c.set_create_revision(revision());
-        break;
-      case 2:
-        c.set_target(msg::Compare::MOD);
-        c.set_mod_revision(revision());
-        break;
-      case 3:
-        c.set_target(msg::Compare::VALUE);
-        c.set_value(std::to_string(random_.below(20)));
-        break;
-      default:
-        c.set_target(msg::Compare::LEASE);
-        c.set_lease(random_.chance(50) ? 0 : lease());
-      }
-    }
-    for (auto* branch : {t.mutable_success(), t.mutable_failure()})
-      for (auto n = random_.below(4); n > 0; --n) {
-        auto& op = *branch->Add();
-        const auto what = random_.below(10);
-        if (what < 4)
-          put(*op.mutable_put());
-        else if (what < 6)
-          delete_range(*op.mutable_delete_range());
-        else if (what < 9 || depth == 3)
-          range(*op.mutable_range());
-        else
-          txn(*op.mutable_txn(), depth + 1);
-      }
-  }
-
-  std::int64_t number(std::uint64_t low, std::uint64_t high) {
-    return static_cast<std::int64_t>(random_.between(low, high));
-  }
-
-  prng random_;
-  const dumb_store& model_;
-};
 
 // --- what has to hold ----------------------------------------------------------------------------
 
@@ -292,13 +145,22 @@ std::string fault_of(const store_on_disk& s, const dumb_store& model, bool quiet
   std::uint64_t live = 0;
   std::set<std::pair<std::uint64_t, std::string>> attached;
   std::set<std::string> due;
+  std::set<std::string> values;
+  std::uint64_t live_bytes = 0;
   for (const auto& [key, e] : current) {
+    live_bytes += e.deleted ? 0 : key.size() + e.value_bytes();
+    if (e.referenced_bytes != 0)
+      values.insert(value_key(e.mod));
+    if (h->layout == row_layout::value_rows && e.value.size() > inline_value_bytes_max)
+      return "the current row of " + key + " contains a long value";
     live += e.deleted ? 0 : 1;
     if (e.lease != 0)
       attached.insert({e.lease, key});
     if (e.expires_at != 0)
       due.insert(due_key(e.expires_at, due_kind::key, key));
   }
+  if (h->layout == row_layout::value_rows && h->live_bytes != live_bytes)
+    return "the head counts other live bytes";
   if (h->keys != live)
     return "K2: the head counts " + std::to_string(h->keys) + " keys, and there are " + std::to_string(live);
   s.rows.scan("k", "l", [&](std::string_view key, auto) {
@@ -327,7 +189,15 @@ std::string fault_of(const store_on_disk& s, const dumb_store& model, bool quiet
   std::string wrong;
   s.rows.scan("e", "f", [&](std::string_view, std::string_view value) {
     bytes += value.size();
-    const change_row row{value};
+    const change_row stored{value};
+    for (std::size_t i = 0; i < stored.size(); ++i)
+      if (const auto replaced = decode_entry(stored.at(i)->before);
+          replaced && replaced->referenced_bytes != 0) {
+        values.insert(value_key(replaced->mod));
+        bytes += replaced->referenced_bytes;
+      }
+    const auto delivered = s.machine.expand_event_row(0, value, s.rows, {}).value_or(std::string{value});
+    const change_row row{delivered};
     for (std::size_t i = 0; i < row.size(); ++i) {
       const auto c = *row.at(i);
       changed.insert({std::string{c.key}, c.at});
@@ -338,6 +208,10 @@ std::string fault_of(const store_on_disk& s, const dumb_store& model, bool quiet
       wrong = "K9: a row of changes that nobody can ask for";
     return true;
   });
+  there.clear();
+  s.rows.scan("v", "w", [&](std::string_view key, auto) { return there.insert(std::string{key}).second; });
+  if (there != values || (s.level < value_rows_level && !values.empty()))
+    wrong = "the rows of values are not those that current rows and replaced entries refer to";
   if (bytes != h->history_bytes)
     wrong = "the head counts other bytes of history";
   for (const auto& [key, e] : current)
@@ -366,15 +240,46 @@ bool same(const google::protobuf::MessageLite& a, const google::protobuf::Messag
   return a.SerializeAsString() == b.SerializeAsString();
 }
 
-/// Plays a seed's commands on both. \returns the first difference, or nothing
+/// Whether measuring a range, and reading it one entry at a time, agree with its `whole` answer.
+bool pages_agree(const store_on_disk& store, msg::Query q, const msg::RangeAnswer& whole) {
+  auto& range = *q.mutable_range();
+  range.set_measure(true);
+  const auto measured = store.ask<msg::RangeAnswer>(q).second;
+  msg::RangeAnswer plain;
+  for (auto entry : whole.entries()) {
+    entry.clear_ttl_ms();
+    entry.clear_content_type();
+    *plain.add_entries() = entry;
+  }
+  if (measured.selected() != whole.entries_size() || measured.selected_bytes() != plain.ByteSizeLong() ||
+      measured.more() != whole.more() || measured.count() != whole.count() || !measured.entries().empty())
+    return false;
+  range.set_measure(false);
+  range.set_bytes_max(1);
+  range.clear_limit();
+  for (int i = 0; i < whole.entries_size(); ++i) {
+    const auto page = store.ask<msg::RangeAnswer>(q).second;
+    const auto more = i + 1 < whole.entries_size() || whole.more();
+    if (page.entries_size() != 1 || !same(page.entries(0), whole.entries(i)) ||
+        page.count() != whole.count() || page.more() != more || page.truncated() != more)
+      return false;
+    range.set_after_key(page.entries(0).key());
+  }
+  return true;
+}
+
+/// Plays a seed's commands on both: at level 4, at level 5, or with an upgrade in between.
+/// \returns the first difference, or nothing
 std::string play(std::uint64_t seed, const row_fault& wrong = {}) {
   store_on_disk store;
   store.wrong = wrong;
   dumb_store model;
-  generator draw{seed, model};
+  command_generator draw{seed, model};
   prng random{seed + 1'000'000};
   std::vector<std::pair<msg::Command, machine_answer>> shown;
+  const auto upgrade_round = seed % 3 == 0 ? 40 : seed % 3 == 1 ? 0 : static_cast<int>(random.between(1, 39));
   for (int round = 0; round < 40; ++round) {
+    store.level = round < upgrade_round ? 4 : 5;
     std::vector<msg::Command> commands;
     std::vector<std::pair<errc, msg::Answer>> expected;
     for (auto n = random.between(1, 6); n > 0; --n) {
@@ -411,6 +316,8 @@ std::string play(std::uint64_t seed, const row_fault& wrong = {}) {
         return "K4, round " + std::to_string(round) + ", " + q.ShortDebugString() + ": " +
                std::string{to_string(own)} + " " + found.ShortDebugString() + " and not " +
                std::string{to_string(code)} + " " + model.range(q.range()).ShortDebugString();
+      if (reads == 0 && code == errc::ok && !pages_agree(store, q, found))
+        return "pages, round " + std::to_string(round) + ", " + q.ShortDebugString();
     }
     // What was shown once can be made again until it is forgotten. What is left of a time to live is that of now.
     if (!shown.empty()) {
@@ -514,6 +421,10 @@ TEST_CASE("faults in the rows of the key-value store are seen") {
        {{}, [](std::string& key) { return !key.starts_with("c"); }}},
       {"a row of changes is swept with the one before it",
        {{}, [](std::string& key) { return !key.starts_with("e"); }}},
+      {"a replaced value is kept when its change is swept",
+       {{}, [](std::string& key) { return !key.starts_with("v"); }}},
+      {"a long value is not written",
+       {[](std::string& key, std::string&) { return !key.starts_with("v"); }, {}}},
       {"a key ends a step too early",
        entries([](entry& e) { e.expires_at -= e.expires_at > 250 ? 250 : 0; })},
       {"the end of a key is forgotten when it is put again",
@@ -557,6 +468,12 @@ TEST_CASE("an old revision can be read until it is more than what is kept") {
 
 TEST_CASE("history has no more bytes than it may, but for the newest revisions") {
   store_on_disk s{{1'000'000, 100'000}};
+  SUBCASE("level 4") {
+    s.level = 4;
+  }
+  SUBCASE("level 5") {
+    s.level = 5;
+  }
   for (int i = 0; i < 300; ++i) {
     msg::Command c;
     c.mutable_put()->set_key("k" + std::to_string(i % 7));
@@ -735,6 +652,8 @@ TEST_CASE("a transaction has so many parts in all, however they are nested") {
 TEST_CASE(
     "the keys of a lease go in one revision, and where they are too much in parts, when nobody can use it") {
   store_on_disk s;
+  s.level = full_run() ? 5 : 4;
+  const auto too_many = s.level == 5 ? 100 : 30;
   msg::Command grant;
   grant.mutable_grant()->set_id(5);
   grant.mutable_grant()->set_ttl(10);
@@ -745,7 +664,9 @@ TEST_CASE(
       many[i].mutable_put()->set_key("k" + std::to_string(i));
       many[i].mutable_put()->set_lease(5);
     }
-    s.execute(many);
+    for (std::size_t i = 0; i < many.size(); i += 30)
+      s.execute({many.begin() + static_cast<std::ptrdiff_t>(i),
+                 many.begin() + static_cast<std::ptrdiff_t>(std::min(i + 30, many.size()))});
   };
   fill();
   msg::Command revoke;
@@ -755,13 +676,13 @@ TEST_CASE(
   CHECK(decode_head(*s.rows.get(head_key))->revision == before + 1);
   REQUIRE(s.execute(grant).code == errc::ok);
   // More bytes than one command may write.
-  many.resize(30);
+  many.resize(static_cast<std::size_t>(too_many));
   for (auto& one : many)
     one.mutable_put()->set_value(std::string(1'400'000, 'v'));
   fill();
   const auto gone = answer_in(s.execute(revoke)).delete_range().deleted();
   CHECK(gone > 0);
-  CHECK(gone < 30);
+  CHECK(gone < too_many);
   CHECK(s.execute(revoke).code == errc::no_such_lease);
   CHECK(s.execute(many[7]).code == errc::no_such_lease);
   CHECK(s.execute(grant).code == errc::lease_exists);
