@@ -14,6 +14,9 @@ namespace quorate {
 
 namespace {
 
+/// The replica asks for a flush at about this size in any case.
+constexpr std::uint64_t memtable_bytes_max = 64u << 20;
+
 constexpr std::uint64_t segment_bytes_min = 1u << 20;
 constexpr std::size_t segment_bytes_max = 256u << 20;
 
@@ -66,12 +69,19 @@ segment_journal::tuning journal_sizes(const cluster_spec& spec) {
   segment_journal::tuning sizes;
   sizes.segment_bytes =
       std::clamp<std::size_t>(spec.limits.log_bytes / 256, sizes.segment_bytes, segment_bytes_max);
+  // A flush releases several segments at once. Any that are deleted have to be filled with zeros again.
+  sizes.spares_max = std::clamp<std::size_t>(spec.limits.log_bytes / 4 / sizes.segment_bytes, 2, 4);
   return sizes;
 }
 
 status open_storage(node_storage& node, cluster_spec& spec, const storage_options& options,
                     node_logger& log) {
   auto sizes = options.sizes;
+  // Half is for memtables and a quarter for blocks; the replica's row cache has the rest. The caller's memtable
+  // size counts relative to the default, which keeps flushes staggered.
+  const auto memtable_bytes = std::min(spec.limits.store_memory / 2 / memtables_max, memtable_bytes_max);
+  sizes.memory = memtable_bytes * sizes.memory / rocks_store::tuning{}.memory;
+  sizes.cache = spec.limits.store_memory / 4 * 3 - memtables_max * memtable_bytes;
   const auto presence = node.disk->fresh() ? database::may_be_new : database::must_exist;
   if (auto failed = open_journal(node, spec, presence, log))
     return failed;

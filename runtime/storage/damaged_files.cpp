@@ -15,7 +15,8 @@ bool is_unfinished_folder(const std::filesystem::path& folder) {
 
 bool is_database_file(const std::string& name) {
   return name == "CURRENT" || name == "IDENTITY" || name.starts_with("MANIFEST-") ||
-         name.starts_with("OPTIONS-") || name.ends_with(".sst") || name.ends_with(".log");
+         name.starts_with("OPTIONS-") || name.ends_with(".sst") || name.ends_with(".blob") ||
+         name.ends_with(".log");
 }
 
 }  // namespace

@@ -14,12 +14,14 @@ namespace quorate {
 class held_rows {
 public:
   static constexpr std::size_t rows_max = 64;
+  /// In a larger write, the rows that repeat are too few to pay for copying the others.
+  static constexpr std::size_t write_rows_max = 16;
   static constexpr std::size_t bytes_max = 64 * 1024;
 
   /// All of them, or none. \returns false where there is no room, or a range is erased
   [[nodiscard]] bool add(const store_batch& changes) {
     using kind = store_batch::op::kind;
-    if (rows_.size() + changes.ops().size() > rows_max)
+    if (changes.ops().size() > write_rows_max || rows_.size() + changes.ops().size() > rows_max)
       return false;
     auto bytes = bytes_;
     for (const auto& op : changes.ops()) {

@@ -36,6 +36,10 @@ rocksdb::DBOptions rocks_database::small_options() {
   rocksdb::DBOptions options;
   options.max_background_jobs = 2;  // one flush, one compaction
   options.max_open_files = 128;
+  // Each shard of the table cache has its own part of that limit.
+  options.table_cache_numshardbits = 0;
+  // Otherwise the last reader of a file or memtable deletes it, which may be the event loop.
+  options.avoid_unnecessary_blocking_io = true;
   options.max_file_opening_threads = 1;
   options.info_log = std::make_shared<rocks_log>();
   options.statistics = make_failed_read_counter();
@@ -91,6 +95,17 @@ std::uint64_t rocks_database::property(const std::string& name) const {
   std::uint64_t value = 0;
   db_->GetIntProperty(family(0), name, &value);
   return value;
+}
+
+std::uint64_t rocks_database::disk_bytes() const {
+  using names = rocksdb::DB::Properties;
+  return property(names::kTotalSstFilesSize) + property(names::kTotalBlobFileSize);
+}
+
+rocksdb::ColumnFamilyMetaData rocks_database::files() const {
+  rocksdb::ColumnFamilyMetaData out;
+  db_->GetColumnFamilyMetaData(family(0), &out);
+  return out;
 }
 
 rocks_database::opened rocks_database::open(const std::string& what, const std::filesystem::path& directory,

@@ -48,6 +48,10 @@ public:
   [[nodiscard]] static bool is_damage(const rocksdb::Status& s);
   /// An integer property of the first family; 0 if RocksDB does not provide it.
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
+  /// Of all table and blob files, including those that only open iterators still use.
+  [[nodiscard]] std::uint64_t disk_bytes() const;
+  /// The current table and blob files of the first family.
+  [[nodiscard]] rocksdb::ColumnFamilyMetaData files() const;
   /// Expires when the database has been closed, and no longer touches its directory.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const { return lifetime_; }
 

@@ -173,12 +173,15 @@ status generation_writer::put(char generation, const store_batch& changes, rocks
   using kind = store_batch::op::kind;
   rocksdb::Status s;
   const auto& ops = changes.ops();
+  std::string key{generation};
   for (std::size_t i = 0; i < ops.size() && s.ok(); ++i) {
     const auto& op = ops[i];
+    key.resize(1);
+    key += op.key;
     if (op.what == kind::put) {
-      s = out.Put(full_key(generation, op.key), op.value);
+      s = out.Put(key, op.value);
     } else if (op.what == kind::erase) {
-      s = out.Delete(full_key(generation, op.key));
+      s = out.Delete(key);
     } else if (op.key < op.value) {
       s = erase_range(generation, ops, i, out);
     }

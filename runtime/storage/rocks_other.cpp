@@ -46,10 +46,15 @@ rocksdb::Status rocks_other::add(const store_batch::op& op) {
   if (!file_) {
     auto options = database_->db().GetOptions(database_->family(0));
     // Its blocks are compressed when they are next rewritten; until then speed counts.
-    options.bottommost_compression = rocksdb::kDisableCompressionOption;
+    options.compression_per_level.clear();
     options.compression = rocksdb::kNoCompression;
     options.table_properties_collector_factories.clear();
-    file_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions{}, options, database_->family(0));
+    // A little at a time, so that no sync of the journal waits behind a whole file.
+    rocksdb::EnvOptions writing;
+    writing.bytes_per_sync = 1u << 20;
+    writing.strict_bytes_per_sync = true;
+    file_ = std::make_unique<rocksdb::SstFileWriter>(writing, options, database_->family(0),
+                                                     /*invalidate_page_cache=*/false);
     whole_.push_back((folder_ / (std::to_string(++files_) + ".sst")).string());
     if (const auto s = file_->Open(whole_.back()); !s.ok())
       return s;

@@ -428,7 +428,7 @@ rocks_figures rocks_store::figures() const {
 }
 
 std::uint64_t rocks_store::disk_bytes() const {
-  return database_->property(rocksdb::DB::Properties::kTotalSstFilesSize);
+  return database_->disk_bytes();
 }
 
 }  // namespace quorate

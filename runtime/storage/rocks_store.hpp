@@ -33,7 +33,7 @@ class space_reclaimer;
 class rocks_store : public store {
 public:
   struct tuning {
-    std::size_t memory = 16u << 20;  ///< bytes of writes before they go to a file; four of these at most
+    std::size_t memory = 16u << 20;  ///< bytes of writes before they go to a file; see memtables_max
     std::size_t cache = 32u << 20;   ///< bytes of blocks read back
     bool flush_on_close = true;      ///< saves the next start the work; a test that crashes does without
     /// The disk reserve in bytes. With 0, the space of erased rows is left to RocksDB's own compactions.

@@ -89,7 +89,7 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
 
 void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
   const auto free = free_bytes();
-  const auto headroom = delete_headroom(database_.property(rocksdb::DB::Properties::kTotalSstFilesSize));
+  const auto headroom = delete_headroom(database_.disk_bytes());
   const auto is_full = gauge_.measure(free, reserve_, headroom) >= disk_level::full;
   if (const auto began = clock::now(); is_full || writer_waits || began >= next_range_compaction_) {
     compact_erased_ranges(stop);
@@ -101,7 +101,7 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
     // The rows that it has counted may be gone.
     if (std::exchange(census_, std::nullopt))
       has_erasures_ = true;
-    if (!compact(stop, nullptr, false))
+    if (!compact(stop, nullptr, false) || !collect_blob_garbage(stop, 0))
       changed_ = true;
     // Lease renewals alone must not keep the disk busy.
     if (free_bytes() < free + scale_ / 64)
@@ -109,9 +109,10 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
           clock::now() + std::clamp<duration>(4 * (clock::now() - began), futile_pause_min, futile_pause_max);
     return;
   }
+  limit_blob_garbage(stop);
   const auto written = written_bytes_.load();
   const auto is_quiet = written - std::exchange(seen_bytes_, written) <= quiet_bytes_max;
-  if (is_quiet && finds_garbage() && !compact(stop, nullptr, true)) {
+  if (is_quiet && finds_garbage() && !(compact(stop, nullptr, true) && collect_blob_garbage(stop, 0.125))) {
     has_erasures_ = true;
     next_census_ = std::max(next_census_, clock::now() + futile_pause_max);
   }
@@ -123,18 +124,66 @@ void space_reclaimer::compact_erased_ranges(const std::stop_token& stop) {
     const std::lock_guard guard{mutex_};
     ranges.swap(ranges_);
   }
+  if (ranges.empty())
+    return;
+  // RocksDB estimates only the tables' part of a range, so blobs count as evenly spread over the tables.
+  const auto table_bytes =
+      std::max<std::uint64_t>(database_.property(rocksdb::DB::Properties::kTotalSstFilesSize), 1);
+  const auto with_blobs = static_cast<double>(database_.disk_bytes()) / static_cast<double>(table_bytes);
   for (const auto& range : ranges) {
     const rocksdb::Range keys{range.first, range.second};
     std::uint64_t bytes = 0;
     const auto s = database_.db().GetApproximateSizes(database_.family(0), &keys, 1, &bytes);
-    if (s.ok() && bytes >= scale_ / 64 && !compact(stop, &range, false))
+    bytes = static_cast<std::uint64_t>(static_cast<double>(bytes) * with_blobs);
+    if (s.ok() && bytes >= scale_ / 64 && !(compact(stop, &range, false) && collect_blob_garbage(stop, 0.5)))
       has_erasures_ = true;
+  }
+}
+
+void space_reclaimer::limit_blob_garbage(const std::stop_token& stop) {
+  const auto bytes = database_.property(rocksdb::DB::Properties::kLiveBlobFileSize);
+  blob_bytes_low_ = std::min(blob_bytes_low_, bytes);
+  if (bytes < scale_ / 4 || clock::now() < next_blob_compaction_)
+    return;
+  const blob_survey blobs{database_.files()};
+  std::optional<blob_compaction> plan;
+  // With half of the bytes garbage, collecting it at most doubles what is written.
+  if (blobs.garbage_bytes() > blobs.total_bytes() / 2) {
+    plan = blobs.plan_relocation(blobs.total_bytes() / 4, scale_ / 8);
+  } else if (bytes >= 2 * blob_bytes_low_ + scale_) {
+    // Garbage is known only after a compaction, and references are too small to cause one in the deep levels.
+    plan = blobs.plan_discovery();
+    if (!plan || bytes - blob_bytes_low_ < 2 * plan->table_bytes)
+      return;
+    blob_bytes_low_ = bytes;
+  }
+  if (plan && !compact(stop, &plan->keys, plan->age_cutoff > 0, plan->age_cutoff))
+    next_blob_compaction_ = clock::now() + futile_pause_max;
+}
+
+bool space_reclaimer::collect_blob_garbage(const std::stop_token& stop, double garbage_share) {
+  // Files that are written meanwhile are left for the next time, so that this ends.
+  const auto last_file = blob_survey{database_.files()}.newest_file();
+  for (std::uint64_t previous_oldest = 0;;) {
+    const blob_survey blobs{database_.files()};
+    if (blobs.oldest_file() > last_file || blobs.oldest_file() == previous_oldest)
+      return true;
+    previous_oldest = blobs.oldest_file();
+    const auto tolerated =
+        static_cast<std::uint64_t>(garbage_share * static_cast<double>(blobs.total_bytes()));
+    const auto plan =
+        blobs.plan_relocation(std::max(tolerated, scale_ / 256), std::min(scale_ / 8, free_bytes() / 4));
+    if (!plan)
+      return true;
+    if (!compact(stop, &plan->keys, true, plan->age_cutoff))
+      return false;
   }
 }
 
 bool space_reclaimer::finds_garbage() {
   using names = rocksdb::DB::Properties;
-  const auto disk_bytes = database_.property(names::kLiveSstFilesSize);
+  const auto blob_bytes = database_.property(names::kLiveBlobFileSize);
+  const auto disk_bytes = database_.property(names::kLiveSstFilesSize) + blob_bytes;
   if (!census_) {
     if (disk_bytes < scale_ / 64 || clock::now() < next_census_ || !has_erasures_.exchange(false))
       return false;
@@ -160,13 +209,15 @@ bool space_reclaimer::finds_garbage() {
   if (!database_.db().GetMapProperty(database_.family(0), names::kAggregatedTableProperties, &totals))
     return false;
   const auto stored = std::strtod(totals["raw_key_size"].c_str(), nullptr) +
-                      std::strtod(totals["raw_value_size"].c_str(), nullptr);
+                      std::strtod(totals["raw_value_size"].c_str(), nullptr) +
+                      static_cast<double>(blob_bytes);
   const auto garbage_share = stored > live ? 1 - live / stored : 0;
   return garbage_share >= 0.25 &&
          static_cast<std::uint64_t>(garbage_share * static_cast<double>(disk_bytes)) >= scale_ / 64;
 }
 
-bool space_reclaimer::compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level) {
+bool space_reclaimer::compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level,
+                              double blob_age_cutoff) {
   using names = rocksdb::DB::Properties;
   auto& db = database_.db();
   // Rows that an older view can still read would survive. The property is 0 if there is no view.
@@ -193,6 +244,10 @@ bool space_reclaimer::compact(const std::stop_token& stop, const key_range* rang
   options.allow_write_stall = true;
   if (rewrite_last_level)
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  if (blob_age_cutoff > 0) {
+    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+    options.blob_garbage_collection_age_cutoff = blob_age_cutoff;
+  }
   auto result = std::async(std::launch::async, [&] {
     if (range == nullptr)
       return db.CompactRange(options, database_.family(0), nullptr, nullptr);

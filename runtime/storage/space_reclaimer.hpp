@@ -2,6 +2,7 @@
 // Returns the space of erased rows to the file system.
 #pragma once
 
+#include "runtime/storage/blob_files.hpp"
 #include "runtime/storage/disk_gauge.hpp"
 #include "runtime/storage/job_thread.hpp"
 #include "runtime/storage/rocks_database.hpp"
@@ -17,6 +18,7 @@ namespace quorate {
 ///
 /// - A large erased range is compacted at once.
 /// - While few writes arrive, the live rows are counted, and the store is compacted if a quarter of it is garbage.
+/// - Blob files are rewritten after each of these, and under load once half of their bytes are garbage.
 /// - Below the disk reserve, every change is compacted.
 ///
 /// Invariant: these compactions never fill the disk. One that comes close is cancelled and tried again later.
@@ -54,9 +56,15 @@ private:
   void compact_erased_ranges(const std::stop_token& stop);
   /// Continues the census. Returns true when it ends with much garbage.
   [[nodiscard]] bool finds_garbage();
+  /// Takes one step against garbage in blob files, if there is enough to be worth it under load.
+  void limit_blob_garbage(const std::stop_token& stop);
+  /// Rewrites blob files until at most `garbage_share` of their bytes, or a negligible amount, is known garbage.
+  /// Returns false if a compaction was not completed.
+  bool collect_blob_garbage(const std::stop_token& stop, double garbage_share);
   /// A null `range` is the whole database. `rewrite_last_level` includes files with nothing above them. Returns whether the
-  /// compaction was completed.
-  bool compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level);
+  /// compaction was completed. `blob_age_cutoff`: see blob_compaction.
+  bool compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level,
+               double blob_age_cutoff = 0);
   [[nodiscard]] std::uint64_t free_bytes() const;
 
   const rocks_database& database_;
@@ -87,6 +95,9 @@ private:
   clock::time_point next_range_compaction_;
   clock::time_point next_census_;
   std::optional<census> census_;
+  clock::time_point next_blob_compaction_;
+  std::uint64_t blob_bytes_low_ =
+      0;  ///< the least that blob files took since the last search for their garbage
 
   std::shared_ptr<job_thread> thread_;
   job_thread::job job_;

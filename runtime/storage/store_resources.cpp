@@ -18,20 +18,16 @@ constexpr std::size_t arena_block_bytes_max = 64u << 10;
 }  // namespace
 
 store_resources::store_resources(std::uint64_t scale, std::uint64_t files_per_store)
-    : cache_(rocksdb::NewLRUCache(cache_bytes)), write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(
-                                                     write_buffer_bytes * scale / store_scale_max)),
+    : cache_(make_block_cache(cache_bytes)), write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(
+                                                 write_buffer_bytes * scale / store_scale_max)),
       open_files_(static_cast<int>(std::clamp(files_per_store, files_per_store_min, files_per_store_max))) {}
 
 void store_resources::apply_to(rocksdb::DBOptions& options, rocksdb::ColumnFamilyOptions& family) const {
   options.write_buffer_manager = write_buffers_;
   options.max_open_files = open_files_;
-  // Each shard of the table cache keeps at least one file open, whatever the limit.
-  options.table_cache_numshardbits = 0;
   // The default reserves 4 MiB of disk for each manifest.
   options.manifest_preallocation_size = 64u << 10;
   family.arena_block_size = std::min(arena_block_bytes_max, family.write_buffer_size / 16);
-  // Even an empty memtable has its whole filter in memory.
-  family.memtable_prefix_bloom_size_ratio = 0.01;
 }
 
 std::uint64_t store_resources::cache_usage() const {

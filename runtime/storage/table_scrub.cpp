@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/table_scrub.hpp"
 
+#include "runtime/storage/blob_files.hpp"
+
+#include <rocksdb/cache.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 
 namespace quorate {
@@ -51,7 +56,9 @@ private:
 
 rocksdb::Status verify_table(const std::string& path, rocksdb::Env& environment, bool direct) {
   rocksdb::BlockBasedTableOptions table;
-  table.no_block_cache = true;
+  // VerifyChecksum skips the partitions of the filter. With these options, opening the table reads them.
+  table.block_cache = rocksdb::NewLRUCache(0, 0);
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   rocksdb::Options options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.env = &environment;
@@ -61,14 +68,24 @@ rocksdb::Status verify_table(const std::string& path, rocksdb::Env& environment,
   return s.ok() ? reader.VerifyChecksum() : s;
 }
 
-std::vector<std::string> table_paths(const rocks_database& database) {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  database.db().GetLiveFilesMetaData(&files);
-  std::vector<std::string> paths;
-  paths.reserve(files.size());
-  for (const auto& file : files)
-    paths.push_back(file.directory + "/" + file.relative_filename);
-  return paths;
+/// The sizes of the table and blob files, by path.
+std::map<std::string, std::uint64_t> live_files(const rocks_database& database) {
+  const auto files = database.files();
+  std::map<std::string, std::uint64_t> sizes;
+  for (const auto& level : files.levels)
+    for (const auto& table : level.files)
+      sizes.emplace(table.directory + "/" + table.relative_filename, table.size);
+  for (const auto& blob : files.blob_files)
+    sizes.emplace(std::filesystem::path{blob.blob_file_path} /
+                      std::filesystem::path{blob.blob_file_name}.filename(),
+                  blob.blob_file_size);
+  return sizes;
+}
+
+rocksdb::Status verify_file(const std::string& path, std::uint64_t size, rocksdb::Env& environment,
+                            bool direct) {
+  return path.ends_with(".blob") ? verify_blob_file(*environment.GetFileSystem(), path, size, direct)
+                                 : verify_table(path, environment, direct);
 }
 
 /// Returns false if the thread was asked to stop.
@@ -98,15 +115,15 @@ status verify_tables(const rocks_database& database, const read_throttle& thrott
         cancelled = cancelled || !throttle(bytes);
         return !cancelled;
       }));
-  for (const auto& path : table_paths(database)) {
-    auto s = verify_table(path, *environment, true);
+  for (const auto& [path, size] : live_files(database)) {
+    auto s = verify_file(path, size, *environment, true);
     // Not every file system supports direct reads.
     if (!s.ok() && !rocks_database::is_damage(s))
-      s = verify_table(path, *environment, false);
+      s = verify_file(path, size, *environment, false);
     if (cancelled)
       break;
     // A compaction may have deleted the file in the meantime.
-    if (!s.ok() && std::ranges::count(table_paths(database), path) > 0)
+    if (!s.ok() && live_files(database).contains(path))
       return database.describe_read(s);
   }
   return std::nullopt;

@@ -13,7 +13,7 @@ namespace quorate {
 /// Called before each read with its size in bytes. It may sleep; false cancels the verification.
 using read_throttle = std::function<bool(std::size_t bytes)>;
 
-/// Reads every block of every table file, past the block cache and, if the file system allows it, past the page cache.
+/// Reads all table and blob files, past the block cache and, if the file system allows it, past the page cache.
 /// Returns the first failure: corrupt for a damaged or missing file, otherwise io_failed. A cancelled run reports nothing.
 [[nodiscard]] status verify_tables(const rocks_database& database, const read_throttle& throttle);
 

@@ -75,7 +75,7 @@ void fire::damage_table(const process_fault& a) {
   static_cast<void>(cluster_->stop(a.node, SIGTERM, disk_fault_timeout));
   std::vector<std::filesystem::path> tables;
   for (const auto& entry : std::filesystem::directory_iterator{cluster_->data(a.node) / "state"})
-    if (entry.path().extension() == ".sst")
+    if (entry.path().extension() == ".sst" || entry.path().extension() == ".blob")
       tables.push_back(entry.path());
   std::ranges::sort(tables);
   damaged_table_.clear();

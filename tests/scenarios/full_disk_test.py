@@ -48,7 +48,8 @@ def fill(node, request):
 
 
 def state_bytes(node):
-    return sum(path.stat().st_size for path in (node.directory / "state").glob("*.sst"))
+    files = (node.directory / "state").iterdir()
+    return sum(path.stat().st_size for path in files if path.suffix in (".sst", ".blob"))
 
 
 class FullDisk(unittest.TestCase):

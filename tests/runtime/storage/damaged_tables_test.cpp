@@ -235,8 +235,56 @@ TEST_CASE("damage is reported without a read") {
   }
 }
 
+TEST_CASE("verification covers every part of table and blob files") {
+  const temporary_directory directory;
+  const auto path = directory / "state";
+  row_map rows;
+  {
+    store_batch changes;
+    for (std::uint64_t i = 0; i < 200; ++i)
+      changes.put(key_of(i), rows[key_of(i)] = std::string(i % 80 == 0 ? blob_value_bytes_min : 1, 'v'));
+    REQUIRE(!open_store(path, {})->write(changes, log_index{1}));
+  }
+  const auto verdict = [&] {
+    auto opened = rocks_store::open(path, database::read_only);
+    const auto* failed = std::get_if<failure>(&opened);
+    return failed != nullptr ? failed->code
+                             : std::get<0>(opened)->verify_files().value_or(failure{errc::ok, {}}).code;
+  };
+  REQUIRE(files_in(path, ".blob").size() == 1);
+  const auto blob = *files_in(path, ".blob").begin();
+  const auto table = *files_in(path, ".sst").begin();
+  REQUIRE(verdict() == errc::ok);
+
+  SUBCASE("a flipped bit") {
+    constexpr std::uint64_t table_footer_bytes = 53;  // its padding has no checksum
+    const std::uint64_t stride = full_run() ? 1 : 29;
+    for (const auto& [file, bytes] :
+         {std::pair{blob, fs::file_size(blob)}, std::pair{table, fs::file_size(table) - table_footer_bytes}})
+      for (std::uint64_t at = 0; at < bytes; at += stride) {
+        flip(file, 8 * at);
+        const auto place = file.filename().string() + " at byte " + std::to_string(at);
+        CHECK_MESSAGE(verdict() == errc::corrupt, place);
+        flip(file, 8 * at);
+      }
+  }
+  SUBCASE("a truncated blob file") {
+    fs::resize_file(blob, fs::file_size(blob) - 1);
+    CHECK(verdict() == errc::corrupt);
+  }
+  SUBCASE("a missing blob file") {
+    fs::remove(blob);
+    CHECK(verdict() == errc::corrupt);
+  }
+  SUBCASE("a damaged value is never returned") {
+    flip(blob, 8 * (fs::file_size(blob) / 2));
+    prng random{5};
+    CHECK(some_read_fails(*open_store(path, {}), rows, random));
+  }
+}
+
 TEST_CASE("setting a damaged state aside can be interrupted at every step, twice") {
-  const std::vector<std::string> names{"000007.sst", "000009.sst", "CURRENT", "MANIFEST-000005"};
+  const std::vector<std::string> names{"000007.sst", "000009.blob", "CURRENT", "MANIFEST-000005"};
   const auto content = [](const fs::path& file) {
     std::string text;
     std::ifstream{file} >> text;

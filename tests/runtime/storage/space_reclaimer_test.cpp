@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The space of erased rows returns to the file system without further writes.
 #include "actors/prng.hpp"
+#include "runtime/storage/blob_files.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 
@@ -87,6 +88,52 @@ TEST_CASE("below the reserve even a little garbage is compacted") {
   const filled_store s{std::uint64_t{1} << 60};
   s.erase_every(10);
   CHECK(s.shrinks_below(all_bytes * 95 / 100));
+}
+
+TEST_CASE("overwritten large values are collected although each file keeps a live one") {
+  const filled_store s;
+  const auto rows = all_rows();
+  // Once the first count of the live rows is over, only erasures start another.
+  std::this_thread::sleep_for(600ms);
+  constexpr std::uint64_t rounds = 12;
+  for (std::uint64_t round = 1; round <= rounds; ++round) {
+    store_batch changes;
+    for (auto i = round; i < row_count; ++i)
+      changes.put(key_of(i), rows.ops()[(i + round) % row_count].value);
+    REQUIRE(!s.store->write(changes, log_index{1 + round}));
+    REQUIRE(!s.store->flush_and_wait());
+  }
+  // Level 0 may still hold three rounds.
+  CHECK(s.shrinks_below(6 * all_bytes));
+  for (std::uint64_t i = 0; i < row_count; ++i)
+    REQUIRE(s.store->get(key_of(i)) == rows.ops()[(i + std::min(i, rounds)) % row_count].value);
+}
+
+TEST_CASE("a relocation takes the oldest blob files, as far as its limits say") {
+  rocksdb::ColumnFamilyMetaData files;
+  std::vector<rocksdb::SstFileMetaData> tables;
+  for (const std::uint64_t number : {1U, 2U, 3U, 4U}) {
+    auto& blob = files.blob_files.emplace_back();
+    blob.blob_file_number = number;
+    blob.total_blob_bytes = 100;
+    blob.garbage_blob_bytes = 60;
+    auto& table = tables.emplace_back();
+    table.oldest_blob_file_number = number;
+    table.smallestkey = table.largestkey = key_of(number);
+  }
+  files.levels.emplace_back(1, 0, std::vector{tables});
+  const blob_survey blobs{files};
+  const auto files_taken = [&](std::uint64_t garbage_max, std::uint64_t moved_max) {
+    const auto plan = blobs.plan_relocation(garbage_max, moved_max).value_or(blob_compaction{});
+    const auto count = static_cast<std::uint64_t>(plan.age_cutoff * 4);
+    CHECK((count == 0 || plan.keys == std::pair{key_of(1), key_of(count)}));
+    return count;
+  };
+  CHECK(files_taken(240, 1'000) == 0);
+  CHECK(files_taken(120, 1'000) == 2);
+  CHECK(files_taken(0, 1'000) == 4);
+  CHECK(files_taken(0, 120) == 3);
+  CHECK(files_taken(0, 0) == 1);
 }
 
 TEST_CASE("the generation that a snapshot replaces is compacted") {
