@@ -9,10 +9,14 @@ namespace quorate {
 
 namespace {
 
-std::string full(std::string_view key) {
-  std::string out{store_keys::machine};
-  out += key;
+std::string prefixed(std::string_view prefix, std::string_view key) {
+  std::string out(prefix.size() + key.size(), '\0');
+  std::ranges::copy(key, std::ranges::copy(prefix, out.begin()).out);
   return out;
+}
+
+std::string full(std::string_view key) {
+  return prefixed(store_keys::machine, key);
 }
 
 /// A key below `key` above which there are few others: there is no largest one, as keys may be of any length. \pre not empty
@@ -179,7 +183,7 @@ void batch_state::keep(store_batch& to, std::string_view prefix) {
   }
   erased_.clear();
   for (auto& [key, value] : changes_) {
-    auto whole = std::string{prefix} + key;
+    auto whole = prefixed(prefix, key);
     if (value)
       to.put(std::move(whole), std::move(*value));
     else

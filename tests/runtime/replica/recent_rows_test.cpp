@@ -39,3 +39,20 @@ TEST_CASE("what is remembered of a state is what the state has") {
     }
   }
 }
+
+TEST_CASE("the row cache keeps nearly all rows that fit, and no more than its limit") {
+  constexpr std::size_t rows = 10'000;
+  const auto kept = [](std::size_t bytes_max) {
+    recent_rows recent{bytes_max};
+    for (std::size_t i = 0; i < rows; ++i)
+      recent.add("key" + std::to_string(i), std::string(100, 'v'));
+    std::size_t count = 0;
+    std::optional<std::string> value;
+    for (std::size_t i = 0; i < rows; ++i)
+      count += recent.find("key" + std::to_string(i), value) ? 1U : 0U;
+    return count;
+  };
+  CHECK(kept(rows * 200) > rows * 97 / 100);
+  CHECK(kept(rows * 20) < rows / 5);
+  CHECK(kept(0) == 0);
+}
