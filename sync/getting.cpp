@@ -49,7 +49,8 @@ std::vector<node_id> exchange::sources(const catch_up& msg) const {
   const auto& burdens = msg.burdens.empty() ? burdens_ : msg.burdens;
   const auto cost = [&](node_id n) {
     const auto burden = burdens.find(n);
-    const auto way = std::max(setup_.account->transfer(n), setup_.account->transfer_in_background(n));
+    const auto way = std::max({setup_.account->transfer(n), setup_.account->transfer_in_background(n),
+                               setup_.account->round_trip(n)});
     const auto steps = std::bit_width(
         static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(way).count()));
     return static_cast<std::uint64_t>(steps) + (burden == burdens.end() ? 0 : burden->second);
@@ -166,7 +167,8 @@ void exchange::ask_about_state(out& o) {
 
 duration exchange::patience(node_id peer) const {
   constexpr int chunks = 4;
-  return std::max(setup_.again, chunks * setup_.account->transfer_in_background(peer));
+  return std::max({setup_.again, chunks * setup_.account->transfer_in_background(peer),
+                   chunks * setup_.account->round_trip(peer)});
 }
 
 void exchange::mind_silence(out& o) {

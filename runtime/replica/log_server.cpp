@@ -19,7 +19,8 @@ constexpr std::size_t recent_bytes_max = 4u << 20;
 
 log_server::log_server(const role_limits& memory)
     : chunk_bytes_max_(memory.of("sync.chunk_bytes_max", limits::chunk_bytes_max)),
-      recent_max_(memory.of("replica.recent_max", recent_max)) {}
+      recent_max_(memory.of("replica.recent_max", recent_max)),
+      hold_time_(std::chrono::milliseconds{memory.of("replica.snapshot_holds_log_ms", 0)}) {}
 
 void log_server::applied(log_index at, placed_batch entry) {
   if (at != recent_next_) {
@@ -47,6 +48,23 @@ std::vector<placed_batch> log_server::recent(log_index from, std::size_t bytes_m
     out.push_back(entry);
   }
   return out;
+}
+
+void log_server::hold_for(node_id peer, log_index at, time_point now) {
+  holds_[peer] = {at, now + hold_time_};
+}
+
+void log_server::advance_hold(node_id peer, log_index from, time_point now) {
+  constexpr duration next_read_within = std::chrono::seconds{2};
+  if (const auto found = holds_.find(peer); found != holds_.end() && from >= found->second.from)
+    found->second = {from, now + std::min(hold_time_, next_read_within)};
+}
+
+std::map<node_id, log_index> log_server::with_holds(std::map<node_id, log_index> needed, time_point now) {
+  std::erase_if(holds_, [now](const auto& entry) { return now >= entry.second.until; });
+  for (const auto& [peer, held] : holds_)
+    needed.try_emplace(peer, held.from);  // a member's own progress is no further
+  return needed;
 }
 
 std::optional<fetch_log> log_server::news(log_index next) {

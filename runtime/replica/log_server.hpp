@@ -37,6 +37,14 @@ public:
   /// The question that waits for what has been applied since, if one does and anything has; it has to be asked again.
   [[nodiscard]] std::optional<fetch_log> news(log_index next);
 
+  /// Keeps the log from `at` on for a peer that is sent a snapshot, which would otherwise need another one
+  /// afterwards. The hold ends after `replica.snapshot_holds_log_ms`, by default at once.
+  void hold_for(node_id peer, log_index at, time_point now);
+  /// Moves a peer's hold, if it has one, to the index that it reads. The hold then ends soon.
+  void advance_hold(node_id peer, log_index from, time_point now);
+  /// Adds the holds to `needed`, the indices from which nodes need the log.
+  [[nodiscard]] std::map<node_id, log_index> with_holds(std::map<node_id, log_index> needed, time_point now);
+
   /// A batch was applied: the last ones are served from memory.
   void applied(log_index at, placed_batch entry);
   /// Entries from there on, as many as a chunk holds; empty where they are not in memory.
@@ -56,6 +64,10 @@ private:
     token transfer;
     log_index from;
   };
+  struct hold {
+    log_index from;
+    time_point until;
+  };
   std::size_t chunk_bytes_max_;
   std::size_t recent_max_;  ///< entries
   std::uint64_t fetches_ = 0;
@@ -64,6 +76,8 @@ private:
   std::deque<placed_batch> recent_;  ///< up to `recent_next_`
   log_index recent_next_;
   std::size_t recent_bytes_ = 0;
+  duration hold_time_;
+  std::map<node_id, hold> holds_;
 };
 
 }  // namespace quorate

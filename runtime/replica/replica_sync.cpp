@@ -45,6 +45,7 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
   if (quarantine_.active())
     return;  // sync has been told
   keep_awake(shard_sleep::work::local, o);
+  log_server_.advance_hold(msg.peer, msg.from, o.now());
   auto answer = log_server_.asked(msg, log_, next());
   if (auto* part = std::get_if<log_part>(&answer)) {
     o.send_now(setup_.self, std::move(*part));
@@ -52,6 +53,7 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
     o.read(rows->id, rows->from, rows->to, rows->bytes_max);
   } else if (std::holds_alternative<log_server::cut>(answer)) {
     rare(o, "replica: is asked for what its log has lost");
+    log_server_.hold_for(msg.peer, next(), o.now());
     o.send_now(setup_.self, log_gone{msg.peer, msg.transfer, setup_.state->view(), next()});
   }
 }
@@ -65,8 +67,10 @@ void replica::tell_news(out& o) {
     clock_asked_.reset();
     o.send_now(setup_.self, clock_moved{serves ? setup_.state->view() : nullptr, next()});
   }
-  if (!watched_)
+  if (!watched_) {
+    backlog_.add(*setup_.state, o.now());
     return;
+  }
   state_moved news;
   news.at = next();
   if (quarantine_.active())
@@ -79,12 +83,14 @@ void replica::tell_news(out& o) {
     return;
   else
     news.view = setup_.state->view();
+  news.backlog = backlog_.take(o.now());
   watched_.reset();
   o.send_now(setup_.self, std::move(news));
 }
 
 void replica::on(node_id, const watch_state& msg, out& o) {
   if (msg.barrier == 0) {
+    backlog_.set_wanted(msg.wants_backlog);
     watched_ = msg;
     if (!msg.beyond)
       currency_.watch_opened(o.now());
@@ -100,11 +106,14 @@ void replica::on(node_id, const watch_state& msg, out& o) {
 bool replica::answer_feed_read(token id, out& o) {
   if (id.value / feed_read != 1)
     return false;
-  o.send_now(setup_.self, state_moved{setup_.state->view(), next(), errc::ok, {}, id.value % feed_read});
+  o.send_now(
+      setup_.self,
+      state_moved{setup_.state->view(), next(), errc::ok, {}, id.value % feed_read, backlog_.take(o.now())});
   return true;
 }
 
 void replica::check_currency(out& o) {
+  backlog_.expire(o.now());
   currency_.update(o.now(), next(), setup_.self, ids_of(roster_.members), peers_);
   if (watched_)
     tell_news(o);

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replica/log_server.hpp"
+
+#include <doctest/doctest.h>
+
+namespace quorate::testing::log_holds_test {
+
+TEST_CASE("the log is kept for the receiver of a snapshot until it stops reading") {
+  using namespace std::chrono_literals;
+  using needs = std::map<node_id, log_index>;
+  role_limits limits;
+  limits.set("replica.snapshot_holds_log_ms", 60'000);
+  log_server server{limits};
+  const node_id receiver{4};
+  server.hold_for(receiver, log_index{10}, 1s);
+  CHECK(server.with_holds({}, 60s) == needs{{receiver, log_index{10}}});
+
+  SUBCASE("it never reads") {
+    CHECK(server.with_holds({}, 61s).empty());
+  }
+  SUBCASE("it reads on") {
+    server.advance_hold(receiver, log_index{20}, 60s);
+    server.advance_hold(node_id{5}, log_index{1}, 60s);
+    CHECK(server.with_holds({}, 61s) == needs{{receiver, log_index{20}}});
+    CHECK(server.with_holds({}, 62s).empty());
+  }
+}
+
+}  // namespace quorate::testing::log_holds_test
