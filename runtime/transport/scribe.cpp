@@ -306,7 +306,12 @@ bool guarded_scribe::sign_of_life(caf::execution_unit* context) {
 }
 
 void guarded_scribe::read_on(std::size_t bytes) {
-  configure_read(caf::io::receive_policy::at_most(std::min(bytes, read_bytes_max)));
+  bytes = std::min(bytes, read_bytes_max);
+  // CAF's own `resize` would clear the buffer one byte at a time.
+  static const caf::byte_buffer zeros(read_bytes_max);
+  if (auto& buffer = rd_buf(); buffer.size() < bytes)
+    buffer.insert(buffer.end(), zeros.data(), zeros.data() + (bytes - buffer.size()));
+  configure_read(caf::io::receive_policy::at_most(bytes));
 }
 
 void guarded_scribe::read_head() {

@@ -18,6 +18,9 @@ constexpr std::size_t bulk_run_max = 8;
 constexpr duration turns = std::chrono::microseconds{500};
 // The way may have become longer since.
 constexpr duration round_trip_holds = std::chrono::seconds{10};
+// Acknowledgements this close together were delayed by a busy host, not by the line.
+constexpr duration ack_burst_span = std::chrono::microseconds{100};
+constexpr std::size_t ack_burst_bytes_max = 512 * 1024;
 
 }  // namespace
 
@@ -30,8 +33,11 @@ void send_queue::push(urgency how, caf::byte_buffer frame) {
 std::size_t send_queue::window() const {
   const auto seconds = std::chrono::duration<double>{std::max(round_trip_, turns)}.count();
   const auto held = *std::ranges::max_element(rates_) * seconds;
-  return static_cast<std::size_t>(
-      std::clamp(2 * held, static_cast<double>(window_min), static_cast<double>(window_max)));
+  const auto for_line =
+      std::clamp(2 * held, static_cast<double>(window_min), static_cast<double>(window_max));
+  // The line must also stay full while a host is busy. Otherwise the measured rate never rises.
+  const auto for_hosts = 2 * std::min(std::ranges::max(ack_bursts_), ack_burst_bytes_max);
+  return std::min(static_cast<std::size_t>(for_line) + for_hosts, window_max);
 }
 
 bool send_queue::take(time_point now, caf::byte_buffer& out) {
@@ -105,11 +111,22 @@ bool send_queue::acknowledged(std::uint64_t bytes, time_point now) {
     const auto p = pieces_.front();
     pieces_.pop_front();
     taken_[index(p.how)] += p.end - acknowledged_;
+    measure_burst(p.end - acknowledged_, now);
     acknowledged_ = p.end;
     acknowledged_at_ = now;
     measure(p, now);
   }
   return true;
+}
+
+void send_queue::measure_burst(std::size_t bytes, time_point now) {
+  if (now - ack_burst_began_ <= ack_burst_span) {
+    ack_bursts_.back() += bytes;
+    return;
+  }
+  ack_burst_began_ = now;
+  std::shift_left(ack_bursts_.begin(), ack_bursts_.end(), 1);
+  ack_bursts_.back() = 0;
 }
 
 void send_queue::measure(const piece& p, time_point now) {

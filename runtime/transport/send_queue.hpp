@@ -56,14 +56,18 @@ private:
 
   void take_piece(urgency how, time_point now, caf::byte_buffer& out);
   void measure(const piece& p, time_point now);
+  void measure_burst(std::size_t bytes, time_point now);
 
   std::array<std::deque<caf::byte_buffer>, urgencies> waiting_;
   std::array<std::size_t, urgencies> gone_{};  ///< of the first one
   std::array<std::uint64_t, urgencies> handed_{};
   std::array<std::uint64_t, urgencies> taken_{};
   std::size_t short_run_ = 0;  ///< bytes of short frames since the last piece
-  std::size_t bulk_run_ = 0;   ///< pieces of batches since the last one of the background
-  std::deque<piece> pieces_;   ///< on their way
+  /// Bytes of the latest bursts of acknowledgements, each without its first piece; BBR's `extra_acked`.
+  std::array<std::size_t, 8> ack_bursts_{};
+  time_point ack_burst_began_{};
+  std::size_t bulk_run_ = 0;  ///< pieces of batches since the last one of the background
+  std::deque<piece> pieces_;  ///< on their way
   std::uint64_t sent_ = 0;
   std::uint64_t acknowledged_ = 0;
   time_point acknowledged_at_{};

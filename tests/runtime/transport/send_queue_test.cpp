@@ -149,6 +149,22 @@ TEST_CASE("the window follows what the connection holds: full rate, and no queue
   }
 }
 
+TEST_CASE("the window covers the pauses of a busy host, and shrinks when the line is the limit") {
+  connection c{1.25e9, 100us, {}, 1s, 1s, 0, {}};
+  c.queue.push(urgency::background, frame(32'000'000));
+  // The sender runs once in five milliseconds, and finds all acknowledgements at once.
+  for (auto turn = 0; turn < 20; ++turn) {
+    c.run(c.now + 100us);
+    for (caf::byte_buffer out; c.queue.take(c.now, out); out.clear())
+      c.answers.emplace_back(c.now + 1ms, c.received += out.size() - frame_head_bytes);
+    c.now += 5ms;
+  }
+  CHECK(c.received > 20 * 8 * send_queue::window_min);
+  c.rate = 1.25e6;
+  c.run(c.now + 3s);
+  CHECK(c.queue.on_its_way() <= 3 * piece_bytes_max);
+}
+
 TEST_CASE("the window does not follow the queue that others make on the same line") {
   connection c{12.5e6, 200us, {}, 1s, 1s, 0, {}};
   c.queue.push(urgency::bulk, frame(4 * piece_bytes_max));
