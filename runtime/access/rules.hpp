@@ -26,7 +26,8 @@ inline constexpr int grants_max = 256;        ///< of one role
 inline constexpr int roles_of_user_max = 64;  ///< of one user
 inline constexpr std::size_t tokens_max = 20'000;
 inline constexpr std::size_t tokens_of_user_max = 256;  ///< beside those of his logins
-inline constexpr std::size_t logins_max = 64;  ///< tokens of one user's logins; the oldest goes first
+inline constexpr std::size_t logins_max = 4'096;  ///< tokens of one user's logins; the oldest goes first
+inline constexpr std::size_t logins_max_below_level_5 = 64;
 inline constexpr std::uint64_t access_past_kept = 10'000;  ///< changes that can be read back
 inline constexpr std::size_t access_text_bytes_max = 256;  ///< a password's hash, a token's label
 
@@ -37,6 +38,8 @@ inline constexpr std::size_t access_text_bytes_max = 256;  ///< a password's has
 inline constexpr std::uint32_t strict_access_level = 4;
 /// The feature level from which a grant may name a keyspace.
 inline constexpr std::uint32_t keyspace_grants_level = 5;
+/// The feature level from which access::Edit is executed and a user has `limits::logins_max` logins.
+inline constexpr std::uint32_t access_edits_level = 5;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -114,6 +117,8 @@ private:
   /// Rejects a change that would give more than it states, or more than the sender's token has.
   [[nodiscard]] std::optional<result> refuse_escalation(const principal_view& by,
                                                         const access::Change& change) const;
+  /// Sets `out` to the change that has the effect of `edit` on the present rules, or returns why it fails.
+  [[nodiscard]] std::optional<result> expand_edit(const access::Edit& edit, access::Change& out) const;
 
   bool judged_ = false;
   std::uint64_t version_ = 0;

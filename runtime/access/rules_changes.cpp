@@ -53,6 +53,7 @@ struct access_rules::editor {
   access_rules& rules;
   std::uint64_t place;
   store_batch& writes;
+  std::uint32_t level;
   std::string told = {};  ///< what has happened, in the past tense, for whoever reads it back
 
   void save_user(const std::string& name) const {
@@ -83,6 +84,38 @@ struct access_rules::editor {
         gone.push_back(number);
     for (const auto number : gone)
       drop_token(number);
+  }
+
+  /// Ends the logins of `user` that expire first, so that at most `keep` remain.
+  void keep_logins(std::string_view user, std::size_t keep) const {
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> logins;
+    for (const auto& [number, t] : rules.tokens_)
+      if (t.login() && t.user() == user)
+        logins.emplace_back(t.expires_ms(), number);
+    if (logins.size() <= keep)
+      return;
+    const auto excess = logins.size() - keep;
+    std::ranges::partial_sort(logins, logins.begin() + static_cast<std::ptrdiff_t>(excess));
+    for (std::size_t i = 0; i < excess; ++i)
+      drop_token(logins[i].second);
+  }
+
+  void make_room_for_login(std::string_view user, std::uint64_t now_ms) const {
+    if (level < access_edits_level)
+      return keep_logins(user, limits::logins_max_below_level_5 - 1);
+    drop_tokens(user, [&](const access::Token& t) { return t.login() && t.expires_ms() <= now_ms; });
+    keep_logins(user, limits::logins_max - 1);
+  }
+
+  /// The logins of a few users could otherwise fill the table of tokens for everybody.
+  void drop_login_of_busiest_user() const {
+    std::map<std::string_view, std::size_t> logins;
+    for (const auto& [number, t] : rules.tokens_)
+      if (t.login())
+        ++logins[t.user()];
+    const auto busiest = std::ranges::max_element(logins, {}, [](const auto& one) { return one.second; });
+    if (busiest != logins.end() && busiest->second > limits::logins_max_below_level_5)
+      keep_logins(std::string{busiest->first}, busiest->second - 1);
   }
 
   /// The change would leave nobody who could undo it.
@@ -200,14 +233,7 @@ struct access_rules::editor {
       return wrong("A token has a hash of 32 bytes, and a label of at most " +
                    std::to_string(limits::access_text_bytes_max) + " bytes.");
     if (asked.login()) {
-      // By when they end, which all replicas know: the first ones go.
-      std::vector<std::pair<std::uint64_t, std::uint64_t>> logins;
-      for (const auto& [number, t] : rules.tokens_)
-        if (t.user() == asked.user() && t.login())
-          logins.emplace_back(t.expires_ms(), number);
-      std::ranges::sort(logins);
-      for (std::size_t i = 0; i + limits::logins_max <= logins.size(); ++i)
-        drop_token(logins[i].second);
+      make_room_for_login(asked.user(), now_ms);
     } else {
       const auto are_his = [&] {
         return std::ranges::count_if(rules.tokens_, [&](const auto& one) {
@@ -224,6 +250,8 @@ struct access_rules::editor {
     // Of others' only what is long over: the clock of the node that took this may be wrong.
     if (rules.tokens_.size() >= limits::tokens_max)
       drop_old_tokens(now_ms);
+    if (rules.tokens_.size() >= limits::tokens_max && level >= access_edits_level)
+      drop_login_of_busiest_user();
     if (rules.tokens_.size() >= limits::tokens_max)
       return {errc::too_large,
               "There are as many tokens as there may be (" + std::to_string(limits::tokens_max) + ")."};
@@ -262,6 +290,7 @@ struct access_rules::editor {
       return add_token(asked.add_token(), asked.made_ms());
     case access::Change::kDeleteToken:
       return delete_token(asked.delete_token());
+    case access::Change::kEdit:  // only below its feature level, where it is not expanded
     case access::Change::WHAT_NOT_SET:
       break;
     }
@@ -310,7 +339,15 @@ access_rules::result access_rules::change(const principal_view& by, std::string_
     return std::move(*wrong);
   access::Change asked;
   asked.ParseFromArray(change.data(), static_cast<int>(change.size()));
-  editor edits{*this, place, writes};
+  if (asked.has_edit() && level >= access_edits_level) {
+    access::Change whole;
+    if (auto failed = expand_edit(asked.edit(), whole))
+      return std::move(*failed);
+    if (auto failed = refuse_escalation(by, whole))
+      return std::move(*failed);
+    asked = std::move(whole);
+  }
+  editor edits{*this, place, writes, level};
   auto out = edits.run(asked);
   if (out.code != errc::ok)
     return out;

@@ -4,6 +4,7 @@
 
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
+#include "runtime/access/rows.hpp"
 
 #include <doctest/doctest.h>
 
@@ -22,7 +23,7 @@ struct state {
   access_rules::result change(const access::Change& what, const principal& by = {"user/admin"}) {
     store_batch writes;
     const auto index = place++;
-    auto out = rules.change(by, what.SerializeAsString(), log_index{index}, index * 10, writes);
+    auto out = rules.change(by, what.SerializeAsString(), log_index{index}, index * 10, writes, level);
     REQUIRE(!store.write(writes, log_index{index}));
     return out;
   }
@@ -50,6 +51,7 @@ struct state {
   access_rules rules;
   memory_store store;
   std::uint64_t place = 1;
+  std::uint32_t level = access_edits_level;
 };
 
 access::Change user_change(const std::string& name) {
@@ -218,7 +220,7 @@ TEST_CASE("of logins a user has the newest ones, and a new password ends them") 
     *c.mutable_add_token() = token_of("admin", i, true);
     REQUIRE(s.change(c).code == errc::ok);
   }
-  *c.mutable_add_token() = token_of("admin", 1'000);
+  *c.mutable_add_token() = token_of("admin", 100'000);
   REQUIRE(s.change(c).code == errc::ok);
   CHECK(s.rules.find_token(10) == nullptr);
   CHECK(s.rules.find_token(11) != nullptr);
@@ -226,8 +228,85 @@ TEST_CASE("of logins a user has the newest ones, and a new password ends them") 
   password.mutable_set_user()->set_password("hash");
   REQUIRE(s.change(password).code == errc::ok);
   CHECK(s.rules.find_token(11) == nullptr);
-  CHECK(s.rules.find_token(1'000) != nullptr);
+  CHECK(s.rules.find_token(100'000) != nullptr);
   CHECK(s.loaded().find_token(11) == nullptr);
+}
+
+TEST_CASE("below feature level 5 a user keeps 64 logins, and edits are not executed") {
+  state s;
+  s.level = access_edits_level - 1;
+  access::Change c;
+  for (std::uint64_t i = 1; i <= 65; ++i) {
+    *c.mutable_add_token() = token_of("admin", i, true);
+    REQUIRE(s.change(c).code == errc::ok);
+  }
+  CHECK(s.rules.find_token(1) == nullptr);
+  CHECK(s.rules.find_token(2) != nullptr);
+  c.mutable_edit()->set_kind(access::Edit::ADD_USER);
+  c.mutable_edit()->set_user("alice");
+  CHECK(s.change(c).body == s.change({}).body);
+  CHECK(s.rules.find_user("alice") == nullptr);
+}
+
+TEST_CASE("when the table of tokens is full, a login displaces one of the user who has the most") {
+  state s;
+  REQUIRE(s.set_user("alice", {}) == errc::ok);
+  store_batch rows;
+  for (std::uint64_t i = 1; i <= limits::tokens_max; ++i)
+    rows.put(access_rows::numbered(access_rows::token, i),
+             token_of(i == 1 ? "alice" : "admin", i, true).SerializeAsString());
+  REQUIRE(!s.store.write(rows, log_index{s.place++}));
+  s.rules = s.loaded();
+  access::Change c;
+  *c.mutable_add_token() = token_of("alice", 100'000, true);
+  CHECK(s.change(c).code == errc::ok);
+  CHECK(s.rules.find_token(1) != nullptr);
+  CHECK(s.rules.find_token(2) == nullptr);
+  CHECK(s.rules.find_token(3) != nullptr);
+}
+
+TEST_CASE("an edit changes one part of a user or role, and only an administrator may make it") {
+  using access::Edit;
+  state s;
+  const auto edit = [&](Edit::Kind kind, const std::string& role, const std::string& from = {},
+                        access_verb verb = access_verb::read, const principal& by = {"user/admin"}) {
+    access::Change c;
+    c.mutable_edit()->set_kind(kind);
+    c.mutable_edit()->set_user("alice");
+    c.mutable_edit()->set_role(role);
+    c.mutable_edit()->mutable_grant()->add_verbs(static_cast<std::uint32_t>(verb));
+    c.mutable_edit()->mutable_grant()->set_from(from);
+    c.mutable_edit()->mutable_grant()->set_to(from + '\0');
+    return s.change(c, by).code;
+  };
+  const auto may = [&](access_verb verb, const char* key) {
+    const auto need = access_need::key(verb, key);
+    return !s.loaded().refuse(*s.rules.recognize("user/alice"), {&need, 1});
+  };
+  CHECK(edit(Edit::SET_PASSWORD, "") == errc::no_such_user);
+  CHECK(edit(Edit::ADD_USER, "") == errc::ok);
+  CHECK(edit(Edit::ADD_USER, "") == errc::precondition_failed);
+  CHECK(edit(Edit::GRANT_ROLE, "shop") == errc::no_such_role);
+  CHECK(edit(Edit::SET_GRANT, "shop", "a") == errc::no_such_role);
+  CHECK(edit(Edit::ADD_ROLE, "reader") == errc::invalid_command);
+  CHECK(edit(Edit::ADD_ROLE, "shop") == errc::ok);
+  CHECK(edit(Edit::ADD_ROLE, "shop") == errc::precondition_failed);
+  CHECK(edit(Edit::GRANT_ROLE, "shop") == errc::ok);
+  CHECK(edit(Edit::GRANT_ROLE, "shop") == errc::ok);
+  CHECK(s.rules.find_user("alice")->roles_size() == 1);
+  CHECK(edit(Edit::SET_GRANT, "shop", "a") == errc::ok);
+  CHECK(edit(Edit::SET_GRANT, "shop", "b") == errc::ok);
+  CHECK(edit(Edit::SET_GRANT, "shop", "a", access_verb::write) == errc::ok);
+  CHECK((may(access_verb::write, "a") && !may(access_verb::read, "a") && may(access_verb::read, "b")));
+  CHECK(edit(Edit::SET_GRANT, "shop", "a", access_verb::admin) == errc::invalid_command);
+  CHECK(edit(Edit::GRANT_ROLE, "admin", "", access_verb::read, *s.rules.recognize("user/alice")) ==
+        errc::forbidden);
+  CHECK(edit(Edit::REMOVE_GRANT, "shop", "a") == errc::ok);
+  CHECK(edit(Edit::REMOVE_GRANT, "shop", "a") == errc::precondition_failed);
+  CHECK((!may(access_verb::write, "a") && may(access_verb::read, "b")));
+  CHECK(edit(Edit::REVOKE_ROLE, "shop") == errc::ok);
+  CHECK(edit(Edit::REVOKE_ROLE, "shop") == errc::precondition_failed);
+  CHECK_FALSE(may(access_verb::read, "b"));
 }
 
 TEST_CASE("tokens that are over make room, and nobody has all there are") {

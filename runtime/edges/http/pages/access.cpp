@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /access: users, roles and tokens, and what has become of them.
 #include "runtime/access/rules.hpp"
+#include "runtime/auth/access_requests.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
@@ -24,7 +25,6 @@ using nlohmann::ordered_json;
 using problem = std::optional<http_answer>;
 
 constexpr std::uint64_t day_seconds = 24 * 3'600;
-constexpr std::uint64_t login_seconds = 12 * 3'600;
 constexpr std::uint64_t token_seconds_max = 365 * day_seconds;
 constexpr std::size_t body_bytes_max = 64 * 1024;
 constexpr std::string_view verb_names[] = {"read", "write", "observe", "admin"};
@@ -32,25 +32,6 @@ constexpr std::string_view verb_names[] = {"read", "write", "observe", "admin"};
 http_answer must_be(std::string_view field, std::string_view what) {
   return error_answer(http_error::wrong_field,
                       "The field " + in_quotes(field) + " must be " + std::string{what} + ".");
-}
-
-client_request request_for(const access::Change& change) {
-  client_request r;
-  r.kind = request_kind::write;
-  r.about_users = true;
-  r.body = payload{change.SerializeAsString()};
-  return r;
-}
-
-client_request query_for(access::Query::What what, std::uint64_t from = 0) {
-  access::Query q;
-  q.set_what(what);
-  q.set_from(from);
-  client_request r;
-  r.kind = request_kind::read;
-  r.about_users = true;
-  r.body = payload{q.SerializeAsString()};
-  return r;
 }
 
 /// Takes an object apart. `take` says what is wrong with a field; a field that it returns false for is none.
@@ -265,17 +246,9 @@ std::vector<std::string> warnings_of(const access::Page& page) {
 /// A token that whoever has asked sees once: nobody else ever does. It expires after `seconds`, but not after
 /// `latest_ms`.
 own_request token_request(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms = UINT64_MAX) {
-  const auto now = wall_clock_ms();
-  const auto expires_ms = std::min(now + seconds * 1'000, latest_ms);
-  seconds = (std::max(expires_ms, now) - now) / 1'000;
-  auto made = make_token();
-  wanted.set_number(made.number);
-  wanted.set_hash(made.hash);
-  wanted.set_expires_ms(expires_ms);
-  access::Change change;
-  change.set_made_ms(now);
-  *change.mutable_add_token() = std::move(wanted);
-  return {request_for(change), [made = std::move(made), seconds](std::string_view) {
+  auto issued = issue_token(std::move(wanted), seconds, latest_ms);
+  return {std::move(issued.request),
+          [made = std::move(issued.token), seconds = issued.expires_in_seconds](std::string_view) {
             http_answer answer;
             answer.body = R"({"status":"success","token":")" + std::string{made.text.reveal()} +
                           R"(","number":)" + std::to_string(made.number) + R"(,"expires_in_s":)" +

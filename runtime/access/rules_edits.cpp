@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Turns an edit of one user or role into the change that sets the whole row.
+#include "actors/wording.hpp"
+#include "runtime/access/roles.hpp"
+#include "runtime/access/rules.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+using edit_result = std::optional<access_rules::result>;
+
+edit_result edit_user(const access::Edit& edit, const access::User* user, access::Change::SetUser& out) {
+  if (edit.kind() == access::Edit::ADD_USER && user != nullptr)
+    return {{errc::precondition_failed, "The user " + quoted(edit.user()) + " already exists."}};
+  if (edit.kind() != access::Edit::ADD_USER && user == nullptr)
+    return {{errc::no_such_user, "There is no user " + quoted(edit.user()) + "."}};
+  out.set_name(edit.user());
+  if (edit.kind() == access::Edit::ADD_USER || edit.kind() == access::Edit::SET_PASSWORD) {
+    out.set_password(edit.password());
+    return std::nullopt;
+  }
+  out.set_set_roles(true);
+  for (const auto& role : user->roles())
+    if (role != edit.role())
+      out.add_roles(role);
+  if (edit.kind() == access::Edit::GRANT_ROLE)
+    out.add_roles(edit.role());
+  else if (out.roles_size() == user->roles_size())
+    return {{errc::precondition_failed,
+             "The user " + quoted(edit.user()) + " does not have the role " + quoted(edit.role()) + "."}};
+  return std::nullopt;
+}
+
+bool has_same_keys(const access::Grant& a, const access::Grant& b) {
+  return a.service() == b.service() && a.from() == b.from() && a.to() == b.to() &&
+         a.keyspace() == b.keyspace();
+}
+
+edit_result edit_role(const access::Edit& edit, const access::Role* role, access::Change::SetRole& out) {
+  if (find_built_in(edit.role()) != nullptr)
+    return {
+        {errc::invalid_command, "The role " + quoted(edit.role()) + " is built in; choose another name."}};
+  out.set_name(edit.role());
+  if (edit.kind() == access::Edit::ADD_ROLE) {
+    if (role != nullptr)
+      return {{errc::precondition_failed, "The role " + quoted(edit.role()) + " already exists."}};
+    return std::nullopt;
+  }
+  if (role == nullptr)
+    return {{errc::no_such_role, "There is no role " + quoted(edit.role()) + "."}};
+  for (const auto& grant : role->grants())
+    if (!has_same_keys(grant, edit.grant()))
+      *out.mutable_role()->add_grants() = grant;
+  if (edit.kind() == access::Edit::SET_GRANT)
+    *out.mutable_role()->add_grants() = edit.grant();
+  else if (out.role().grants_size() == role->grants_size())
+    return {{errc::precondition_failed, "The role " + quoted(edit.role()) + " has no grant for these keys."}};
+  return std::nullopt;
+}
+
+}  // namespace
+
+// These texts are stored with the command's result, so changing one needs a new feature level.
+std::optional<access_rules::result> access_rules::expand_edit(const access::Edit& edit,
+                                                              access::Change& out) const {
+  switch (edit.kind()) {
+  case access::Edit::ADD_USER:
+  case access::Edit::SET_PASSWORD:
+  case access::Edit::GRANT_ROLE:
+  case access::Edit::REVOKE_ROLE:
+    return edit_user(edit, find_user(edit.user()), *out.mutable_set_user());
+  case access::Edit::ADD_ROLE:
+  case access::Edit::SET_GRANT:
+  case access::Edit::REMOVE_GRANT: {
+    const auto role = roles_.find(edit.role());
+    return edit_role(edit, role == roles_.end() ? nullptr : &role->second, *out.mutable_set_role());
+  }
+  default:
+    return result{errc::invalid_command, "Unknown kind of edit of a user or role."};
+  }
+}
+
+}  // namespace quorate

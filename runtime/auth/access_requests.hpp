@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Builds the requests that read and change users, roles and tokens, for all client ports.
+#pragma once
+
+#include "actors/traffic.hpp"
+#include "runtime/access/access.pb.h"
+#include "runtime/secrets/passwords.hpp"
+
+namespace quorate {
+
+/// How long the token of a login is valid.
+inline constexpr std::uint64_t login_seconds = 12ULL * 3'600;
+
+[[nodiscard]] client_request request_for(const access::Change& change);
+[[nodiscard]] client_request query_for(access::Query::What what, std::uint64_t from = 0);
+
+/// A token that becomes valid once `request` has succeeded. Only its hash is stored.
+struct new_token {
+  client_request request;
+  access_token token;
+  std::uint64_t expires_in_seconds = 0;
+};
+
+/// Completes `wanted` with a random secret. It expires after `seconds`, but not after `latest_ms`.
+[[nodiscard]] new_token issue_token(access::Token wanted, std::uint64_t seconds,
+                                    std::uint64_t latest_ms = UINT64_MAX);
+
+}  // namespace quorate
