@@ -16,6 +16,9 @@ set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 # Debian's CMake files for it ask for libraries that only its own server needs.
 set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
+# Debian has no CMake files for nghttp2 either.
+set(external_runtime_edges_grpc nghttp2 Threads::Threads)
+set(external_runtime_edges_etcd OpenSSL::Crypto)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)

@@ -32,6 +32,10 @@ public:
   virtual void credit(feed_credit credit) = 0;
   /// Returns a view of the service's local state, which may be stale; null while the node is unhealthy.
   [[nodiscard]] virtual std::shared_ptr<const store_view> state(service_id service) const = 0;
+  /// Like `state`, but also without a majority or disk space. Null before the node has a cluster.
+  [[nodiscard]] virtual std::shared_ptr<const store_view> local_state(service_id service) const {
+    return state(service);
+  }
   /// Returns this node's copy of the shard map, which may be stale; null before the node has a cluster.
   [[nodiscard]] virtual shared_view shards() const = 0;
   /// Returns the keyspaces of this node's configuration that `view` has never had.

@@ -2,6 +2,7 @@
 // The interface through which a gateway reports its traffic and reads a node's status.
 #pragma once
 
+#include "runtime/edges/cluster_status.hpp"
 #include "runtime/messages/health_check.hpp"
 #include "runtime/messages/request_report.hpp"
 #include "runtime/messages/traffic_counts.hpp"
@@ -12,17 +13,23 @@
 
 namespace quorate {
 
-/// Status, metrics and traces. Call it only on the HTTP gateway's thread. No function blocks.
+/// Status, metrics and traces. No function blocks. `metrics`, `console` and `sample` are only for the HTTP
+/// gateway's thread; the others are thread-safe.
 class monitor_backend {
 public:
   virtual ~monitor_backend() = default;
 
   /// Returns the JSON object of GET /cluster.
   [[nodiscard]] virtual std::string cluster() const = 0;
+  [[nodiscard]] virtual cluster_status status_of_cluster() const { return {}; }
+  /// Returns the size of the node's state on disk.
+  [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
   /// Returns the liveness checks if `alive` is set, and otherwise the readiness checks.
   [[nodiscard]] virtual std::vector<health_check> checks(bool alive) const = 0;
   /// Returns the metrics in Prometheus' text format.
   [[nodiscard]] virtual std::string metrics() const = 0;
+  /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`.
+  [[nodiscard]] virtual std::string sampled_metrics() const { return {}; }
   /// Returns this node's spans of a trace as a JSON object; nothing if it has none.
   [[nodiscard]] virtual std::optional<std::string> trace(const std::string& id) const = 0;
   /// Returns the console's state as a JSON object, with the events after sequence number `since`.

@@ -2,13 +2,23 @@
 // For how long clients have waited for a write.
 #pragma once
 
+#include "actors/errors.hpp"
 #include "actors/time_counts.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
 
 namespace quorate {
+
+/// Whether a write with this outcome counts as acknowledged. After the others, its client goes on waiting.
+[[nodiscard]] inline bool ends_write_gap(errc code) {
+  constexpr errc failures[] = {errc::no_quorum,       errc::unknown_outcome, errc::overloaded,
+                               errc::session_expired, errc::not_founded,     errc::moved,
+                               errc::shutting_down,   errc::disk_full,       errc::state_differs};
+  return std::ranges::find(failures, code) == std::end(failures);
+}
 
 /// Measures write gaps: what a client notices of a node that dies. A gap begins when a write is acknowledged while others wait, or
 /// when the first one begins to wait; it ends with the next acknowledgement, whatever was refused meanwhile.

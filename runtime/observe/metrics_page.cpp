@@ -113,6 +113,20 @@ void put_cluster(page_writer& out, const metric_facts& f) {
   out.put("observers", record == nullptr ? 0 : record->observers_size());
 }
 
+void put_etcd(page_writer& out, const etcd_traffic& etcd) {
+  for (const auto& [name, method] : etcd.methods)
+    for (const auto& [code, count] : method.codes)
+      out.put("etcd_requests_total", static_cast<double>(count), {name, code});
+  for (const auto& [name, method] : etcd.methods)
+    if (method.took.count() > 0)
+      out.put("etcd_request_seconds", method.took, {name});
+  out.put("etcd_requests_in_flight", static_cast<double>(etcd.calls));
+  out.put("etcd_connections", static_cast<double>(etcd.connections));
+  out.put("etcd_watchers", static_cast<double>(etcd.watchers));
+  out.put("etcd_received_bytes_total", static_cast<double>(etcd.received_bytes));
+  out.put("etcd_sent_bytes_total", static_cast<double>(etcd.sent_bytes));
+}
+
 void put_clients(page_writer& out, const metric_facts& f) {
   for (const auto& [name, page] : f.http.pages)
     for (const auto& [status, count] : page.statuses)
@@ -126,8 +140,13 @@ void put_clients(page_writer& out, const metric_facts& f) {
   out.put("http_refused_total", static_cast<double>(f.page.http.refused));
   out.put("http_loop_lag_seconds", f.http.lag);
   out.put("watch_streams", static_cast<double>(f.http.streams));
+  std::vector edges{std::pair{"http", &f.http.commands}, std::pair{"client", &f.client_commands}};
+  if (f.etcd) {
+    put_etcd(out, *f.etcd);
+    edges.emplace_back("etcd", &f.etcd->commands);
+  }
   // There from the start: an alert on what grows would miss the first one.
-  for (const auto& [edge, counts] : {std::pair{"http", &f.http.commands}, {"client", &f.client_commands}}) {
+  for (const auto& [edge, counts] : edges) {
     out.put("commands_total", counts->contains(errc::ok) ? static_cast<double>(counts->at(errc::ok)) : 0,
             {edge, "ok"});
     for (const auto& [code, count] : *counts)

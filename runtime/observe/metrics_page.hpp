@@ -2,6 +2,7 @@
 // What GET /metrics says.
 #pragma once
 
+#include "runtime/messages/etcd_traffic.hpp"
 #include "runtime/messages/rocks_figures.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/observe/cluster_page.hpp"
@@ -36,6 +37,7 @@ struct metric_facts {
   std::map<std::string, std::uint64_t> log_lines;       ///< by level
   std::vector<std::pair<std::string, double>> machine;  ///< see state_machine::figures
   process_figures process;
+  std::optional<etcd_traffic> etcd = std::nullopt;  ///< empty if the node has no etcd port
 };
 
 /// In Prometheus' text format 0.0.4.

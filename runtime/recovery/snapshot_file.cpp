@@ -97,7 +97,19 @@ std::variant<std::string, failure> snapshot_file::frame() {
   sum_ = crc32c(content, sum_);
   if (sum_ != sum)
     return damaged("the file is damaged: checksum mismatch");
+  frame_bytes_ += head.size() + content.size();
   return content;
+}
+
+// The frames' checksums cover all data, so the SHA-256 is not compared.
+bool snapshot_file::read_trailer() {
+  constexpr std::size_t block_bytes = 512;
+  constexpr std::size_t sha256_bytes = 32;
+  const auto padding = (block_bytes - (magic.size() + frame_bytes_) % block_bytes) % block_bytes;
+  std::string rest(padding + sha256_bytes + 1, '\0');
+  in_.read(rest.data(), static_cast<std::streamsize>(rest.size()));
+  const auto size = static_cast<std::size_t>(in_.gcount());
+  return size == 0 || (size == padding + sha256_bytes && rest.find_first_not_of('\0') >= padding);
 }
 
 std::variant<std::vector<snapshot_file::row>, failure> snapshot_file::next() {
@@ -107,7 +119,7 @@ std::variant<std::vector<snapshot_file::row>, failure> snapshot_file::next() {
   wire::SnapshotRows rows;
   if (!rows.ParseFromString(std::get<std::string>(content)) || rows.keys_size() != rows.values_size())
     return damaged("the file contains unreadable rows");
-  if (rows.keys_size() == 0 && in_.peek() != std::ifstream::traits_type::eof())
+  if (rows.keys_size() == 0 && !read_trailer())
     return damaged("unexpected data after the end of the snapshot");
   std::vector<row> out;
   for (int i = 0; i < rows.keys_size(); ++i)

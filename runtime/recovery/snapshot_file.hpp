@@ -21,6 +21,7 @@ namespace quorate {
 ///   magic, then frames: size (4 bytes, little), CRC-32C of the content and of all before it (4 bytes), content
 ///   first frame: a wire::SnapshotHead; the others: wire::SnapshotRows, in the order of their keys; the last one: empty
 ///
+/// The etcd port appends zeros up to a multiple of 512 bytes and a SHA-256, which etcd's clients expect.
 /// Sessions of clients are left out: whoever restores the state begins another history.
 [[nodiscard]] std::function<bool(std::string&)> write_snapshot(std::shared_ptr<const store_view> state,
                                                                const wire::SnapshotHead& head);
@@ -39,11 +40,14 @@ public:
 
 private:
   [[nodiscard]] std::variant<std::string, failure> frame();
+  /// Reads the rest of the file, and returns whether it is empty or the trailer of the etcd port.
+  [[nodiscard]] bool read_trailer();
   [[nodiscard]] failure damaged(const std::string& what) const;
 
   std::string path_;
   std::ifstream in_;
   std::uint32_t sum_ = 0;
+  std::uint64_t frame_bytes_ = 0;  ///< read so far
   wire::SnapshotHead head_;
 };
 

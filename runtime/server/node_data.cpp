@@ -23,8 +23,14 @@ void node_data::submit(std::vector<client_request> requests) {
 }
 
 std::shared_ptr<const store_view> node_data::state(service_id service) const {
-  if (!health().ok)
-    return nullptr;
+  return health().ok ? view_of(service) : nullptr;
+}
+
+std::shared_ptr<const store_view> node_data::local_state(service_id service) const {
+  return parts_.host.figures().founded ? view_of(service) : nullptr;
+}
+
+std::shared_ptr<const store_view> node_data::view_of(service_id service) const {
   auto rows = std::make_shared<machine_view>(parts_.state.view());
   return has_services() ? view_of_service(std::move(rows), service) : rows;
 }

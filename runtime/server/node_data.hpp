@@ -30,6 +30,7 @@ public:
   void subscribe(feed_subscribe request) override { parts_.host.subscribe(std::move(request)); }
   void credit(feed_credit credit) override { parts_.host.give_credit(credit); }
   [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const override;
+  [[nodiscard]] std::shared_ptr<const store_view> local_state(service_id service) const override;
   [[nodiscard]] shared_view shards() const override { return parts_.host.shard_view(); }
   [[nodiscard]] std::vector<waiting_keyspace> waiting_keyspaces(const shard_view& view) const override;
   [[nodiscard]] health_state health() const override;
@@ -40,6 +41,8 @@ public:
   [[nodiscard]] std::shared_ptr<access_control> access() const override { return parts_.access; }
 
 private:
+  [[nodiscard]] std::shared_ptr<const store_view> view_of(service_id service) const;
+
   parts parts_;
 };
 

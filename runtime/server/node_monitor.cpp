@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_monitor.hpp"
 
+#include "actors/hash.hpp"
 #include "actors/members.hpp"
+#include "runtime/edges/etcd/gateway.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
@@ -31,6 +33,46 @@ health_check certificate_check(const tls_watch& certificates) {
   return {"certificate"};
 }
 
+time_counts sum_of(const time_counts& a, const time_counts& b) {
+  auto counts = a.counts();
+  for (std::size_t i = 0; i < counts.size(); ++i)
+    counts[i] += b.counts()[i];
+  return {counts, a.sum() + b.sum()};
+}
+
+/// Adds the figures that are reported for both ports together.
+void add_write_figures(http_traffic& all, const etcd_traffic& etcd) {
+  all.writes = sum_of(all.writes, etcd.writes);
+  all.refused += etcd.refused;
+  all.gaps = sum_of(all.gaps, etcd.gaps);
+  all.open_gap = std::max(all.open_gap, etcd.open_gap);
+  all.recent_gap = std::max(all.recent_gap, etcd.recent_gap);
+  all.longest_gap = std::max(all.longest_gap, etcd.longest_gap);
+}
+
+node_status status_of_node(const wire::Member& record, bool votes, const status_board::contents& board,
+                           node_id self, const cluster_spec& spec) {
+  node_status node{node_id{record.id()}, disk_id{record.disk()}, record.name(),
+                   record.address(),     record.etcd(),          votes};
+  // A node publishes its addresses shortly after it has started.
+  if (const auto* configured = spec.find(node.name)) {
+    if (node.peer_address.empty())
+      node.peer_address = address_of(*configured);
+    if (node.etcd_address.empty())
+      node.etcd_address = etcd_address_of(*configured);
+  }
+  if (node.id == self) {
+    node.reachable = true;
+    node.disk_full = board.peers.disk >= disk_level::full;
+    node.state_differs = !board.replica.quarantine.empty();
+  } else if (const auto peer = board.peers.peers.find(node.id); peer != board.peers.peers.end()) {
+    node.reachable = peer->second.reachable;
+    node.disk_full = peer->second.disk >= disk_level::full;
+    node.state_differs = board.replica.not_served_by.contains(node.id);
+  }
+  return node;
+}
+
 }  // namespace
 
 page_facts static_facts(const cluster_spec& spec, const node_spec& self, const data_directory& disk) {
@@ -50,7 +92,7 @@ page_facts static_facts(const cluster_spec& spec, const node_spec& self, const d
 
 node_monitor::node_monitor(const cluster_spec& spec, page_facts facts, const node_storage& storage,
                            std::shared_ptr<const state_machine> machine, node_logger& log)
-    : facts_(std::move(facts)), heartbeat_(spec.timeouts.heartbeat), storage_(storage),
+    : spec_(spec), facts_(std::move(facts)), heartbeat_(spec.timeouts.heartbeat), storage_(storage),
       machine_(std::move(machine)), log_(log), console_(std::make_shared<console_board>(facts_.name)),
       measures_([this](std::string_view name, node_id about) { show_event(*console_, name, about); }),
       tracer_({spec.name, facts_.name, spec.observe.traces, account_now,
@@ -104,13 +146,59 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   return readiness_checks(board, f);
 }
 
-std::string node_monitor::metrics() const {
+cluster_status node_monitor::status_of_cluster() const {
+  const auto board = parts_.host->figures();
+  cluster_status out;
+  out.health = health_of(board, facts_.self);
+  out.self = facts_.disk;
+  const auto* record = board.replica.epoch.get();
+  if (!board.founded || record == nullptr)
+    return out;
+  out.has_majority = board.peers.majority;
+  out.cluster_id = cluster_id();
+  out.epoch = record->number();
+  out.level = std::max(record->level(), 1U);
+  out.applied = board.replica.next;
+  for (const auto& one : record->members())
+    out.nodes.push_back(status_of_node(one, true, board, facts_.self, spec_));
+  for (const auto& one : record->observers())
+    out.nodes.push_back(status_of_node(one.node(), false, board, facts_.self, spec_));
+  return out;
+}
+
+std::uint64_t node_monitor::cluster_id() const {
+  if (const auto known = cluster_id_.load(); known != 0)
+    return known;
+  const auto saved = storage_.bootstrap().value_or(wire::Hello{});
+  auto id = hash_bytes(saved.founding().lineage(), facts_.cluster);
+  for (const auto& one : saved.founding().members())
+    id = hash_bytes(id ^ one.disk(), one.name());
+  id |= 1;
+  if (saved.phase() != wire::Hello::BLANK)
+    cluster_id_ = id;
+  return id;
+}
+
+std::uint64_t node_monitor::state_bytes() const {
+  return storage_.state->disk_bytes();
+}
+
+std::string node_monitor::sampled_metrics() const {
+  std::unique_lock lock{mutex_};
+  auto http = sampled_;
+  lock.unlock();
+  return metrics_with(std::move(http));
+}
+
+std::string node_monitor::metrics_with(http_traffic http) const {
   metric_facts f;
   f.page = facts();
   f.board = parts_.host->figures();
   f.version = version;
   f.ready = std::ranges::all_of(readiness(f.board), [](const health_check& c) { return c.fault.empty(); });
-  f.http = parts_.http->traffic();
+  f.http = std::move(http);
+  if (parts_.etcd != nullptr)
+    add_write_figures(f.http, f.etcd.emplace(parts_.etcd->traffic()));
   f.client_commands = client_commands_->get();
   f.measures = measures_.get();
   f.journal_syncs = storage_.journal->syncs();
@@ -149,7 +237,16 @@ std::string node_monitor::console(std::uint64_t since) const {
 void node_monitor::sample(const http_traffic& traffic) {
   log_.refresh_levels();
   parts_.host->set_trace(log_.enabled(severity::trace));
-  figures_sampler::counters now{std::chrono::steady_clock::now(), traffic, client_commands_->get(),
+  auto all = traffic;
+  if (parts_.etcd != nullptr) {
+    const auto calls = parts_.etcd->traffic(true);
+    add_write_figures(all, calls);
+    for (const auto& [code, count] : calls.commands)
+      all.commands[code] += count;
+    const std::lock_guard lock{mutex_};
+    sampled_ = traffic;
+  }
+  figures_sampler::counters now{std::chrono::steady_clock::now(), all, client_commands_->get(),
                                 storage_.journal->syncs(), read_process_figures(false)};
   if (parts_.certificates != nullptr)
     now.certificate_left = parts_.certificates->left();
@@ -161,6 +258,7 @@ void node_monitor::sample(const http_traffic& traffic) {
 }
 
 void node_monitor::report(const request_report& request) {
+  const std::lock_guard lock{mutex_};
   if (tracer_.report(request))
     parts_.host->tell_traced({request.trace, request.node.batch, facts_.self});
 }

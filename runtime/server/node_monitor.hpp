@@ -17,8 +17,13 @@
 #include "runtime/transport/transport.hpp"
 
 #include <atomic>
+#include <mutex>
 
 namespace quorate {
+
+namespace etcd {
+class gateway;
+}
 
 /// Returns the facts that are known before the node's roles run.
 [[nodiscard]] page_facts static_facts(const cluster_spec& spec, const node_spec& self,
@@ -27,7 +32,7 @@ namespace quorate {
 /// It is created before the parts that it observes, because they record into it from their first moment.
 class node_monitor final : public monitor_backend {
 public:
-  /// None of these is null, except `certificates` without TLS.
+  /// None of these is null, except `certificates` without TLS and `etcd` without that port.
   struct observed {
     node_host* host = nullptr;
     const transport* network = nullptr;
@@ -36,6 +41,7 @@ public:
     const disk_watch* disks = nullptr;
     const tls_watch* certificates = nullptr;
     audit_log* audit = nullptr;
+    const etcd::gateway* etcd = nullptr;
   };
 
   /// The references must outlive the object.
@@ -54,7 +60,10 @@ public:
 
   [[nodiscard]] std::string cluster() const override;
   [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
-  [[nodiscard]] std::string metrics() const override;
+  [[nodiscard]] cluster_status status_of_cluster() const override;
+  [[nodiscard]] std::uint64_t state_bytes() const override;
+  [[nodiscard]] std::string metrics() const override { return metrics_with(parts_.http->traffic()); }
+  [[nodiscard]] std::string sampled_metrics() const override;
   [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
     return tracer_.find(id);
   }
@@ -67,7 +76,11 @@ public:
 
 private:
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
+  [[nodiscard]] std::string metrics_with(http_traffic http) const;
+  /// \pre the node has a cluster
+  [[nodiscard]] std::uint64_t cluster_id() const;
 
+  const cluster_spec& spec_;
   const page_facts facts_;
   const duration heartbeat_;
   const node_storage& storage_;
@@ -81,6 +94,9 @@ private:
   measures_board measures_;
   request_tracer tracer_;
   figures_sampler sampler_;
+  mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until it is first needed
+  mutable std::mutex mutex_;                           ///< guards `sampled_` and reports to `tracer_`
+  http_traffic sampled_;
 };
 
 }  // namespace quorate

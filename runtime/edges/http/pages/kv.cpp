@@ -8,6 +8,7 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/machines/kv/again_query.hpp"
 #include "runtime/machines/kv/limits.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/rows.hpp"
@@ -309,10 +310,8 @@ payload ask_again(const payload& command, const payload& answer, const edge_back
   const auto asked = command.view();
   if (node.services && (asked.empty() || static_cast<std::uint8_t>(asked.front()) != key_value_service))
     return {};
-  msg::Query q;
-  q.mutable_again()->set_command(std::string{asked.substr(node.services ? 1 : 0)});
-  q.mutable_again()->set_answer(std::string{answer.view()});
-  return bytes_for(key_value_service, q.SerializeAsString(), node);
+  return bytes_for(key_value_service,
+                   kvs::again_query(asked.substr(node.services ? 1 : 0), answer.view(), false), node);
 }
 
 }  // namespace quorate::pages

@@ -1,0 +1,443 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// etcd's Auth service, on the users and roles that all ports share. etcd's role "root" is the role "admin".
+#include "runtime/access/roles.hpp"
+#include "runtime/auth/access_requests.hpp"
+#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/edges/etcd/services.hpp"
+#include "runtime/edges/etcd/wire.hpp"
+#include "runtime/machines/kv/reading.hpp"
+#include "runtime/secrets/passwords.hpp"
+
+#include <algorithm>
+
+namespace quorate::etcd {
+
+namespace {
+
+/// The name of both the user and the role.
+constexpr std::string_view root_name = "root";
+
+std::string stored_role(const std::string& name) {
+  return name == root_name ? std::string{first_admin} : name;
+}
+
+bool has_role(const access::User& user, std::string_view role) {
+  return std::ranges::find(user.roles(), role) != user.roles().end();
+}
+
+// --- changes -------------------------------------------------------------------------------------
+
+/// A change of users or roles by an administrator.
+struct auth_change {
+  access::Change change = {};  ///< if empty, the call succeeds without effect
+  /// The error if the change finds that its user, role or grant already exists, or is missing.
+  known_error conflict = errors::invalid_auth_management;
+  /// May reject the change, given the current rules.
+  std::function<std::optional<error>(const access_rules&)> check = {};
+  secret_text password = {};  ///< to be hashed into the change's edit
+
+  access::Edit& edit(access::Edit::Kind kind, const std::string& user, const std::string& role) {
+    auto& out = *change.mutable_edit();
+    out.set_kind(kind);
+    out.set_user(user);
+    out.set_role(role);
+    return out;
+  }
+};
+
+void submit_change(context& node, const grpc_call_ptr& call, const principal& who,
+                   const auth_change& wanted) {
+  if (wanted.change.what_case() == access::Change::WHAT_NOT_SET)
+    return node.reply(*call, node.local_revision());
+  auto request = request_for(wanted.change);
+  request.who = who;
+  request.timeout = node.timeout_of(*call);
+  node.submit(std::move(request), [&node, call, conflict = wanted.conflict](const client_reply& reply) {
+    if (reply.code == errc::precondition_failed)
+      fail(*call, conflict);
+    else if (succeeded(*call, reply))
+      node.reply(*call, node.local_revision());
+  });
+}
+
+void check_and_submit(context& node, const grpc_call_ptr& call, const principal& who,
+                      const std::shared_ptr<auth_change>& wanted) {
+  const auto rules = node.access().rules();
+  if (const auto why = wanted->check && rules ? wanted->check(*rules) : std::nullopt)
+    return fail(*call, *why);
+  if (wanted->password.empty())
+    return submit_change(node, call, who, *wanted);
+  const auto hash = [wanted] {
+    wanted->change.mutable_edit()->set_password(hash_password(wanted->password));
+  };
+  const auto hashed = [&node, call, who, wanted] {
+    if (wanted->change.edit().password().empty())
+      fail(*call, errors::too_many_requests);
+    else if (!call->ended())
+      submit_change(node, call, who, *wanted);
+  };
+  if (!node.run_aside(hash, hashed))
+    fail(*call, errors::too_many_requests);
+}
+
+/// `names` are the user and role that the audit log shows.
+void run_change(const rpc& in, auth_change change, std::initializer_list<std::string_view> names = {}) {
+  access_check check{
+      .right = required_right::admin, .audited = audit_class::always, .bytes = in.request.size()};
+  for (const auto name : names)
+    check.subject.append(check.subject.empty() ? "" : " ").append(is_access_name(name) ? name : "?");
+  in.node.admit(in.call, std::move(check),
+                [&node = in.node, call = in.call,
+                 wanted = std::make_shared<auth_change>(std::move(change))](const principal& who) {
+                  node.catch_up(node.timeout_of(*call),
+                                [&node, call, who, wanted](const client_reply& reply) {
+                                  if (!call->ended() && succeeded(*call, reply))
+                                    check_and_submit(node, call, who, wanted);
+                                });
+                });
+}
+
+/// As in etcd, root stays an administrator while authentication is enabled.
+std::optional<error> protect_root(const access_rules& rules) {
+  return rules.judged() ? std::optional<error>{errors::invalid_auth_management} : std::nullopt;
+}
+
+/// Fails the call and returns false if the password cannot be stored.
+bool take_password(grpc_call& call, const std::string& password, const std::string& hashed,
+                   auth_change& out) {
+  if (!hashed.empty()) {
+    fail(call,
+         own_error(grpc_code::invalid_argument, "A hashed password is not accepted; send the password."));
+    return false;
+  }
+  if (password.size() < password_bytes_min || password.size() > password_bytes_max) {
+    fail(call, own_error(grpc_code::invalid_argument,
+                         "A password must be " + std::to_string(password_bytes_min) + " to " +
+                             std::to_string(password_bytes_max) + " bytes long."));
+    return false;
+  }
+  out.password = secret_text{password};
+  return true;
+}
+
+// --- permissions ---------------------------------------------------------------------------------
+
+/// Returns a grant without verbs for etcd's key range.
+access::Grant grant_for(const context& node, std::string_view key, std::string_view range_end) {
+  const std::string_view zero{"\0", 1};
+  access::Grant grant;
+  grant.set_service(node.service() + 1U);
+  // No key is empty, so a range from the zero byte on is the same as one without a beginning.
+  if (key != zero || range_end != zero)
+    grant.set_from(key.data(), key.size());
+  if (range_end.empty())
+    grant.set_to(std::string{key} + '\0');
+  else if (range_end != zero)
+    grant.set_to(range_end.data(), range_end.size());
+  return grant;
+}
+
+void add_permission(pb::AuthRoleGetResponse& out, bool reads, bool writes, const kvs::key_range& keys) {
+  if (!reads && !writes)
+    return;
+  auto& permission = *out.add_perm();
+  permission.set_permtype(!writes ? pb::Permission::READ
+                          : reads ? pb::Permission::READWRITE
+                                  : pb::Permission::WRITE);
+  if (keys.one_key() && !keys.from.empty())
+    permission.set_key(keys.from);
+  else
+    keys.name(permission);
+}
+
+/// Lists the grants for the key-value store, by key. Others have no equivalent in etcd.
+pb::AuthRoleGetResponse permissions_of(const context& node, const access::Role& role) {
+  pb::AuthRoleGetResponse out;
+  for (const auto& grant : role.grants())
+    if (grant.keyspace().empty() && (grant.service() == 0 || grant.service() == node.service() + 1U))
+      add_permission(out, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write),
+                     {grant.from(), grant.to()});
+  std::stable_sort(out.mutable_perm()->pointer_begin(), out.mutable_perm()->pointer_end(),
+                   [](const pb::Permission* a, const pb::Permission* b) { return a->key() < b->key(); });
+  return out;
+}
+
+// --- queries -------------------------------------------------------------------------------------
+
+/// Returns the response's fields, or an error. `is_admin` is false if the page has only the caller's user
+/// and roles.
+using page_view = std::function<std::variant<std::string, error>(const access::Page& page, bool is_admin)>;
+
+void run_query(const rpc& in, required_right right, page_view view) {
+  in.node.admit(in.call, {.right = right},
+                [&node = in.node, call = in.call, view = std::move(view)](const principal& who) {
+                  auto request = query_for(access::Query::ALL);
+                  request.who = who;
+                  request.timeout = node.timeout_of(*call);
+                  node.submit(std::move(request), [&node, call, who, view](const client_reply& reply) {
+                    access::Page page;
+                    if (!read_answer(*call, reply, page))
+                      return;
+                    const auto rules = node.access().rules();
+                    const std::array needs{access_need{access_verb::admin}};
+                    const auto result = view(page, !rules || !rules->refuse(who, needs));
+                    if (const auto* why = std::get_if<error>(&result))
+                      return fail(*call, *why);
+                    node.reply(*call, node.local_revision(), std::get<std::string>(result));
+                  });
+                });
+}
+
+/// Returns a sorted list of names as field 2.
+std::string name_list(std::vector<std::string_view> names) {
+  std::ranges::sort(names);
+  std::string out;
+  for (const auto name : names)
+    append_bytes(out, 2, name);
+  return out;
+}
+
+void log_in(context& node, const grpc_call_ptr& call, const std::string& user, principal who) {
+  access::Token wanted;
+  wanted.set_user(user);
+  wanted.set_login(true);
+  auto issued = issue_token(std::move(wanted), login_seconds);
+  issued.request.who = std::move(who);
+  issued.request.timeout = node.timeout_of(*call);
+  node.submit(std::move(issued.request), [&node, call, text = issued.token.text](const client_reply& reply) {
+    if (succeeded(*call, reply))
+      node.reply_with(*call, node.local_revision(),
+                      [&](std::string& out) { append_bytes(out, 2, text.reveal()); });
+  });
+}
+
+}  // namespace
+
+void serve_auth_enable(const rpc& in) {
+  auth_change wanted;
+  wanted.change.set_judged(true);
+  wanted.check = [](const access_rules& rules) -> std::optional<error> {
+    if (rules.judged())
+      return std::nullopt;
+    const auto* root = rules.find_user(root_name);
+    if (root == nullptr || root->disabled())
+      return errors::no_root_user;
+    if (!has_role(*root, first_admin))
+      return errors::no_root_role;
+    return std::nullopt;
+  };
+  run_change(in, std::move(wanted));
+}
+
+void serve_auth_disable(const rpc& in) {
+  auth_change wanted;
+  wanted.change.set_judged(false);
+  run_change(in, std::move(wanted));
+}
+
+void serve_auth_status(const rpc& in) {
+  run_query(in, required_right::admin, [&node = in.node](const access::Page& page, bool) {
+    const auto rules = node.access().rules();
+    pb::AuthStatusResponse response;
+    response.set_enabled(page.judged());
+    response.set_authrevision(1 + (rules ? rules->version() : 0));
+    return response.SerializeAsString();
+  });
+}
+
+void serve_authenticate(const rpc& in) {
+  pb::AuthenticateRequest request;
+  if (!in.parse(request))
+    return;
+  // Authentication may have just been enabled or disabled at another node.
+  in.node.catch_up(
+      in.node.timeout_of(*in.call),
+      [&node = in.node, call = in.call, user = request.name(),
+       password = secret_text{std::move(*request.mutable_password())}](const client_reply& reply) {
+        if (!succeeded(*call, reply))
+          return;
+        if (const auto rules = node.access().rules(); !rules || !rules->judged())
+          return fail(*call, errors::auth_not_enabled);
+        node.admit(
+            call,
+            {.right = required_right::none,
+             .audited = audit_class::always,
+             .more = [user, password](request_guard& guard) { return guard.authenticate_as(user, password); },
+             .is_current = true},
+            [&node, call, user](principal who) { log_in(node, call, user, std::move(who)); });
+      });
+}
+
+void serve_user_add(const rpc& in) {
+  pb::AuthUserAddRequest request;
+  if (!in.parse(request))
+    return;
+  if (request.name().empty())
+    return fail(*in.call, errors::no_user);
+  auth_change wanted{.conflict = errors::user_exists};
+  wanted.edit(access::Edit::ADD_USER, request.name(), {});
+  if (request.options().no_password() ||
+      take_password(*in.call, request.password(), request.hashedpassword(), wanted))
+    run_change(in, std::move(wanted), {request.name()});
+}
+
+void serve_user_change_password(const rpc& in) {
+  pb::AuthUserChangePasswordRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted;
+  wanted.edit(access::Edit::SET_PASSWORD, request.name(), {});
+  if (take_password(*in.call, request.password(), request.hashedpassword(), wanted))
+    run_change(in, std::move(wanted), {request.name()});
+}
+
+void serve_user_delete(const rpc& in) {
+  pb::AuthNameRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted;
+  wanted.change.set_delete_user(request.name());
+  if (request.name() == root_name)
+    wanted.check = protect_root;
+  run_change(in, std::move(wanted), {request.name()});
+}
+
+void serve_user_grant_role(const rpc& in) {
+  pb::AuthUserGrantRoleRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted;
+  wanted.edit(access::Edit::GRANT_ROLE, request.user(), stored_role(request.role()));
+  // A script for etcd that uses such a name means a role of its own, not access to all keys.
+  if (find_built_in(request.role()) != nullptr)
+    return fail(*in.call, own_error(grpc_code::invalid_argument,
+                                    "The role " + request.role() +
+                                        " is built in and is not limited to keys. Choose another name, or "
+                                        "assign it with the quorate command."));
+  run_change(in, std::move(wanted), {request.user(), request.role()});
+}
+
+void serve_user_revoke_role(const rpc& in) {
+  pb::AuthUserRevokeRoleRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted{.conflict = errors::role_not_granted};
+  wanted.edit(access::Edit::REVOKE_ROLE, request.name(), stored_role(request.role()));
+  if (request.name() == root_name && stored_role(request.role()) == first_admin)
+    wanted.check = protect_root;
+  run_change(in, std::move(wanted), {request.name(), request.role()});
+}
+
+void serve_user_get(const rpc& in) {
+  pb::AuthNameRequest request;
+  if (!in.parse(request))
+    return;
+  run_query(
+      in, required_right::user,
+      [name = request.name()](const access::Page& page, bool is_admin) -> std::variant<std::string, error> {
+        const auto found = std::ranges::find(page.users(), name, &access::Page::NamedUser::name);
+        if (found == page.users().end())
+          return static_cast<error>(is_admin ? errors::user_not_found : errors::forbidden);
+        std::vector<std::string_view> roles;
+        for (const auto& role : found->user().roles())
+          roles.push_back(role == first_admin ? root_name : std::string_view{role});
+        return name_list(std::move(roles));
+      });
+}
+
+void serve_user_list(const rpc& in) {
+  run_query(in, required_right::admin, [](const access::Page& page, bool) {
+    std::vector<std::string_view> names;
+    for (const auto& user : page.users())
+      names.emplace_back(user.name());
+    return name_list(std::move(names));
+  });
+}
+
+void serve_role_add(const rpc& in) {
+  pb::AuthNameRequest request;
+  if (!in.parse(request))
+    return;
+  if (request.name().empty())
+    return fail(*in.call, errors::empty_role);
+  auth_change wanted{.conflict = errors::role_exists};
+  if (request.name() != root_name)
+    wanted.edit(access::Edit::ADD_ROLE, {}, request.name());
+  run_change(in, std::move(wanted), {request.name()});
+}
+
+void serve_role_delete(const rpc& in) {
+  pb::AuthRoleRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted;
+  if (request.role() == root_name)
+    wanted.check = protect_root;
+  else
+    wanted.change.set_delete_role(request.role());
+  run_change(in, std::move(wanted), {request.role()});
+}
+
+void serve_role_grant_permission(const rpc& in) {
+  pb::AuthRoleGrantPermissionRequest request;
+  if (!in.parse(request))
+    return;
+  if (!request.has_perm())
+    return fail(*in.call, errors::permission_not_given);
+  const auto& permission = request.perm();
+  auto grant = grant_for(in.node, permission.key(), permission.range_end());
+  if (permission.key().empty() || (!grant.to().empty() && grant.to() <= grant.from()) ||
+      !pb::Permission::Type_IsValid(permission.permtype()))
+    return fail(*in.call, errors::invalid_auth_management);
+  if (permission.permtype() != pb::Permission::WRITE)
+    grant.add_verbs(static_cast<std::uint32_t>(access_verb::read));
+  if (permission.permtype() != pb::Permission::READ)
+    grant.add_verbs(static_cast<std::uint32_t>(access_verb::write));
+  auth_change wanted;
+  if (request.name() != root_name)
+    *wanted.edit(access::Edit::SET_GRANT, {}, request.name()).mutable_grant() = std::move(grant);
+  run_change(in, std::move(wanted), {request.name()});
+}
+
+void serve_role_revoke_permission(const rpc& in) {
+  pb::AuthRoleRevokePermissionRequest request;
+  if (!in.parse(request))
+    return;
+  auth_change wanted{.conflict = errors::permission_not_granted};
+  if (request.role() != root_name)
+    *wanted.edit(access::Edit::REMOVE_GRANT, {}, request.role()).mutable_grant() =
+        grant_for(in.node, request.key(), request.range_end());
+  run_change(in, std::move(wanted), {request.role()});
+}
+
+void serve_role_get(const rpc& in) {
+  pb::AuthRoleRequest request;
+  if (!in.parse(request))
+    return;
+  run_query(in, required_right::user,
+            [&node = in.node, name = stored_role(request.role())](
+                const access::Page& page, bool is_admin) -> std::variant<std::string, error> {
+              if (const auto* built_in = find_built_in(name)) {
+                pb::AuthRoleGetResponse response;
+                add_permission(response, built_in->verbs[static_cast<std::size_t>(access_verb::read)],
+                               built_in->verbs[static_cast<std::size_t>(access_verb::write)], {});
+                return response.SerializeAsString();
+              }
+              const auto found = std::ranges::find(page.roles(), name, &access::Page::NamedRole::name);
+              if (found == page.roles().end())
+                return static_cast<error>(is_admin ? errors::role_not_found : errors::forbidden);
+              return permissions_of(node, found->role()).SerializeAsString();
+            });
+}
+
+void serve_role_list(const rpc& in) {
+  run_query(in, required_right::admin, [](const access::Page& page, bool) {
+    std::vector<std::string_view> names{root_name};
+    for (const auto& role : page.roles())
+      if (role.name() != root_name)
+        names.emplace_back(role.name());
+    return name_list(std::move(names));
+  });
+}
+
+}  // namespace quorate::etcd

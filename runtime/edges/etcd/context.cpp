@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The context's view of the cluster, its response headers and its event streams.
+#include "runtime/edges/etcd/context.hpp"
+
+#include "actors/state_machine.hpp"
+#include "runtime/edges/etcd/wire.hpp"
+#include "runtime/machines/kv/reading.hpp"
+#include "runtime/members/feature_level.hpp"
+
+#include <algorithm>
+
+namespace quorate::etcd {
+
+namespace {
+
+constexpr std::chrono::milliseconds cluster_age_max{100};
+constexpr std::chrono::milliseconds leader_check_interval{250};
+constexpr std::size_t response_buffer_bytes_max = 8U << 20;
+
+bool hosts_key_value_store(const data_backend& data) {
+  const auto* machine = data.hosted_machine();
+  if (machine == nullptr)
+    return true;
+  if (!data.has_services())
+    return machine->name() == "key_value";
+  return std::ranges::any_of(machine->events(),
+                             [](const event_rows& rows) { return rows.service == key_value_service; });
+}
+
+}  // namespace
+
+// The server limits the memory of responses, so the admission needs no budget for them.
+context::context(grpc_server& server, etcd::options settings, data_backend& data, admin_backend& admin,
+                 monitor_backend& monitor)
+    : server_(server), options_(settings), data_(data), admin_(admin), monitor_(monitor),
+      access_(data.access()), has_services_(data.has_services()), has_store_(hosts_key_value_store(data)),
+      admission_(gateway_edge, options_.limits, nullptr) {
+  ticker_ = server_.after({}, [this] { tick(); });
+}
+
+// --- the cluster ---------------------------------------------------------------------------------
+
+const cluster_status& context::cluster() {
+  return now() - cluster_read_at_ < cluster_age_max ? cluster_ : refresh_cluster();
+}
+
+const cluster_status& context::refresh_cluster() {
+  cluster_ = monitor_.status_of_cluster();
+  cluster_read_at_ = now();
+  if (cluster_.has_majority)
+    no_majority_since_.reset();
+  else if (!no_majority_since_)
+    no_majority_since_ = now();
+  header_ids_.clear();
+  append_number(header_ids_, 1, cluster_.cluster_id);
+  append_number(header_ids_, 2, cluster_.self.value);
+  return cluster_;
+}
+
+bool context::has_leader() {
+  return cluster().has_majority || now() - no_majority_since_.value_or(now()) < options_.suspect_timeout;
+}
+
+bool context::requires_leader(const grpc_call& call) {
+  return call.metadata("hasleader") == "true";
+}
+
+std::optional<error> context::unsupported() {
+  if (!has_store_)
+    return own_error(grpc_code::failed_precondition,
+                     "This cluster's state machine has no key-value store. The etcd API needs a cluster "
+                     R"(bootstrapped with cluster.machine = "services" or "key_value".)");
+  if (cluster().level >= feature_level_min || refresh_cluster().level >= feature_level_min)
+    return std::nullopt;
+  if (cluster_.level == 0)
+    return errors::not_executed;
+  return own_error(grpc_code::failed_precondition, level_required("The etcd API", feature_level_min));
+}
+
+bool context::check_available(grpc_call& call) {
+  auto why = unsupported();
+  if (!why && !has_leader() && requires_leader(call))
+    why = errors::no_leader;
+  if (why)
+    fail(call, *why);
+  return !why;
+}
+
+void context::end_without_leader(const grpc_call_ptr& call) {
+  if (requires_leader(*call))
+    need_leader_.push_back(call);
+}
+
+void context::tick() {
+  ticker_ = server_.after(leader_check_interval, [this] { tick(); });
+  std::erase_if(need_leader_, [](const auto& call) { return call.expired(); });
+  if (has_leader())
+    return;
+  for (const auto& waiting : std::exchange(need_leader_, {}))
+    if (const auto call = waiting.lock())
+      fail(*call, errors::no_leader);
+}
+
+std::optional<event_window> context::local_window() const {
+  const auto state = has_store_ ? data_.local_state(service()) : nullptr;
+  if (!state)
+    return std::nullopt;
+  try {
+    const auto head = kvs::head_of(*state);
+    return event_window{head.compacted, head.revision + 1};
+  } catch (const kvs::damaged&) {
+    return std::nullopt;
+  }
+}
+
+// --- responses -----------------------------------------------------------------------------------
+
+void context::append_header(std::string& out, std::int64_t revision) {
+  answered_revision_ = std::max(answered_revision_, revision);
+  const auto term = cluster().epoch + 1;
+  append_message(out, 1, [&] {
+    out += header_ids_;
+    append_number(out, 3, revision);
+    append_number(out, 4, term);
+  });
+}
+
+std::int64_t context::local_revision() {
+  const auto window = local_window();
+  return std::max(answered_revision_, window ? static_cast<std::int64_t>(window->next) - 1 : 0);
+}
+
+void context::reply(grpc_call& call, std::int64_t revision, std::string_view fields) {
+  reply_with(call, revision, [fields](std::string& out) { out += fields; });
+}
+
+void context::send_response(grpc_call& call) {
+  call.reply(response_);
+  if (response_.capacity() > response_buffer_bytes_max)
+    std::string{}.swap(response_);
+}
+
+// --- event streams -------------------------------------------------------------------------------
+
+token context::subscribe(feed_subscribe request, std::function<void(feed_part)> sink) {
+  const auto id = request.id = request_token(gateway_edge, ++last_stream_);
+  streams_[id] = std::make_shared<std::function<void(feed_part)>>(std::move(sink));
+  data_.subscribe(std::move(request));
+  return id;
+}
+
+void context::credit(token stream, std::size_t bytes) {
+  data_.credit({stream, bytes, false});
+}
+
+void context::unsubscribe(token stream) {
+  if (streams_.erase(stream) > 0)
+    data_.credit({stream, 0, true});
+}
+
+void context::deliver(std::vector<feed_part> parts) {
+  for (auto& part : parts)
+    if (const auto found = streams_.find(part.id); found != streams_.end()) {
+      const auto sink = found->second;  // it may unsubscribe
+      (*sink)(std::move(part));
+    }
+}
+
+}  // namespace quorate::etcd

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/etcd/gateway.hpp"
+
+#include "runtime/edges/etcd/services.hpp"
+#include "runtime/edges/etcd/watch_service.hpp"
+
+namespace quorate::etcd {
+
+struct gateway::services {
+  services(grpc_server& server, const options& settings, data_backend& data, admin_backend& admin,
+           monitor_backend& monitor)
+      : node(server, settings, data, admin, monitor), watches(node) {}
+
+  context node;
+  watch_service watches;
+};
+
+gateway::gateway(grpc_server& server, options settings, data_backend& data, admin_backend& admin,
+                 monitor_backend& monitor)
+    : services_(std::make_unique<services>(server, settings, data, admin, monitor)) {
+  auto& node = services_->node;
+  add_methods(node, services_->watches);
+  add_endpoints(node);
+  server.set_hooks(
+      {.on_turn_end = [&node] { node.end_turn(); },
+       .on_call_end = [&node](const grpc_call& call, grpc_code code) { node.end_call(call, code); }});
+}
+
+gateway::~gateway() = default;
+
+void gateway::answer(std::vector<client_reply> replies) {
+  auto& node = services_->node;
+  node.server().post([&node, replies = std::move(replies)]() mutable { node.deliver(std::move(replies)); });
+}
+
+void gateway::feed(std::vector<feed_part> parts) {
+  auto& node = services_->node;
+  node.server().post([&node, parts = std::move(parts)]() mutable { node.deliver(std::move(parts)); });
+}
+
+etcd_traffic gateway::traffic(bool sample) const {
+  auto& node = services_->node;
+  auto out = node.traffic().get(access_control::now(), sample);
+  const auto stats = node.server().stats();
+  out.connections = stats.connections;
+  out.calls = stats.calls;
+  out.received_bytes = stats.received_bytes;
+  out.sent_bytes = stats.sent_bytes;
+  out.refused += stats.refused;
+  return out;
+}
+
+}  // namespace quorate::etcd

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// grpc.health.v1 and the HTTP endpoints for probes and monitoring.
+#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/edges/etcd/services.hpp"
+
+#include <algorithm>
+
+namespace quorate::etcd {
+
+namespace {
+
+constexpr std::chrono::milliseconds health_poll_interval{500};
+constexpr std::string_view plain_text_type = "text/plain; charset=utf-8";
+constexpr std::string_view json_type = "application/json";
+
+bool has_parameter(const grpc_call& call, std::string_view parameter) {
+  return ("&" + std::string{call.query()} + "&").find("&" + std::string{parameter} + "&") !=
+         std::string::npos;
+}
+
+bool all_pass(const std::vector<health_check>& checks) {
+  return std::ranges::all_of(checks, [](const health_check& check) { return check.fault.empty(); });
+}
+
+std::vector<health_check> readiness_of(context& node) {
+  auto checks = node.monitor().checks(false);
+  const auto why = node.unsupported();
+  checks.push_back({"etcd", why ? why->text : std::string{}, errc::not_spoken});
+  return checks;
+}
+
+void respond_to_probe(grpc_call& call, const std::vector<health_check>& checks) {
+  const auto passed = all_pass(checks);
+  std::string body;
+  if (!passed || has_parameter(call, "verbose") || has_parameter(call, "verbose=true"))
+    for (const auto& check : checks)
+      body += check.fault.empty() ? "[+]" + check.name + " ok\n"
+                                  : "[-]" + check.name + " failed: " + check.fault + "\n";
+  call.respond(passed ? 200 : 503, plain_text_type, passed ? body + "ok\n" : body);
+}
+
+/// `reason` is one of etcd's, or empty if the node is healthy.
+void respond_with_health(grpc_call& call, std::string_view reason) {
+  const std::string healthy = reason.empty() ? "true" : "false";
+  call.respond(reason.empty() ? 200 : 503, json_type,
+               R"({"health":")" + healthy + R"(","reason":")" + std::string{reason} + "\"}");
+}
+
+void get_health(context& node, const grpc_call_ptr& call) {
+  const auto health = node.refresh_cluster().health;
+  if (!health.ok && health.why == errc::disk_full && !has_parameter(*call, "exclude=NOSPACE"))
+    return respond_with_health(*call, "ALARM NOSPACE");
+  if (!health.ok && health.why == errc::state_differs && !has_parameter(*call, "exclude=CORRUPT"))
+    return respond_with_health(*call, "ALARM CORRUPT");
+  // Liveness probes ask this, and a restart does not bring a majority back.
+  if (has_parameter(*call, "serializable=true"))
+    return respond_with_health(*call, all_pass(node.monitor().checks(true)) ? "" : "RANGE ERROR");
+  if (!node.cluster().has_majority)
+    return respond_with_health(*call, "RAFT NO LEADER");
+  if (node.unsupported())
+    return respond_with_health(*call, "RANGE ERROR");
+  node.catch_up(node.options().request_timeout, [call](const client_reply& reply) {
+    respond_with_health(*call, reply.code == errc::ok ? "" : "RANGE ERROR");
+  });
+}
+
+void get_metrics(context& node, const grpc_call_ptr& call) {
+  const auto right = node.options().metrics_open ? required_right::none : required_right::observe;
+  node.authorize(call, {.right = right}, [&node, call](const caller& result) {
+    if (!result.denied)
+      return call->respond(200, "text/plain; version=0.0.4; charset=utf-8", node.monitor().sampled_metrics());
+    const auto anonymous = result.denied->text == errors::no_user.text;
+    call->respond(anonymous ? 401 : http_status_of(result.denied->code), plain_text_type,
+                  result.denied->text + "\n");
+  });
+}
+
+std::string serving_status(context& node, bool known_service) {
+  using response_type = pb::HealthCheckResponse;
+  response_type response;
+  if (known_service)
+    response.set_status(all_pass(readiness_of(node)) ? response_type::SERVING : response_type::NOT_SERVING);
+  else
+    response.set_status(response_type::SERVICE_UNKNOWN);
+  return response.SerializeAsString();
+}
+
+void send_status_changes(context& node, const std::weak_ptr<grpc_call>& stream, bool known_service,
+                         std::string sent) {
+  const auto call = stream.lock();
+  if (!call || call->ended())
+    return;
+  if (auto present = serving_status(node, known_service); present != sent && call->writable()) {
+    call->send(present);
+    sent = std::move(present);
+  }
+  node.server()
+      .after(health_poll_interval,
+             [&node, stream, known_service, sent] { send_status_changes(node, stream, known_service, sent); })
+      .detach();
+}
+
+}  // namespace
+
+void serve_health_check(const rpc& in) {
+  pb::HealthCheckRequest request;
+  if (!in.parse(request))
+    return;
+  if (!request.service().empty())
+    return in.call->finish(grpc_code::not_found, "unknown service");
+  in.call->reply(serving_status(in.node, true));
+}
+
+void serve_health_watch(const rpc& in) {
+  pb::HealthCheckRequest request;
+  if (in.parse(request))
+    send_status_changes(in.node, in.call, request.service().empty(), {});
+}
+
+void add_endpoints(context& node) {
+  const auto add = [&node](std::string path, std::function<void(const grpc_call_ptr&)> on_get) {
+    node.server().add(grpc_endpoint{std::move(path), std::move(on_get)});
+  };
+  add("/version", [](const grpc_call_ptr& call) {
+    call->respond(200, json_type,
+                  R"({"etcdserver":")" + std::string{server_version} + R"(","etcdcluster":")" +
+                      std::string{cluster_version} + "\"}");
+  });
+  add("/health", [&node](const grpc_call_ptr& call) { get_health(node, call); });
+  add("/livez", [&node](const grpc_call_ptr& call) { respond_to_probe(*call, node.monitor().checks(true)); });
+  add("/readyz", [&node](const grpc_call_ptr& call) { respond_to_probe(*call, readiness_of(node)); });
+  add("/metrics", [&node](const grpc_call_ptr& call) { get_metrics(node, call); });
+}
+
+}  // namespace quorate::etcd

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/etcd/traffic.hpp"
+
+namespace quorate::etcd {
+
+void traffic_counter::count_call(const grpc_method& method, grpc_code code, duration took) {
+  const std::lock_guard lock{mutex_};
+  auto& counts = methods_[&method];
+  ++counts.by_code.at(static_cast<std::size_t>(code));
+  if (method.streams_responses)
+    return;
+  counts.took.add(took);
+  if (code == grpc_code::unavailable || code == grpc_code::resource_exhausted || code == grpc_code::internal)
+    ++totals_.refused;
+}
+
+void traffic_counter::begin_write(time_point now) {
+  const std::lock_guard lock{mutex_};
+  gaps_.begin(now);
+}
+
+void traffic_counter::end_write(errc code, duration took) {
+  ++(ends_write_gap(code) ? acknowledged_ : failed_);
+  const std::lock_guard lock{mutex_};
+  ++totals_.commands[code];
+  totals_.writes.add(took);
+}
+
+void traffic_counter::end_turn(time_point now) {
+  if (acknowledged_ + failed_ == 0)
+    return;
+  const std::lock_guard lock{mutex_};
+  gaps_.end(std::exchange(acknowledged_, 0), std::exchange(failed_, 0), now);
+}
+
+void traffic_counter::set_watchers(std::size_t count) {
+  const std::lock_guard lock{mutex_};
+  totals_.watchers = count;
+}
+
+etcd_traffic traffic_counter::get(time_point now, bool sample) {
+  const std::lock_guard lock{mutex_};
+  auto out = totals_;
+  for (const auto& [method, counts] : methods_) {
+    auto& named = out.methods[method->path.substr(1)];
+    named.took = counts.took;
+    for (std::size_t code = 0; code < counts.by_code.size(); ++code)
+      if (counts.by_code[code] > 0)
+        named.codes[std::string{to_string(static_cast<grpc_code>(code))}] = counts.by_code[code];
+  }
+  out.gaps = gaps_.all();
+  out.open_gap = gaps_.open(now);
+  out.recent_gap = gaps_.recent(now);
+  if (sample)
+    out.longest_gap = gaps_.take_longest(now);
+  return out;
+}
+
+}  // namespace quorate::etcd
