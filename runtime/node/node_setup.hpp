@@ -13,6 +13,7 @@
 #include "runtime/messages/timings.hpp"
 #include "runtime/node/shard_runner.hpp"
 #include "runtime/placement/planner_setup.hpp"
+#include "runtime/replica/reader_offload.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/shards/shard_settings.hpp"
 #include "sync/registry.hpp"
@@ -36,6 +37,7 @@ struct node_setup {
   node_id self;
   std::string name;                    ///< this node's
   std::string http;                    ///< where clients reach it, "host:port"; empty: nobody is told
+  std::string etcd;                    ///< the same for its etcd API
   std::vector<std::string> protocols;  ///< that this program knows; with `http` for the record of the epoch
   observer_purpose purpose = observer_purpose::joining;  ///< of a node that has no vote
   disk_id disk;
@@ -67,6 +69,8 @@ struct node_setup {
   shard_settings shards = {};
   /// Outlives the node. If null, the node has no shard roles, and neither holds shards nor routes to them.
   shard_runner* shard_host = nullptr;
+  /// Returns the means by which a group's reader runs long queries. If empty, it runs them itself.
+  std::function<reader_offload(group_id)> offload_of = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

@@ -4,14 +4,23 @@
 #include "actors/bytes.hpp"
 #include "actors/cached_view.hpp"
 #include "actors/limits.hpp"
+#include "actors/machine_extensions.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/replica/reader_meter.hpp"
 #include "runtime/shards/shard_map.hpp"
 #include "runtime/shards/shard_position.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
+#include <algorithm>
+#include <atomic>
+#include <exception>
+#include <utility>
+
 namespace quorate {
 
 namespace {
+
+constexpr std::size_t spare_caches_max = 4;
 
 const payload no_memory{
     "the node has reached answer_bytes_max: too many read responses are waiting to be sent"};
@@ -46,15 +55,40 @@ query_result versions_in(const store_view& state, const access_rules& rules, tok
   return {id, errc::ok, payload{std::move(body)}};
 }
 
+query_result run_within_budget(const state_machine& machine, const query& q, const store_view& view,
+                               const std::shared_ptr<answer_budget>& memory) {
+  // The size of the answer is not known yet, so there must be room for a large one.
+  auto lease = answer_lease::take(memory, limits::answer_bytes_expected);
+  if (!lease)
+    return {q.id, errc::overloaded, no_memory};
+  auto made = run_query(machine, q.request.view(), view);
+  lease->resize(made.body.capacity());
+  return {q.id, made.code, leased_payload(std::move(made.body), std::move(*lease))};
+}
+
 }  // namespace
+
+/// Belongs to the thread that runs it until `finished` is set.
+struct reader::long_query {
+  node_id from;
+  query asked;
+  std::shared_ptr<const store_view> view;
+  std::any cache;
+  std::uint64_t state_number = 0;
+  query_result result;
+  std::exception_ptr thrown;
+  std::atomic<bool> finished = false;
+};
 
 void reader::on(node_id from, const read_job& msg, out& o) {
   if (!msg.view) {
     cache_.reset();
+    spare_caches_.clear();
+    ++state_number_;
     return;
   }
-  const machine_view rows{msg.view};
-  const cached_view view{rows, &cache_};
+  if (msg.list.empty())
+    return finish_long_query(o);
   const auto rules = rules_.of(*msg.view);
   const auto ended = is_shard_ && has_end_mark(*msg.view);
   query_results results;
@@ -68,29 +102,81 @@ void reader::on(node_id from, const read_job& msg, out& o) {
       results.list.push_back({q.id, errc::ok, position_of(msg.at)});
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
-    else
-      results.list.push_back(answer(q, view, *rules, *msg.view));
+    else if (auto result = answer(from, q, msg, *rules, o.now()))
+      results.list.push_back(std::move(*result));
   }
-  o.send_now(from, std::move(results));  // it saves nothing
+  if (!results.list.empty())
+    o.send_now(from, std::move(results));  // it saves nothing
 }
 
-query_result reader::answer(const query& q, const store_view& view, const access_rules& rules,
-                            const store_view& whole) const {
+std::optional<query_result> reader::answer(node_id from, const query& q, const read_job& job,
+                                           const access_rules& rules, time_point now) {
   if (q.about_keyspaces)
-    return versions_in(whole, rules, q.id);
+    return versions_in(*job.view, rules, q.id);
   if (q.about_users) {
-    auto made = rules.answer(q.who, q.request.view(), whole);
-    return {q.id, made.code, payload{std::move(made.body)}};
+    auto made = rules.answer(q.who, q.request.view(), *job.view);
+    return query_result{q.id, made.code, payload{std::move(made.body)}};
   }
-  if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, view))
-    return {q.id, errc::forbidden, payload{std::move(*why)}};
-  // How large it will be nobody knows: room for a large one must be there first.
-  auto lease = answer_lease::take(memory_, limits::answer_bytes_expected);
-  if (!lease)
-    return {q.id, errc::overloaded, no_memory};
-  auto made = run_query(*machine_, q.request.view(), view);
-  lease->resize(made.body.capacity());
-  return {q.id, made.code, leased_payload(std::move(made.body), std::move(*lease))};
+  const machine_view rows{*job.view};
+  if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, rows))
+    return query_result{q.id, errc::forbidden, payload{std::move(*why)}};
+  if (!offload_ || !machine_extensions::of(*machine_).may_interrupt_query(q.request.view()))
+    return run_within_budget(*machine_, q, cached_view{rows, &cache_}, memory_);
+  const metered_view metered{rows};
+  auto result = run_within_budget(*machine_, q, cached_view{metered, &cache_}, memory_);
+  if (!metered.interrupted())
+    return result;
+  offload(from, q, job, now);
+  return std::nullopt;
+}
+
+void reader::offload(node_id from, const query& q, const read_job& job, time_point now) {
+  const auto& added = long_queries_.emplace_back(std::make_shared<long_query>());
+  added->from = from;
+  added->asked = q;
+  added->view = job.view;
+  added->cache = std::exchange(cache_, std::any{});
+  added->state_number = state_number_;
+  if (!spare_caches_.empty()) {
+    cache_ = std::move(spare_caches_.back());
+    spare_caches_.pop_back();
+  }
+  offload_([waiting = std::weak_ptr{added}, machine = machine_, memory = memory_, at = job.at,
+            time_left = q.deadline - now](duration waited) -> std::optional<read_job> {
+    const auto own = waiting.lock();
+    if (!own)
+      return std::nullopt;
+    read_job notice{std::move(own->view), at, {}};
+    try {
+      const machine_view rows{*notice.view};
+      own->result = waited >= time_left
+                        ? query_result{own->asked.id, errc::no_quorum, too_late}
+                        : run_within_budget(*machine, own->asked, cached_view{rows, &own->cache}, memory);
+    } catch (...) {
+      own->thrown = std::current_exception();
+    }
+    own->finished.store(true, std::memory_order_release);
+    return notice;
+  });
+}
+
+void reader::finish_long_query(out& o) {
+  // They start in order, so the one that has finished is near the front.
+  const auto found = std::ranges::find_if(
+      long_queries_, [](const auto& one) { return one->finished.load(std::memory_order_acquire); });
+  if (found == long_queries_.end())
+    return;
+  const auto done = std::move(*found);
+  long_queries_.erase(found);
+  // What `run_query` does not catch ends the node, on whichever thread it was thrown.
+  if (done->thrown)
+    std::rethrow_exception(done->thrown);
+  if (done->state_number == state_number_ && done->cache.has_value()) {
+    spare_caches_.push_back(std::exchange(cache_, std::move(done->cache)));
+    if (spare_caches_.size() > spare_caches_max)
+      spare_caches_.pop_front();
+  }
+  o.send_now(done->from, query_results{{std::move(done->result)}});  // it saves nothing
 }
 
 }  // namespace quorate

@@ -8,13 +8,16 @@
 #include "actors/traffic.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/messages/answer_budget.hpp"
+#include "runtime/replica/reader_offload.hpp"
 
 #include <any>
+#include <deque>
 #include <memory>
 
 namespace quorate {
 
 /// Answers queries from the views that the replica hands it, so that a slow disk read holds up no write.
+/// A query that turns out to be long is interrupted and offloaded, so that it holds up no other read.
 /// Invariants: no answer is made that there is no memory for, and each counts until its last owner lets it go. Who asks is judged by
 /// the very view that answers him.
 class reader {
@@ -26,21 +29,34 @@ public:
   /// `users`: see replica_setup. `shard`: the group is a shard, and refuses queries once it has ended.
   explicit reader(std::shared_ptr<const state_machine> machine,
                   std::shared_ptr<answer_budget> memory = std::make_shared<answer_budget>(),
-                  bool users = false, bool shard = false)
-      : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard) {}
+                  bool users = false, bool shard = false, reader_offload offload = {})
+      : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard),
+        offload_(std::move(offload)) {}
 
-  /// A job without a view says that the state was replaced by a different one.
+  /// A job without a view says that the state was replaced by a different one. One without queries
+  /// says that a long query has finished.
   void on(node_id from, const read_job& msg, out& o);
 
 private:
-  [[nodiscard]] query_result answer(const query& q, const store_view& view, const access_rules& rules,
-                                    const store_view& whole) const;
+  struct long_query;
+
+  /// Returns nothing if the query was offloaded.
+  [[nodiscard]] std::optional<query_result> answer(node_id from, const query& q, const read_job& job,
+                                                   const access_rules& rules, time_point now);
+  void offload(node_id from, const query& q, const read_job& job, time_point now);
+  void finish_long_query(out& o);
 
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;
   bool is_shard_;
-  std::any cache_;  ///< the state machine's, see cached_view
+  reader_offload offload_;
+  std::deque<std::shared_ptr<long_query>> long_queries_;  ///< oldest first
+  /// The state machine's, see cached_view. A long query takes it along and brings it back, so that later
+  /// queries profit from its notes. Meanwhile a spare one is used.
+  std::any cache_;
+  std::deque<std::any> spare_caches_;  ///< the most recently used is last
+  std::uint64_t state_number_ = 0;     ///< counts replacements of the state, which invalidate caches
 };
 
 }  // namespace quorate

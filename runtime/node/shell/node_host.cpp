@@ -11,6 +11,7 @@
 #include "runtime/node/shell/node_runner.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/replica/feed.hpp"
+#include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/storage/journal_actor.hpp"
@@ -96,6 +97,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
     environment_->detached = {role_kind::reader, role_kind::sync, role_kind::feed, role_kind::timekeeper};
     environment_->alarms = setup.alarms ? setup.alarms : std::make_shared<alarm_thread>();
     create_pools();
+    setup.node.offload_of = [this](group_id group) { return offload_of(group); };
   }
   environment_->journal = spawn_journal(system, {setup.target, setup.fatal, setup.threads});
   environment_->rows = spawn_row_reader(system, {setup.target, setup.fatal, setup.threads});
@@ -175,6 +177,18 @@ void node_host::create_pools() {
   disk_pool_ = std::make_unique<worker_pool>(system_, "shard.disk", 2);
   for (const auto kind : environment_->detached)
     environment_->pools[kind] = kind == role_kind::sync ? disk_pool_.get() : query_pool_.get();
+  long_query_pool_ = std::make_unique<worker_pool>(system_, "query.long", query_threads);
+}
+
+reader_offload node_host::offload_of(group_id group) const {
+  // The readers have ended before the pool stops, and the pool stops before this object is destroyed.
+  return [this, group](long_query_task task) {
+    long_query_pool_->post([this, group, task = std::move(task), queued = std::chrono::steady_clock::now()] {
+      auto notice = task(std::chrono::steady_clock::now() - queued);
+      if (const auto handle = local_role<reader>(*environment_->links, group); handle && notice)
+        caf::anon_send(handle, own_, std::move(*notice));
+    });
+  };
 }
 
 void node_host::step_aside(std::chrono::milliseconds within) {
@@ -213,6 +227,7 @@ void node_host::stop() {
     self->wait_for(caf::actor_cast<caf::actor>(actor));
   query_pool_->stop();
   disk_pool_->stop();
+  long_query_pool_->stop();
 }
 
 status node_host::change_policy(balancers::chosen_policy chosen) {

@@ -108,6 +108,7 @@ public:
 
 private:
   void create_pools();
+  [[nodiscard]] reader_offload offload_of(group_id group) const;
   void submit_to_edge(std::vector<client_request> requests);
   void submit_to_router(std::vector<client_request> requests);
   /// The reply to a keyspace request while the shard roles do not run.
@@ -121,6 +122,7 @@ private:
   /// For the shards: readers, feeds and timekeepers; syncs and store directories. Null under a deterministic scheduler.
   std::unique_ptr<worker_pool> query_pool_;
   std::unique_ptr<worker_pool> disk_pool_;
+  std::unique_ptr<worker_pool> long_query_pool_;  ///< for all groups
   vital_parts vital_;
   caf::strong_actor_ptr node_;
   caf::actor_system& system_;
