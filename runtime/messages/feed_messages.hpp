@@ -4,6 +4,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/event_window.hpp"
+#include "actors/machine_extensions.hpp"
 #include "actors/store.hpp"
 #include "actors/traffic.hpp"
 
@@ -34,6 +35,14 @@ struct feed_subscribe {
   std::uint64_t connection = 0;
   shard_selector shards = {};  ///< of a stream in a keyspace
   std::string key = {};        ///< there: a key with the stream's routing key
+  /// The stream begins with a state that has every write acknowledged so far; without a majority, with the
+  /// local state after a second. Implied by `only_new`.
+  bool fresh = false;
+  /// The subscriber is a part of this node that checks its clients' permissions itself. `who` is ignored.
+  bool trusted = false;
+  /// Lets the machine leave out values that are not needed. The feed calls it on its own thread, at any time
+  /// after the row was written. Such a subscriber shares no rows with others, so a node should have few.
+  event_filter filter = {};
 };
 
 /// gateway -> feed: so much has been taken; or, with `stop`, nothing more is wanted.
@@ -66,6 +75,7 @@ struct watch_state {
   std::optional<log_index> beyond;  ///< nothing: at once
   /// If not 0, this is an additional request for a linearizable view, which is returned with the same number.
   std::uint64_t barrier = 0;
+  bool wants_backlog = false;  ///< see state_moved::backlog
 };
 
 /// replica -> feed: here it is. Without a view: this node serves nobody now, and why.
@@ -76,6 +86,8 @@ struct state_moved {
   errc code = errc::ok;
   payload why;
   std::uint64_t barrier = 0;  ///< see watch_state
+  /// The states between the last message's and `view`, oldest first, if the feed wants them.
+  std::vector<std::shared_ptr<const store_view>> backlog = {};
 };
 
 QUORATE_LOCAL_MESSAGE(feed_subscribe, feed)

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
+#include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/store_keys.hpp"
 
 #include <algorithm>
@@ -10,32 +11,48 @@
 
 namespace quorate {
 
-event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max)
-    : prefix_(std::string{store_keys::machine} + rows.prefix), kept_bytes_max_(kept_bytes_max) {}
+event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max, const machine_extensions* machine)
+    : rows_(rows), machine_(machine), prefix_(std::string{store_keys::machine} + rows.prefix),
+      kept_bytes_max_(kept_bytes_max) {}
 
-std::optional<feed_row> event_log::row_of(std::string_view key, std::string_view value) const {
-  if (!key.starts_with(prefix_) || key.size() < prefix_.size() + sizeof(std::uint64_t))
+event_log event_log::filtered(const store_view& view, event_filter filter) const {
+  event_log log{rows_, kept_bytes_max_, machine_};
+  log.filter_ = std::move(filter);
+  log.begin_at_end(view);
+  return log;
+}
+
+std::optional<std::string_view> event_log::key_of(std::string_view stored_key) const {
+  if (!stored_key.starts_with(prefix_) || stored_key.size() < prefix_.size() + sizeof(std::uint64_t))
     return std::nullopt;
-  std::string position{key.substr(prefix_.size())};
+  return stored_key.substr(prefix_.size());
+}
+
+feed_row event_log::row_of(const store_view& view, std::string_view key, std::string_view stored) const {
+  std::string position{key};
+  if (const auto known = in_use_.find(position); known != in_use_.end())
+    if (auto bytes = known->second.lock())
+      return {std::move(position), payload{std::move(bytes)}};
+  auto expanded = machine_ != nullptr
+                      ? machine_->expand_event_row(rows_.service, stored, machine_view{view}, filter_)
+                      : std::nullopt;
+  auto bytes = std::make_shared<const std::string>(expanded ? std::move(*expanded) : std::string{stored});
   constexpr std::size_t shared_bytes_min = 1'024;
-  if (value.size() < shared_bytes_min)
-    return feed_row{std::move(position), payload{std::string{value}}};
-  if (in_use_.size() > prune_at_) {
-    std::erase_if(in_use_, [](const auto& row) { return row.second.expired(); });
-    prune_at_ = 2 * in_use_.size();
+  if (bytes->size() >= shared_bytes_min && !filter_) {
+    if (in_use_.size() > prune_at_) {
+      std::erase_if(in_use_, [](const auto& row) { return row.second.expired(); });
+      prune_at_ = 2 * in_use_.size();
+    }
+    in_use_[position] = bytes;
   }
-  auto& known = in_use_[position];
-  auto bytes = known.lock();
-  if (!bytes)
-    known = bytes = std::make_shared<const std::string>(value);
-  return feed_row{std::move(position), payload{std::move(bytes)}};
+  return {std::move(position), payload{std::move(bytes)}};
 }
 
 void event_log::begin_at_end(const store_view& view) {
   forget();
   const auto last = view.last(prefix_, prefix_ + ordered_key(UINT64_MAX));
-  if (const auto row = last ? row_of(last->first, last->second) : std::nullopt)
-    before_ = newest_ = row->key;
+  if (const auto key = last ? key_of(last->first) : std::nullopt)
+    before_ = newest_ = std::string{*key};
 }
 
 void event_log::forget() {
@@ -50,17 +67,18 @@ void event_log::read_new_rows(const store_view& view) {
   std::size_t bytes = 0;
   auto many = false;
   view.scan(prefix_ + newest_.value_or(""), store_keys::end_of(prefix_),
-            [&](std::string_view key, std::string_view value) {
-              auto row = row_of(key, value);
-              if (!row || row->key == newest_)
+            [&](std::string_view stored_key, std::string_view value) {
+              const auto key = key_of(stored_key);
+              if (!key || key == newest_)
                 return true;
-              bytes += value.size();
+              auto row = row_of(view, *key, value);
+              bytes += row.bytes.size();
               many = bytes > kept_bytes_max_;
               if (many)
                 return false;
-              newest_ = row->key;
-              recent_bytes_ += value.size();
-              recent_.push_back(std::move(*row));
+              newest_ = row.key;
+              recent_bytes_ += row.bytes.size();
+              recent_.push_back(std::move(row));
               return true;
             });
   // The state has come on by a snapshot: whoever wants all of it reads it from there.
@@ -90,11 +108,11 @@ void event_log::take(const store_view& view, place& at, std::vector<feed_row>& o
   if (!at.last)
     if (const auto holds = view.last(prefix_, from); holds && holds->first.starts_with(prefix_))
       from = holds->first;
-  view.scan(from, store_keys::end_of(prefix_), [&](std::string_view key, std::string_view value) {
+  view.scan(from, store_keys::end_of(prefix_), [&](std::string_view stored_key, std::string_view value) {
     if (full())
       return false;
-    if (auto row = row_of(key, value); row && row->key != at.last)
-      give(std::move(*row));
+    if (const auto key = key_of(stored_key); key && key != at.last)
+      give(row_of(view, *key, value));
     return !full();
   });
 }

@@ -15,6 +15,7 @@ namespace {
 constexpr timer_tag gathered{1};
 constexpr timer_tag go_on{2};
 constexpr timer_tag barrier_overdue{3};
+constexpr timer_tag opening_overdue{4};
 constexpr duration barrier_timeout = std::chrono::seconds{1};
 constexpr duration gather =
     std::chrono::milliseconds{2};  // batches that are executed within it go out together
@@ -28,8 +29,9 @@ feed::feed(node_id self, std::string machine, const std::vector<event_rows>& eve
            const role_limits& memory, bool users, std::shared_ptr<const state_machine> source)
     : self_(self), machine_(std::move(machine)), page_bytes_(memory.of("feed.page_bytes", page_bytes)),
       source_(std::move(source)), rules_(users) {
+  const auto* extensions = source_ ? &machine_extensions::of(*source_) : nullptr;
   for (const auto& rows : events)
-    events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes)});
+    events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes), extensions});
 }
 
 // --- subscribers ---------------------------------------------------------------------------------
@@ -52,13 +54,30 @@ void feed::on(node_id, const feed_subscribe& msg, out& o) {
        .needs = msg.needs,
        .connection = msg.connection,
        .resumed = msg.resumed,
-       .barrier = barriers_requested_ + 1};
+       .barrier = barriers_requested_ + 1,
+       .trusted = msg.trusted,
+       .filter = msg.filter};
+  const auto fresh = msg.fresh || msg.only_new;
+  if (fresh) {
+    s.opens_by = o.now() + barrier_timeout;
+    if (opening_.empty())
+      o.set_timer(opening_overdue, barrier_timeout);
+    opening_.push_back(msg.id);
+  }
+  const auto had_backlog = std::exchange(wants_backlog_, wants_backlog_ || fresh || msg.trusted);
   if (!view_ && !watching_) {
     watching_ = true;
-    o.send_now(self_, watch_state{});
+    o.send_now(self_, watch_state{std::nullopt, 0, wants_backlog_});
+  } else if (view_ && watching_ && had_backlog != wants_backlog_) {
+    o.send_now(self_, watch_state{at_, 0, true});
   }
   if (!view_)
     return;
+  if (fresh) {
+    if (!barrier_pending_)
+      request_barrier(o);
+    return;
+  }
   round first;
   serve_one(msg.id, s, first);
   const auto ahead = s.resumed;
@@ -98,6 +117,9 @@ void feed::forget_rows() {
     rows.forget();
   view_.reset();
   connections_.clear();
+  followed_.clear();
+  opening_.clear();
+  wants_backlog_ = barrier_pending_ = false;
   // The replica may keep the question until something is executed: whoever comes next asks anew.
   watching_ = false;
 }
@@ -118,44 +140,110 @@ void feed::on(node_id, const state_moved& msg, out& o) {
     return;
   }
   const auto first = !view_;
+  read_state(msg);
+  barrier_reached_ = std::max(barrier_reached_, msg.barrier);
+  barrier_pending_ = barrier_pending_ && barrier_reached_ < barriers_requested_;
+  o.set_timer(gathered, gather);
+  serve(o);
+  open_waiting(o);
+  if (first || (!opening_.empty() && !barrier_pending_))
+    request_barrier(o);
+}
+
+void feed::read_state(const state_moved& msg) {
+  // The backlog is needed only if events that were not read yet may have been erased.
+  auto overtaken = false;
+  if (source_)
+    for (const auto& [service, rows] : events_) {
+      auto& window = windows_[service];
+      const auto unread = view_ && window ? window->next : UINT64_MAX;
+      window = machine_extensions::of(*source_).retained_events(service, machine_view{*msg.view});
+      overtaken = overtaken || (window && window->first > unread);
+    }
   view_ = msg.view;
   view_rules_ = rules_.of(*view_);
   at_ = msg.at;
-  barrier_reached_ = std::max(barrier_reached_, msg.barrier);
-  for (auto& [service, rows] : events_) {
-    if (first)
-      rows.begin_at_end(*view_);
-    else
-      rows.read_new_rows(*view_);
-    if (source_)
-      windows_[service] = machine_extensions::of(*source_).retained_events(service, machine_view{view_});
+  const auto read = [&](event_log& rows) {
+    if (overtaken)
+      for (const auto& earlier : msg.backlog)
+        rows.read_new_rows(*earlier);
+    rows.read_new_rows(*view_);
+  };
+  std::set<std::uint8_t> wanted;
+  for (auto& [id, s] : subscribers_) {
+    if (s.filtered_rows)
+      read(*s.filtered_rows);
+    else if (!s.filter)
+      wanted.insert(s.service);
   }
-  o.set_timer(gathered, gather);
-  serve(o);
-  if (first)
-    request_barrier(o);
+  for (auto& [service, rows] : events_) {
+    if (!followed_.contains(service))
+      continue;
+    if (wanted.contains(service)) {
+      read(rows);
+    } else {
+      rows.forget();
+      followed_.erase(service);
+    }
+  }
+}
+
+const event_log& feed::rows_of(subscriber& s) {
+  auto& shared = events_.at(s.service);
+  if (s.filter) {
+    if (!s.filtered_rows)
+      s.filtered_rows = std::make_unique<event_log>(shared.filtered(*view_, s.filter));
+    return *s.filtered_rows;
+  }
+  if (followed_.insert(s.service).second)
+    shared.begin_at_end(*view_);
+  return shared;
+}
+
+void feed::open_waiting(out& o) {
+  if (opening_.empty() || !view_)
+    return;
+  round opened;
+  for (; !opening_.empty(); opening_.pop_front()) {
+    const auto found = subscribers_.find(opening_.front());
+    if (found == subscribers_.end() || !found->second.opens_by)
+      continue;
+    auto& s = found->second;
+    if (barrier_reached_ < s.barrier && o.now() < *s.opens_by) {
+      o.set_timer(opening_overdue, *s.opens_by - o.now());
+      break;
+    }
+    s.opens_by.reset();
+    serve_one(found->first, s, opened);
+  }
+  finish(std::move(opened), o);
 }
 
 void feed::on(timer_tag tag, out& o) {
   if (tag == gathered && !subscribers_.empty() && !watching_) {
     watching_ = true;
-    o.send_now(self_, watch_state{at_});
+    o.send_now(self_, watch_state{at_, 0, wants_backlog_});
   } else if (tag == go_on) {
     serve(o);
   } else if (tag == barrier_overdue) {
+    barrier_pending_ = false;
     request_barrier(o);
+  } else if (tag == opening_overdue) {
+    open_waiting(o);
   }
 }
 
 void feed::request_barrier(out& o) {
-  if (!view_ || std::ranges::none_of(subscribers_, [](const auto& one) { return one.second.resumed; }))
+  const auto resumed = [](const auto& one) { return one.second.resumed; };
+  if (!view_ || (opening_.empty() && std::ranges::none_of(subscribers_, resumed)))
     return;
+  barrier_pending_ = true;
   o.send_now(self_, watch_state{std::nullopt, ++barriers_requested_});
   o.set_timer(barrier_overdue, barrier_timeout);
 }
 
 bool feed::take_rows(token id, subscriber& s, std::vector<feed_row>& out) {
-  const auto& rows = events_.at(s.service);
+  const auto& rows = rows_of(s);
   if (s.credits <= 0 || s.queued || rows.at_end(s.at))
     return false;
   auto* connection = s.connection == 0 ? nullptr : &connections_[s.connection];
@@ -185,6 +273,8 @@ bool feed::take_rows(token id, subscriber& s, std::vector<feed_row>& out) {
 }
 
 std::optional<std::string> feed::judge(subscriber& s, const shared_rules& rules) {
+  if (s.trusted)
+    return std::nullopt;
   if (!rules)
     return "The access rules cannot be read.";
   if (s.judged_at == rules->version())
@@ -209,6 +299,8 @@ std::optional<std::string> feed::check_start(subscriber& s) const {
 }
 
 void feed::serve_one(token id, subscriber& s, round& to) {
+  if (s.opens_by)
+    return;
   const auto end = [&](errc code, std::string why) {
     to.parts.list.push_back({id, {}, code, payload{std::move(why)}});
     to.ended.push_back(id);
@@ -222,7 +314,11 @@ void feed::serve_one(token id, subscriber& s, round& to) {
       to.parts.list.push_back(std::move(part));
     return end(errc::compacted, std::move(*why));
   }
-  const auto& rows = events_.at(s.service);
+  const auto& rows = rows_of(s);
+  // The first rows of an empty history are then taken from memory, where compaction cannot erase them.
+  if (const auto& window = windows_[s.service];
+      wants_backlog_ && !s.at.last && rows.newest().empty() && window && s.at.from <= window->next)
+    s.at.last = "";
   if (s.only_new) {
     // The last one that there is says where it begins.
     part.begins_before = !rows.newest().empty();
@@ -279,6 +375,9 @@ void feed::finish(round&& done, out& o) {
 void feed::verify() const {
   for (const auto& [service, rows] : events_)
     rows.verify();
+  for (const auto& [id, s] : subscribers_)
+    if (s.filtered_rows)
+      s.filtered_rows->verify();
   ENSURE(!subscribers_.empty() || !view_, "feed: it keeps rows for nobody");
   for (const auto& [number, connection] : connections_)
     ENSURE(connection.waiting.empty() || connection.unacknowledged >= connection_bytes_max,

@@ -57,6 +57,11 @@ private:
     bool resumed = false;                  ///< and the state has not reached its start yet
     std::uint64_t barrier = 0;             ///< the first that was requested after it resumed
     std::uint64_t first_told = 0;          ///< the start of the window in its last part
+    bool trusted = false;                  ///< see feed_subscribe
+    /// Set while a fresh subscriber waits for its barrier: when it begins without one.
+    std::optional<time_point> opens_by = {};
+    event_filter filter = {};
+    std::unique_ptr<event_log> filtered_rows = {};  ///< with a filter, once it has been served
   };
   /// The subscribers with one feed_subscribe::connection.
   struct shared_connection {
@@ -81,8 +86,14 @@ private:
   [[nodiscard]] static std::optional<std::string> judge(subscriber& s, const shared_rules& rules);
   /// Why the stream cannot continue where it is asked to, if so.
   [[nodiscard]] std::optional<std::string> check_start(subscriber& s) const;
-  /// Requests a linearizable view while a resumed subscriber is ahead of the state.
+  /// Requests a linearizable view while a resumed subscriber is ahead of the state, or a fresh one waits.
   void request_barrier(out& o);
+  /// Serves the fresh subscribers whose barrier is reached or overdue.
+  void open_waiting(out& o);
+  /// Reads the rows that `msg` adds to `view_`, and makes it the view.
+  void read_state(const state_moved& msg);
+  /// The rows that `s` follows. \pre there is a view
+  [[nodiscard]] const event_log& rows_of(subscriber& s);
   void acknowledge(subscriber& s, std::size_t bytes);
   void forget_rows();
 
@@ -95,6 +106,11 @@ private:
   std::map<token, subscriber> subscribers_;
   std::map<std::uint64_t, shared_connection> connections_;  ///< those with unacknowledged bytes
   std::set<std::uint64_t> acknowledged_;  ///< connections whose waiting subscribers may continue
+  std::deque<token> opening_;             ///< fresh subscribers that wait, oldest first; some may have gone
+  /// The services whose entry in `events_` follows `view_`. One that has only filtered subscribers is not read.
+  std::set<std::uint8_t> followed_;
+  bool wants_backlog_ = false;
+  bool barrier_pending_ = false;
   std::uint64_t barriers_requested_ = 0;
   std::uint64_t barrier_reached_ = 0;
   std::shared_ptr<const store_view> view_;  ///< of the newest state
