@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One call to Watch.
+#pragma once
+
+#include "runtime/edges/etcd/context.hpp"
+#include "runtime/edges/etcd/watch_set.hpp"
+#include "runtime/edges/etcd/watch_writer.hpp"
+
+#include <deque>
+
+namespace quorate::etcd {
+
+struct watch_request {
+  enum class kind : std::uint8_t { none, create, cancel, progress };
+  kind what = kind::none;
+  watch_spec spec = {};           ///< of a cancellation only the ID
+  std::string_view refusal = {};  ///< a literal: why the watcher cannot be created
+};
+
+/// Returns nothing if the message is malformed.
+[[nodiscard]] std::optional<watch_request> parse_watch_request(std::string_view message);
+
+/// Executes a client's requests in order. Creations and progress requests first wait until the node has every
+/// acknowledged write; without a majority, they go on with its local state.
+class watch_stream final : public watch_sink, public std::enable_shared_from_this<watch_stream> {
+public:
+  /// Tells the set about the newest access rules, and returns the number of watchers that clients have.
+  using refresher = std::function<std::size_t()>;
+
+  /// The references must outlive the object. Its owner passes it the call's events.
+  watch_stream(context& node, watch_set& watchers, grpc_call_ptr call, refresher refresh);
+
+  void on_message(std::string_view message);
+  void on_writable();
+
+  [[nodiscard]] grpc_call& call() const { return *call_; }
+  /// Ends the call if the credentials of its watchers are no longer valid.
+  void check_identity(const access_rules& rules);
+
+  void send(watch_response response) override { writer_.send(std::move(response)); }
+  [[nodiscard]] bool congested() override { return writer_.congested(); }
+  [[nodiscard]] std::optional<std::string> refusal(const watched_range& range) override;
+
+private:
+  void advance();
+  void catch_up();
+  void execute(watch_request request);
+  void create(watch_spec spec, const caller& client);
+  void refuse_creation(std::string reason);
+  [[nodiscard]] access_need need_for(const watched_range& range) const;
+
+  context& node_;
+  watch_set& watchers_;
+  const grpc_call_ptr call_;
+  refresher refresh_;
+  watch_writer writer_;
+  std::optional<principal> who_;  ///< as of the last watcher that was created
+
+  std::deque<watch_request> requests_;
+  std::size_t caught_up_ = 0;  ///< so many of the requests need no catch-up any more
+  bool catching_up_ = false;
+  bool authorizing_ = false;
+  bool advancing_ = false;
+  bool paused_ = false;
+};
+
+}  // namespace quorate::etcd
