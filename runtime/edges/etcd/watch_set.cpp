@@ -195,29 +195,44 @@ void watch_set::resume(watch_sink& sink) {
     // A damaged row is reported when it is received again.
     if (read(*resumed.own, &resumed))
       drop_own_subscription(resumed);
-  } else if (!resumed.behind.empty() && !sink.congested()) {
-    auto next = UINT64_MAX;
-    for (const auto& [id, one] : resumed.watchers)
-      if (one.behind)
-        next = std::min(next, one.next);
-    resumed.own = std::make_unique<subscription>();
-    resumed.own->cursor.reset(next - 1);
-    subscribe(*resumed.own, &resumed);
+  } else if (!resumed.behind.empty() && !std::exchange(resumed.queued, true)) {
+    waiting_.push_back(&sink);
   }
   settle(&resumed);
+}
+
+void watch_set::start_waiting() {
+  for (; !waiting_.empty() && owners_.size() - (shared_.id ? 1 : 0) < catching_up_max_;
+       waiting_.pop_front()) {
+    const auto found = streams_.find(waiting_.front());
+    if (found == streams_.end())
+      continue;
+    auto& started = found->second;
+    if (!std::exchange(started.queued, false) || started.behind.empty() || started.sink->congested())
+      continue;
+    auto next = UINT64_MAX;
+    for (const auto& [id, one] : started.watchers)
+      if (one.behind)
+        next = std::min(next, one.next);
+    started.own = std::make_unique<subscription>();
+    started.own->began_at = next - 1;
+    started.own->cursor.reset(next - 1);
+    subscribe(*started.own, &started);
+  }
 }
 
 void watch_set::retry() {
   if (size_ > 0)
     subscribe(shared_, nullptr);
+  const auto contended = !waiting_.empty();
   for (auto& [sink, each] : streams_) {
-    if (each.behind.empty())
-      continue;
-    if (!each.own)
-      resume(*sink);
-    else if (sink->congested() && std::exchange(each.own->stalled, true))
+    if (each.own && ((sink->congested() && std::exchange(each.own->stalled, true)) ||
+                     (contended && each.own->cursor.revision() > each.own->began_at)))
       drop_own_subscription(each);
+    if (!each.own && !each.behind.empty() && !sink->congested() && !std::exchange(each.queued, true))
+      waiting_.push_back(sink);
   }
+  start_waiting();
 }
 
 // --- subscriptions -------------------------------------------------------------------------------
@@ -390,6 +405,7 @@ void watch_set::settle(stream* changed) {
   }
   if (size_ == 0)
     unsubscribe(shared_);
+  start_waiting();
 }
 
 void watch_set::send_progress(stream& to) {

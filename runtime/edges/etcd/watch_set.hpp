@@ -60,8 +60,12 @@ struct watch_spec {
 /// Invariant: there are subscriptions only while there are watchers.
 class watch_set {
 public:
-  /// `source` must outlive the object.
-  explicit watch_set(watch_source& source) : source_(source) {}
+  static constexpr std::size_t catching_up_max_default = 64;
+
+  /// `source` must outlive the object. At most `catching_up_max` streams read the history at a time, which
+  /// bounds the rows in memory; others take turns with them.
+  explicit watch_set(watch_source& source, std::size_t catching_up_max = catching_up_max_default)
+      : source_(source), catching_up_max_(catching_up_max) {}
   /// Leaves the subscriptions to the source.
   ~watch_set();
   watch_set(const watch_set&) = delete;
@@ -81,7 +85,7 @@ public:
 
   /// Returns the error if the subscription has failed. It is opened again by `retry`.
   [[nodiscard]] status receive(feed_part part);
-  /// Call periodically. It also releases the rows of streams that have stayed congested since the last call.
+  /// Call periodically. It also ends the turns of streams that are stalled or that others wait for.
   void retry();
   /// Notifies the watchers with `progress_notify` that have had no event since the last call.
   void notify_idle_watchers();
@@ -112,6 +116,7 @@ private:
   struct subscription {
     std::optional<token> id;
     watch_cursor cursor;
+    std::uint64_t began_at = 0;
     std::uint64_t compacted = 0;  ///< as of its last part
     bool stalled = false;         ///< its stream was congested at the last `retry`, and has not moved since
   };
@@ -121,6 +126,7 @@ private:
     std::int64_t next_id = 0;
     watch_index behind;
     std::unique_ptr<subscription> own;  ///< only while `behind` is served
+    bool queued = false;                ///< in `waiting_`
     /// The revisions of the oldest and the newest progress request that are not answered yet. The oldest is
     /// answered first, so that frequent requests cannot postpone each other.
     std::uint64_t progress_wanted = 0;
@@ -144,6 +150,8 @@ private:
   void subscribe(subscription& to, stream* owner);
   void unsubscribe(subscription& from);
   void drop_own_subscription(stream& of);
+  /// Gives waiting streams their subscriptions, as far as the limit allows.
+  void start_waiting();
   /// Dispatches the subscription's revisions until its rows end or its stream is congested.
   [[nodiscard]] status read(subscription& from, stream* owner);
   /// Returns false if the owner is congested before all its watchers have the revision.
@@ -154,10 +162,12 @@ private:
   void send_progress(stream& to);
 
   watch_source& source_;
+  std::size_t catching_up_max_;
   std::unordered_map<watch_sink*, stream> streams_;
   std::shared_ptr<shared_index> all_ = std::make_shared<shared_index>();
   subscription shared_;
   std::unordered_map<token, stream*> owners_;  ///< of subscriptions; null for the shared one
+  std::deque<watch_sink*> waiting_;            ///< for a subscription; some may have been closed
   std::set<stream*> awaiting_progress_;
   std::vector<watcher*> matched_;
   std::size_t size_ = 0;

@@ -213,7 +213,7 @@ void run_model(std::uint64_t seed) {
   CAPTURE(seed);
   prng random{seed};
   fake_node node;
-  watch_set set{node};
+  watch_set set{node, random.between(1, 3)};
   std::array sinks{checking_sink{node}, checking_sink{node}, checking_sink{node}};
   const auto chance = [&](std::uint64_t one_in) { return random.below(one_in) == 0; };
   for (int step = 0; step < 300; ++step) {
@@ -255,7 +255,7 @@ void run_model(std::uint64_t seed) {
       node.in_flight.push_back({node.subscribers.begin()->first, {}, errc::no_quorum, {}});
     }
   }
-  for (int round = 0; round < 4; ++round) {
+  for (int round = 0; round < 8; ++round) {
     for (auto& sink : sinks) {
       sink.room = SIZE_MAX;
       set.resume(sink);
@@ -337,6 +337,23 @@ TEST_CASE("current watchers share one subscription, and a stalled stream holds n
   node.deliver_all(set);
   CHECK(slow.responses == 100);
   CHECK(node.subscribers.size() == 1);
+}
+
+TEST_CASE("streams take turns at catching up") {
+  fake_node node;
+  watch_set set{node, 1};
+  std::array sinks{checking_sink{node}, checking_sink{node}};
+  for (int i = 0; i < 10; ++i)
+    node.put("a", "1");
+  for (auto& sink : sinks)
+    sink.add(set, watch_of("a", 2));
+  for (auto& sink : sinks) {
+    REQUIRE(node.subscribers.size() == 2);
+    node.read(node.subscribers.rbegin()->first, 3);
+    node.deliver(set);
+    CHECK(sink.watchers.at(0).received.size() == 3);
+    set.retry();
+  }
 }
 
 TEST_CASE("compaction ends only the watchers that still need an erased revision") {
