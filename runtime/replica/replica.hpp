@@ -222,6 +222,8 @@ private:
   void update_read_links();
   /// How long a barrier may stay open before it is requested again.
   [[nodiscard]] duration barrier_timeout() const;
+  /// At an observer: the member to ask for the read point of this barrier.
+  [[nodiscard]] node_id read_point_source(token id, time_point now);
   void release_reads(out& o);
   void run_queries(std::vector<query> list, out& o);
   /// Parts of a long batch come in from some member.
@@ -263,6 +265,7 @@ private:
   /// Of nodes that follow: their questions, by the ids under which they wait among the reads.
   std::map<token, std::pair<node_id, wire::ReadPoint>> points_;
   std::uint64_t point_count_ = 0;
+  token point_requested_;  ///< at an observer: the barrier of its last request
   /// At a node that follows: what a member has answered, for the barrier that is open.
   std::optional<std::pair<token, log_index>> point_;
 

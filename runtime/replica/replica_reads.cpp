@@ -49,17 +49,31 @@ duration replica::barrier_timeout() const {
                      : setup_.account->suspect_after(setup_.timings.barrier_again, ids_of(roster_.members));
 }
 
+node_id replica::read_point_source(token id, time_point now) {
+  constexpr duration nearer_by = 10ms;
+  constexpr duration heard_within = 1500ms;  // members report once a second
+  auto source = roster_.members[point_count_++ % roster_.members.size()].id;
+  if (std::exchange(point_requested_, id) == id)
+    return source;
+  for (const auto& m : roster_.members)
+    if (const auto heard = peers_.heard_at(m.id);
+        heard && now - *heard < heard_within &&
+        setup_.account->round_trip(m.id) + nearer_by < setup_.account->round_trip(source))
+      source = m.id;
+  return source;
+}
+
 void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
   if (const auto at = reads_.next_opening())
     o.set_timer(next_barrier_timer, std::max<duration>(*at - o.now(), 100us));
   if (wanted)
     keep_awake(shard_sleep::work::shared, o);
   if (wanted && !is_member()) {
-    // The members take turns. A request without a response is repeated later.
+    // The members take turns, unless one is much nearer. A request without a response is repeated in turn.
     wire::ReadPoint question;
     question.set_token(wanted->id.value);
     question.set_boot(setup_.boot.value);
-    o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, std::move(question));
+    o.send_now(read_point_source(wanted->id, o.now()), std::move(question));
     return;
   }
   // Between two epochs the barrier waits. The new epoch begins one for all waiting reads.
