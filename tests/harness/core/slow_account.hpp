@@ -18,6 +18,7 @@ public:
   duration last_transfer{};
   duration last_in_background{};
   std::set<node_id> background;  ///< what these nodes are to catch up from is on its way
+  std::map<node_id, duration> round_trips;
 
   [[nodiscard]] mark handed(node_id to) const override { return {connection, of(given, to)}; }
   [[nodiscard]] bool taken(node_id to, const mark& upto) const override {
@@ -28,6 +29,10 @@ public:
   [[nodiscard]] duration transfer(node_id) const override { return last_transfer; }
   [[nodiscard]] duration transfer_in_background(node_id) const override { return last_in_background; }
   [[nodiscard]] bool background_on_its_way(node_id to) const override { return background.contains(to); }
+  [[nodiscard]] duration round_trip(node_id to) const override {
+    const auto found = round_trips.find(to);
+    return found == round_trips.end() ? duration{} : found->second;
+  }
 
 private:
   static std::uint64_t of(const std::map<node_id, std::uint64_t>& bytes, node_id node) {

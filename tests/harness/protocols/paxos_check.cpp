@@ -134,4 +134,13 @@ void draw_paxos_limits(role_limits& out, prng& random) {
   draw_limit(out, "acceptor.reads_max", 1, 4, random);
 }
 
+std::vector<command_id> handed_on_by_paxos(const box& message) {
+  std::vector<command_id> out;
+  if (const auto* delegated = message.get<with_payload<paxos::Delegate>>())
+    if (const auto commands = decode_commands(delegated->body.view()))
+      for (const auto& c : *commands)
+        out.push_back(c.id);
+  return out;
+}
+
 }  // namespace quorate::testing

@@ -17,5 +17,6 @@ namespace quorate::testing {
 
 [[nodiscard]] std::map<std::string, std::string> draw_paxos_options(prng& random);
 void draw_paxos_limits(role_limits& out, prng& random);
+[[nodiscard]] std::vector<command_id> handed_on_by_paxos(const box& message);
 
 }  // namespace quorate::testing

@@ -20,7 +20,7 @@ struct protocol_row {
 
 constexpr protocol_row rows[] = {
     {"mencius", mencius_checks, draw_mencius_options, draw_mencius_limits, handed_on_by_mencius},
-    {"paxos", paxos_checks, draw_paxos_options, draw_paxos_limits, nullptr},
+    {"paxos", paxos_checks, draw_paxos_options, draw_paxos_limits, handed_on_by_paxos},
     {"raft", raft_checks, draw_raft_options, draw_raft_limits, handed_on_by_raft},
 };
 

@@ -35,9 +35,10 @@ public:
       else if (vote->granted())
         voted(b, from, vote->term(), to.front());
     } else if (const auto* match = message.get<raft::Appended>()) {
-      reached(b, from, match->term());
-      auto& upto = b.durable[match->term()][from.disk];
-      upto = std::max<place>(upto, match->match());
+      acknowledged(b, from, *match);
+    } else if (const auto* relayed = message.get<with_payload<raft::Relayed>>()) {
+      if (node_id{relayed->head.from()} == from.node)
+        sent_through_relay(b, from, relayed->head);
     } else if (const auto* wanted = message.get<raft::RequestVote>()) {
       if (!wanted->trial())
         campaigned(b, from, *wanted);
@@ -72,6 +73,23 @@ private:
     if (in < known)
       fail(text(from) + " is in term " + std::to_string(in) + ", and was in term " + std::to_string(known));
     known = std::max(known, in);
+  }
+
+  void acknowledged(book& b, const role_start& from, const raft::Appended& m) {
+    reached(b, from, m.term());
+    auto& upto = b.durable[m.term()][from.disk];
+    upto = std::max<place>(upto, m.match());
+  }
+
+  void sent_through_relay(book& b, const role_start& from, const raft::Relayed& m) {
+    if (m.has_append()) {
+      extended(b, from, m.append());
+    } else if (m.has_heartbeat()) {
+      led(b, from, m.heartbeat().term());
+      committed(b, from, m.heartbeat().term(), m.heartbeat().commit());
+    } else if (m.has_appended()) {
+      acknowledged(b, from, m.appended());
+    }
   }
 
   void voted(book& b, const role_start& from, term in, node_id whom) {
@@ -173,10 +191,15 @@ void draw_raft_limits(role_limits& out, prng& random) {
 
 std::vector<command_id> handed_on_by_raft(const box& message) {
   std::vector<command_id> out;
+  std::string_view body;
   if (const auto* forward = message.get<with_payload<raft::Forward>>())
-    if (const auto commands = decode_commands(forward->body.view()))
-      for (const auto& c : *commands)
-        out.push_back(c.id);
+    body = forward->body.view();
+  else if (const auto* relayed = message.get<with_payload<raft::Relayed>>();
+           relayed != nullptr && relayed->head.has_forward())
+    body = relayed->body.view();
+  if (const auto commands = body.empty() ? std::nullopt : decode_commands(body))
+    for (const auto& c : *commands)
+      out.push_back(c.id);
   return out;
 }
 
