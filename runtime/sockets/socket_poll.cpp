@@ -38,8 +38,14 @@ void socket_poll::remove(int socket) {
 }
 
 std::size_t socket_poll::take(std::span<event, events_max> ready) {
+  return wait(ready, std::chrono::milliseconds{0});
+}
+
+std::size_t socket_poll::wait(std::span<event, events_max> ready, std::chrono::milliseconds timeout) {
   std::array<epoll_event, events_max> found;
-  const auto count = std::max(::epoll_wait(descriptor_, found.data(), static_cast<int>(found.size()), 0), 0);
+  const auto count = std::max(::epoll_wait(descriptor_, found.data(), static_cast<int>(found.size()),
+                                           static_cast<int>(timeout.count())),
+                              0);
   std::transform(found.begin(), found.begin() + count, ready.begin(), [](const epoll_event& e) {
     return event{e.data.ptr, (e.events & EPOLLIN) != 0, (e.events & EPOLLOUT) != 0,
                  (e.events & (EPOLLERR | EPOLLHUP)) != 0};

@@ -2,6 +2,7 @@
 // Which of many sockets have something to say.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <span>
 
@@ -38,6 +39,8 @@ public:
 
   /// What is ready now, without waiting. Whoever finds no room comes in the next call.
   [[nodiscard]] std::size_t take(std::span<event, events_max> ready);
+  /// The same, but waits at most `timeout` for the first event. A signal may end the wait early.
+  [[nodiscard]] std::size_t wait(std::span<event, events_max> ready, std::chrono::milliseconds timeout);
 
 private:
   int descriptor_;

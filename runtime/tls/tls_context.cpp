@@ -101,4 +101,12 @@ stream_factory tls_context::streams_for_anybody(told refused) {
   return make_streams(std::move(refused), true, {});
 }
 
+stream_factory tls_context::streams_for_etcd_clients(told refused) {
+  return [self = shared_from_this(), refused = std::move(refused)](int descriptor, stream_side side) {
+    auto stream = std::make_unique<tls_stream>(self, descriptor, side, refused, true);
+    stream->accept_etcd_clients();
+    return stream;
+  };
+}
+
 }  // namespace quorate

@@ -73,6 +73,9 @@ public:
   [[nodiscard]] stream_factory streams(told refused, token_judge judge = {});
   /// Of accepted connections: the other end may show no certificate, and is nobody then. One that it shows must be good.
   [[nodiscard]] stream_factory streams_for_anybody(told refused);
+  /// The same for the etcd API. ALPN selects h2 if http/1.1 is not offered, and a certificate of `users_ca` without a
+  /// spiffe URI identifies the user that its common name names.
+  [[nodiscard]] stream_factory streams_for_etcd_clients(told refused);
 
 private:
   friend class tls_stream;

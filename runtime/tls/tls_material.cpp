@@ -77,9 +77,10 @@ status add_authority(X509_STORE* store, const std::string& path) {
 }
 
 /// Clients may name what they want to speak: it is this, or nothing.
-int choose_http(SSL*, const unsigned char** out, unsigned char* size, const unsigned char* offered,
+int choose_http(SSL* connection, const unsigned char** out, unsigned char* size, const unsigned char* offered,
                 unsigned offered_size, void*) {
-  constexpr std::string_view http = "\x08http/1.1";
+  const std::string_view http =
+      SSL_get_app_data(connection) == nullptr ? "\x08http/1.1" : "\x08http/1.1\x02h2";
   unsigned char* chosen = nullptr;
   if (SSL_select_next_proto(&chosen, size, reinterpret_cast<const unsigned char*>(http.data()),
                             static_cast<unsigned>(http.size()), offered,
@@ -89,7 +90,37 @@ int choose_http(SSL*, const unsigned char** out, unsigned char* size, const unsi
   return SSL_TLSEXT_ERR_OK;
 }
 
+std::string text_of_asn1(const ASN1_STRING* text) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+          static_cast<std::size_t>(ASN1_STRING_length(text))};
+}
+
+/// Returns the URIs among a certificate's alternative names.
+std::vector<std::string> uris_of(X509* certificate) {
+  auto* names =
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> out;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i)
+    if (const auto* name = sk_GENERAL_NAME_value(names, i); name->type == GEN_URI)
+      out.push_back(text_of_asn1(name->d.uniformResourceIdentifier));
+  GENERAL_NAMES_free(names);
+  return out;
+}
+
+/// Returns the subject's common name; empty unless it has exactly one.
+std::string only_common_name(X509* certificate) {
+  const auto* subject = X509_get_subject_name(certificate);
+  const auto first = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (first < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, first) >= 0)
+    return {};
+  return text_of_asn1(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, first)));
+}
+
 }  // namespace
+
+void allow_http2(ssl_st* connection) {
+  SSL_set_app_data(connection, connection);
+}
 
 tls_material::tls_material(std::string cluster)
     : context_(SSL_CTX_new(TLS_method())), cluster_(std::move(cluster)) {}
@@ -190,24 +221,25 @@ std::string tls_material::fault_of(x509_st* certificate, stack_st_X509* between,
   return why;
 }
 
+std::variant<std::string, failure> tls_material::identity_or_common_name_in(x509_st* certificate) const {
+  const auto is_spiffe = [](const std::string& uri) { return uri.starts_with(scheme); };
+  if (users_ == nullptr || std::ranges::any_of(uris_of(certificate), is_spiffe))
+    return identity_in(certificate);
+  const auto name = only_common_name(certificate);
+  // In an identity, "/" and "#" separate the kind and a token's number from the name.
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '/' && c != '#'; };
+  if (name.empty() || !std::ranges::all_of(name, is_plain))
+    return bad("its certificate has neither a spiffe:// identity nor a common name that can be a user's");
+  return std::string{user_prefix} + name;
+}
+
 std::variant<std::string, failure> identity_of(x509_st* certificate, const std::string& cluster) {
-  auto* names =
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
-  std::string found;
-  std::size_t count = 0;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
-    const auto* name = sk_GENERAL_NAME_value(names, i);
-    if (name->type != GEN_URI)
-      continue;
-    ++count;
-    found.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.uniformResourceIdentifier)),
-                 static_cast<std::size_t>(ASN1_STRING_length(name->d.uniformResourceIdentifier)));
-  }
-  GENERAL_NAMES_free(names);
-  if (count == 0 || !found.starts_with(scheme))
+  const auto uris = uris_of(certificate);
+  if (uris.empty() || !uris.back().starts_with(scheme))
     return bad("its certificate has no spiffe:// identity");
-  if (count > 1)
+  if (uris.size() > 1)
     return bad("its certificate has more than one identity");
+  const auto& found = uris.back();
   const auto own = std::string{scheme} + cluster + "/";
   if (!found.starts_with(own))
     return bad("its certificate is for " + found + ", but this cluster is " + std::string{scheme} + cluster);

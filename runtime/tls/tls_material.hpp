@@ -6,6 +6,7 @@
 
 #include <ctime>
 
+struct ssl_st;
 struct x509_store_st;
 struct stack_st_X509;
 
@@ -14,6 +15,9 @@ namespace quorate {
 /// Who a certificate says that its owner is in this cluster, "node/n2"; or the end of a sentence that says why it is nobody's.
 [[nodiscard]] std::variant<std::string, failure> identity_of(x509_st* certificate,
                                                              const std::string& cluster);
+
+/// Lets ALPN select h2 on this accepted connection, if the client does not offer http/1.1.
+void allow_http2(ssl_st* connection);
 
 /// How every token begins (runtime/secrets/passwords.hpp), and how long one can be.
 inline constexpr std::string_view token_begin = "qt_";
@@ -42,6 +46,8 @@ public:
   [[nodiscard]] std::variant<std::string, failure> identity_in(x509_st* certificate) const {
     return identity_of(certificate, cluster_);
   }
+  /// The same, but with a separate user CA, a certificate without a spiffe URI is that of "user/<common name>".
+  [[nodiscard]] std::variant<std::string, failure> identity_or_common_name_in(x509_st* certificate) const;
   /// Why somebody's certificate is not good for who it says he is; empty: it is. `known`: his connection is there already, and time alone does
   /// not end it.
   [[nodiscard]] std::string fault_of(x509_st* certificate, stack_st_X509* between,

@@ -111,6 +111,11 @@ tls_stream::~tls_stream() {
   SSL_free(ssl_);
 }
 
+void tls_stream::accept_etcd_clients() {
+  accepts_common_name_ = true;
+  allow_http2(ssl_);
+}
+
 std::string tls_stream::refusal() {
   if (const auto wrong = SSL_get_verify_result(ssl_); wrong != X509_V_OK)
     return std::string{"its certificate is not accepted: "} + X509_verify_cert_error_string(wrong);
@@ -173,7 +178,8 @@ void tls_stream::shake_hands() {
     wrong = refusal();
     state_ = state::lost;
   } else if (auto* certificate = SSL_get0_peer_certificate(ssl_); certificate != nullptr) {
-    auto who = material_->identity_in(certificate);
+    auto who = accepts_common_name_ ? material_->identity_or_common_name_in(certificate)
+                                    : material_->identity_in(certificate);
     if (const auto* none = std::get_if<failure>(&who))
       wrong = none->message;
     else

@@ -21,6 +21,9 @@ public:
   tls_stream(const tls_stream&) = delete;
   tls_stream& operator=(const tls_stream&) = delete;
 
+  /// See tls_context::streams_for_etcd_clients. \pre nothing has been read
+  void accept_etcd_clients();
+
   [[nodiscard]] transfer read(char* to, std::size_t size) override;
   [[nodiscard]] transfer write(std::span<const iovec> pieces) override;
   [[nodiscard]] bool finish() override;
@@ -70,6 +73,7 @@ private:
   bool finishing_ = false;  ///< behind that
   bool heard_ = false;      ///< the other end has said something, so it has let us in
   bool first_byte_seen_ = false;
+  bool accepts_common_name_ = false;
   std::size_t key_updates_ = 0;
   std::string principal_;
   std::string token_;  ///< as far as it has come

@@ -29,14 +29,6 @@ http_options completed(http_options options) {
   return options;
 }
 
-/// Whether the cluster has not done what it was asked, so that a client goes on waiting.
-bool says_nothing_of_a_write(errc code) {
-  constexpr errc failures[] = {errc::no_quorum,       errc::unknown_outcome, errc::overloaded,
-                               errc::session_expired, errc::not_founded,     errc::moved,
-                               errc::shutting_down,   errc::disk_full,       errc::state_differs};
-  return std::ranges::find(failures, code) != std::end(failures);
-}
-
 std::string name_of(const http_page& page) {
   return text(page.methods) + " " + std::string{page.path};
 }
@@ -381,7 +373,7 @@ void http_loop::deliver(std::vector<client_reply> replies) {
     if (to->is_write) {
       ++commands_[reply.code];
       writes_.add(now - to->handed);
-      ++(says_nothing_of_a_write(reply.code) ? failed : acknowledged);
+      ++(ends_write_gap(reply.code) ? acknowledged : failed);
     }
     if (to->connection->closed()) {
       audit_reply(reply, *to, to_string(reply.code));
@@ -483,6 +475,7 @@ std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_con
                          .resumed = wanted.resumed,
                          .shards = wanted.shards,
                          .key = wanted.routing_key};
+  request.fresh = true;
   const auto shard = wanted.shards.keyspace.empty() ? std::nullopt : std::optional{wanted.shards.shard};
   auto stream =
       std::make_shared<event_stream>(id, *call.page, std::move(*call.stream), [this](feed_credit credit) {

@@ -16,6 +16,8 @@ constexpr std::size_t small_answer_bytes = 16 * 1024;
 /// The next piece of a body is made only when less than this is unsent, so a stalled client holds little more than one.
 constexpr std::size_t refill_below_bytes = 1024;
 
+}  // namespace
+
 std::string_view status_line(unsigned status) {
   switch (status) {
   case 200:
@@ -81,7 +83,11 @@ std::string_view status_line(unsigned status) {
   }
 }
 
-}  // namespace
+std::string_view reason_phrase(unsigned status) {
+  constexpr auto begin = std::string_view{"HTTP/1.1 200 "}.size();
+  const auto line = status_line(status);
+  return line.substr(begin, line.find('\r') - begin);
+}
 
 void clear_buffer(std::string& buffer) {
   if (buffer.capacity() > kept_buffer_bytes)

@@ -15,6 +15,11 @@
 
 namespace quorate {
 
+/// Returns the first line of a response, with its line end. An unknown status becomes 500.
+[[nodiscard]] std::string_view status_line(unsigned status);
+/// Returns the text in that line, such as "Not Found".
+[[nodiscard]] std::string_view reason_phrase(unsigned status);
+
 /// What an answer's head says besides what the answer says.
 struct answer_head {
   bool close = false;

@@ -91,6 +91,8 @@ struct request_text {
   std::string traceparent;
   std::string fetch_site;
   std::string body;
+  http_parser::field_list all_fields;
+  bool streamed = false;  ///< the same for all requests
   bool is_http_1_0 = false;
   bool expects_continue = false;
   bool chunked = false;
@@ -113,6 +115,7 @@ struct request_text {
     authorization.clear();
     traceparent.clear();
     fetch_site.clear();
+    all_fields.clear();
     is_http_1_0 = expects_continue = chunked = encoded = false;
     hosts = lengths = 0;
     fault.reset();
@@ -124,7 +127,7 @@ class beast_parser : public http::basic_parser<true> {
 public:
   beast_parser(request_text& text, std::size_t header_bytes_max) : text_(text) {
     header_limit(static_cast<std::uint32_t>(header_bytes_max));
-    body_limit(limits::command_bytes_max);
+    body_limit(text.streamed ? UINT64_MAX : limits::command_bytes_max);
   }
 
 private:
@@ -140,6 +143,9 @@ private:
 
   void on_field_impl(http::field name, string_view spelt, string_view value, socket_error& error) override {
     error = {};
+    if (text_.streamed && !is_header_done())
+      for (auto& c : text_.all_fields.emplace_back(view_of(spelt), view_of(value)).first)
+        c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     switch (name) {
     case http::field::host:
       if (++text_.hosts > 1)
@@ -292,7 +298,10 @@ http_answer target_too_long(std::size_t header_bytes_max) {
 
 class http_parser::reader {
 public:
-  explicit reader(std::size_t header_bytes_max) : header_bytes_max_(header_bytes_max) { next(); }
+  reader(std::size_t header_bytes_max, bool is_streamed) : header_bytes_max_(header_bytes_max) {
+    text_.streamed = is_streamed;
+    next();
+  }
 
   progress feed(std::string_view& bytes) {
     // Old clients send an empty line behind a body; RFC 9112 section 2.2 says to ignore it.
@@ -335,6 +344,8 @@ public:
     return std::exchange(text_.expects_continue, false) && !beast_->is_done() && text_.body.empty();
   }
 
+  void clear_body() { text_.body.clear(); }
+
   [[nodiscard]] const beast_parser& beast() const { return *beast_; }
   [[nodiscard]] const request_text& text() const { return text_; }
   [[nodiscard]] const http_answer& failure() const { return failure_; }
@@ -368,7 +379,9 @@ private:
 };
 
 http_parser::http_parser(std::size_t header_bytes_max)
-    : reader_(std::make_unique<reader>(header_bytes_max)) {}
+    : reader_(std::make_unique<reader>(header_bytes_max, false)) {}
+http_parser::http_parser(std::size_t header_bytes_max, streamed)
+    : reader_(std::make_unique<reader>(header_bytes_max, true)) {}
 http_parser::~http_parser() = default;
 
 http_parser::progress http_parser::feed(std::string_view& bytes) {
@@ -407,6 +420,15 @@ bool http_parser::keep_alive() const {
 }
 bool http_parser::is_http_1_0() const {
   return reader_->text().is_http_1_0;
+}
+bool http_parser::has_header() const {
+  return reader_->beast().is_header_done();
+}
+const http_parser::field_list& http_parser::all_fields() const {
+  return reader_->text().all_fields;
+}
+void http_parser::clear_body() {
+  reader_->clear_body();
 }
 const http_answer& http_parser::failure() const {
   return reader_->failure();

@@ -14,7 +14,12 @@ class http_parser {
 public:
   enum class progress : std::uint8_t { need_more, complete, failed };
 
+  /// Selects a parser that keeps all header fields, and whose owner takes and limits the body as it arrives.
+  struct streamed {};
+  using field_list = std::vector<std::pair<std::string, std::string>>;
+
   explicit http_parser(std::size_t header_bytes_max);
+  http_parser(std::size_t header_bytes_max, streamed);
   ~http_parser();
   http_parser(const http_parser&) = delete;
   http_parser& operator=(const http_parser&) = delete;
@@ -43,6 +48,13 @@ public:
   [[nodiscard]] bool keep_alive() const;
   [[nodiscard]] request_fields fields() const;
   [[nodiscard]] bool is_http_1_0() const;
+
+  /// Whether the header is complete. From then on, the functions above describe the request so far.
+  [[nodiscard]] bool has_header() const;
+  /// The header's fields, with names in lower case. \pre streamed
+  [[nodiscard]] const field_list& all_fields() const;
+  /// Forgets the part of the body that has arrived.
+  void clear_body();
 
   /// What to tell the client. \pre the last feed was `failed`.
   [[nodiscard]] const http_answer& failure() const;

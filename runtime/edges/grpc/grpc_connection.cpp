@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/grpc/grpc_connection.hpp"
+
+#include "runtime/edges/grpc/grpc_loop.hpp"
+
+#include <unistd.h>
+
+#include <array>
+
+namespace quorate {
+
+namespace {
+
+/// These bound one connection's share of a turn.
+constexpr std::size_t reads_per_turn_max = 8;
+constexpr std::size_t writes_per_turn_max = 4;
+constexpr std::size_t write_bytes = 256 * 1024;
+/// Closing with unread input resets the connection, which can discard the last response.
+constexpr std::chrono::seconds grpc_linger_timeout{2};
+
+}  // namespace
+
+grpc_connection::grpc_connection(grpc_loop& loop, int socket, std::shared_ptr<grpc_peer> peer)
+    : loop_(loop), socket_(socket), stream_(loop.options().streams(socket, stream_side::accepted)),
+      peer_(std::move(peer)), input_account_(loop.input_pool()), output_account_(loop.output_pool()) {}
+
+grpc_connection::~grpc_connection() {
+  if (socket_ >= 0)
+    ::close(socket_);
+}
+
+bool grpc_connection::start() {
+  if (!loop_.sockets().add(socket_, this))
+    return false;
+  loop_.sockets().change(socket_, this, true, false);
+  close_after(loop_.options().handshake_timeout);
+  return true;
+}
+
+// --- input ---------------------------------------------------------------------------------------
+
+void grpc_connection::on_ready(const socket_poll::event& event) {
+  if (event.readable)
+    read();
+  if (event.lost)
+    return close();
+  if (event.writable) {
+    socket_full_ = false;
+    schedule_flush();
+  }
+}
+
+void grpc_connection::read() {
+  if (socket_ < 0)
+    return;
+  schedule_flush();
+  if (session_ && session_->can_resume())
+    session_->receive({});
+  const auto buffer = loop_.read_buffer();
+  for (std::size_t reads = 0; reads < reads_per_turn_max && wants_input(); ++reads) {
+    const auto got = stream_->read(buffer.data(), buffer.size());
+    if (got.what == transfer::outcome::closed || got.what == transfer::outcome::failed)
+      return close();
+    stream_holds_input_ = got.more;
+    loop_.count_received(got.bytes);
+    if (got.what == transfer::outcome::moved && !lingering_)
+      receive({buffer.data(), got.bytes});
+    if (!got.more)
+      break;
+  }
+}
+
+void grpc_connection::receive(std::string_view bytes) {
+  if (session_)
+    return session_->receive(bytes);
+  const auto version = detect_http_version(first_bytes_.append(bytes));
+  if (version == http_version::undecided)
+    return;
+  peer_->identity = stream_->principal();
+  session_ = version == http_version::http2 ? make_http2_session(*this) : make_http1_session(*this);
+  session_->receive(std::exchange(first_bytes_, {}));
+}
+
+// --- output --------------------------------------------------------------------------------------
+
+void grpc_connection::schedule_flush() {
+  if (socket_ >= 0 && !std::exchange(flush_scheduled_, true))
+    loop_.schedule_flush(*this);
+}
+
+bool grpc_connection::write(std::string_view& bytes) {
+  if (bytes.empty())
+    return true;
+  const std::array pieces{iovec{const_cast<char*>(bytes.data()), bytes.size()}};
+  const auto put = stream_->write(pieces);
+  if (put.what == transfer::outcome::failed) {
+    close();
+    return false;
+  }
+  loop_.count_sent(put.bytes);
+  bytes.remove_prefix(put.bytes);
+  socket_full_ = !bytes.empty();
+  return bytes.empty();
+}
+
+void grpc_connection::flush() {
+  flush_scheduled_ = false;
+  if (socket_ < 0)
+    return;
+  auto& out = loop_.write_buffer();
+  if (std::string_view rest = unwritten_; !socket_full_ && !rest.empty()) {
+    static_cast<void>(write(rest));
+    std::string{rest}.swap(unwritten_);
+  }
+  auto more = session_ != nullptr;
+  for (std::size_t writes = 0; more && writes < writes_per_turn_max && socket_ >= 0; ++writes) {
+    out.clear();
+    session_->produce(out, socket_full_ ? 0 : write_bytes);
+    std::string_view rest = out;
+    more = write(rest) && out.size() >= write_bytes;
+    unwritten_.append(rest);
+  }
+  if (socket_ < 0)
+    return;
+  if (more)
+    schedule_flush();
+  else if (session_ && !socket_full_ && session_->finished())
+    linger();
+  output_account_.update(output_share_, unwritten_.size() + (session_ ? session_->queued_bytes() : 0),
+                         loop_.now());
+  if ((stream_holds_input_ && wants_input()) || (session_ && session_->can_resume()))
+    loop_.schedule_read(*this);
+  if (watches_reads_ == wants_input() && watches_writes_ == socket_full_)
+    return;
+  watches_reads_ = wants_input();
+  watches_writes_ = socket_full_;
+  loop_.sockets().change(socket_, this, watches_reads_, watches_writes_);
+}
+
+// --- calls ---------------------------------------------------------------------------------------
+
+grpc_exchange& grpc_connection::add_call(grpc_exchange::carrier kind) {
+  auto& call = *calls_.emplace_back(std::make_shared<grpc_exchange>(*this, kind));
+  call.transport.index = calls_.size() - 1;
+  return call;
+}
+
+void grpc_connection::remove_call(grpc_exchange& call) {
+  // The session has forgotten the call, so it is not told of the cancellation.
+  call.transport.changed = true;
+  call.detach();
+  const auto index = call.transport.index;
+  calls_.back()->transport.index = index;
+  calls_[index].swap(calls_.back());
+  calls_.pop_back();
+}
+
+void grpc_connection::remove_all_calls() {
+  session_.reset();
+  while (!calls_.empty())
+    remove_call(*calls_.back());
+}
+
+void grpc_connection::call_changed(grpc_exchange& call) {
+  if (!session_)
+    return;
+  session_->call_changed(call);
+  schedule_flush();
+}
+
+// --- deadlines, and the end ----------------------------------------------------------------------
+
+void grpc_connection::check_at(clock::time_point time) {
+  next_check_ = std::min(next_check_, time);
+  loop_.check_at(time);
+}
+
+void grpc_connection::close_after(clock::duration timeout) {
+  closes_at_ = loop_.now() + timeout;
+  check_at(closes_at_);
+}
+
+void grpc_connection::check() {
+  if (socket_ < 0)
+    return;
+  const auto now = loop_.now();
+  if (now >= closes_at_ || !stream_->holds())
+    return close();
+  if (now >= next_check_) {
+    next_check_ = closes_at_;
+    for (const auto& call : calls_) {
+      const auto deadline = call->ended() ? std::nullopt : call->deadline();
+      if (deadline && *deadline <= now)
+        call->cancel(grpc_code::deadline_exceeded, "context deadline exceeded");
+      else if (deadline)
+        next_check_ = std::min(next_check_, *deadline);
+    }
+  }
+  loop_.check_at(next_check_);
+}
+
+void grpc_connection::drain() {
+  if (lingering_)
+    return;
+  if (!session_)
+    return close();
+  session_->drain();
+  for (const auto& call : calls_)
+    if (call->has_stream())
+      call->cancel(grpc_code::unavailable, "the server is stopping");
+  schedule_flush();
+}
+
+void grpc_connection::linger() {
+  remove_all_calls();
+  lingering_ = true;
+  close_after(stream_->finish() ? grpc_linger_timeout : clock::duration::zero());
+}
+
+void grpc_connection::close() {
+  if (socket_ < 0)
+    return;
+  loop_.sockets().remove(socket_);
+  ::close(std::exchange(socket_, -1));
+  remove_all_calls();
+  output_account_.update(output_share_, 0, loop_.now());
+  loop_.retire(*this);
+}
+
+}  // namespace quorate

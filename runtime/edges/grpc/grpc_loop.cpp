@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/grpc/grpc_loop.hpp"
+
+#include "runtime/sockets/refusals.hpp"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <system_error>
+
+namespace quorate {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// A batch costs every member more than another poll costs here, so a turn polls until nothing is ready.
+constexpr std::size_t polls_per_turn_max = 4;
+constexpr std::size_t accepts_per_turn_max = 64;
+/// One pass over the connections replaces a timer for each call. These bound its frequency.
+constexpr milliseconds check_interval_min{20};
+constexpr milliseconds check_interval_max{1'000};
+constexpr milliseconds accept_retry_delay{100};
+constexpr std::chrono::seconds warning_interval{60};
+
+/// Idle connections are never closed, so TCP has to find the clients that have vanished.
+void configure_client_socket(int socket) {
+  const auto set = [socket](int level, int name, int value) {
+    ::setsockopt(socket, level, name, &value, sizeof value);
+  };
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 15);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 4);
+}
+
+std::uint16_t bound_port_of(int socket) {
+  // The port has the same place in both kinds of address.
+  sockaddr_in6 address{};
+  socklen_t size = sizeof address;
+  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return ntohs(address.sin6_port);
+}
+
+}  // namespace
+
+grpc_loop::grpc_loop(grpc_options options)
+    : options_(std::move(options)),
+      wakeup_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), input_pool_{options_.connection_input_bytes_max,
+                                                                     options_.input_bytes_max},
+      output_pool_{options_.connection_output_bytes_max, options_.output_bytes_max} {
+  if (wakeup_ < 0)
+    throw std::system_error{errno, std::generic_category(), "eventfd"};
+}
+
+grpc_loop::~grpc_loop() {
+  ::close(wakeup_);
+}
+
+status grpc_loop::listen(listening_socket socket) {
+  listener_ = socket.release();
+  if (!sockets_.add(listener_, &listener_) || !sockets_.add(wakeup_, &wakeup_))
+    return failure{errc::io_failed,
+                   "cannot wait for gRPC connections: " + std::generic_category().message(errno)};
+  sockets_.change(listener_, &listener_, true, false);
+  sockets_.change(wakeup_, &wakeup_, true, false);
+  port_ = bound_port_of(listener_);
+  return std::nullopt;
+}
+
+void grpc_loop::post(std::function<void()> action) {
+  {
+    const std::lock_guard lock{mutex_};
+    if (released_)
+      return;
+    posted_.push_back(std::move(action));
+    if (!std::exchange(sleeping_, false))
+      return;
+  }
+  ::eventfd_write(wakeup_, 1);
+}
+
+grpc_stats grpc_loop::stats() const {
+  const std::lock_guard lock{mutex_};
+  auto out = published_;
+  out.calls = calls_->load(std::memory_order_relaxed);
+  return out;
+}
+
+grpc_timer grpc_loop::after(clock::duration delay, std::function<void()> action) {
+  const auto bounded = std::clamp<clock::duration>(delay, clock::duration::zero(), grpc_timeout_max);
+  const grpc_timer_queue::key_type key{clock::now() + bounded, ++last_timer_};
+  timers_->emplace(key, std::move(action));
+  return {timers_, key};
+}
+
+// --- turns ---------------------------------------------------------------------------------------
+
+void grpc_loop::run() {
+  while (!drained())
+    turn();
+  close_connections();
+  run_events();
+  if (hooks_.on_turn_end)
+    hooks_.on_turn_end();
+}
+
+void grpc_loop::turn() {
+  auto busy = serve_sockets(prepare_wait());
+  for (auto* connection : std::exchange(to_read_, {}))
+    connection->read();
+  for (std::size_t polls = 1; busy && polls < polls_per_turn_max; ++polls)
+    busy = serve_sockets(milliseconds{0});
+  run_posted();
+  run_timers();
+  check_connections();
+  run_events();
+  if (hooks_.on_turn_end)
+    hooks_.on_turn_end();
+  flush_connections();
+  shed_connections(input_pool_, &grpc_connection::input_account);
+  shed_connections(output_pool_, &grpc_connection::output_account);
+  destroy_closed();
+}
+
+milliseconds grpc_loop::prepare_wait() {
+  counts_.connections = connections_.size();
+  counts_.input_bytes = input_pool_.bytes;
+  counts_.output_bytes = output_pool_.bytes;
+  {
+    const std::lock_guard lock{mutex_};
+    published_ = counts_;
+    sleeping_ = posted_.empty() && to_read_.empty() && to_flush_.empty() && events_.empty();
+    if (!sleeping_)
+      return milliseconds{0};
+  }
+  const auto now = clock::now();
+  auto until =
+      std::min(std::max(next_check_, earliest_check_), drain_until_.value_or(now + grpc_timeout_max));
+  if (!timers_->empty())
+    until = std::min(until, timers_->begin()->first.first);
+  return std::clamp<milliseconds>(std::chrono::ceil<milliseconds>(until - now), milliseconds{0},
+                                  std::chrono::hours{1});
+}
+
+bool grpc_loop::serve_sockets(milliseconds timeout) {
+  std::array<socket_poll::event, socket_poll::events_max> ready;
+  const auto count = sockets_.wait(ready, timeout);
+  now_ = clock::now();
+  auto busy = false;
+  for (const auto& event : std::span{ready}.first(count)) {
+    if (event.whose == &listener_) {
+      accept_connections();
+    } else if (event.whose == &wakeup_) {
+      eventfd_t ignored = 0;
+      ::eventfd_read(wakeup_, &ignored);
+    } else {
+      static_cast<grpc_connection*>(event.whose)->on_ready(event);
+      busy = busy || event.readable;
+    }
+  }
+  return busy;
+}
+
+void grpc_loop::run_posted() {
+  {
+    const std::lock_guard lock{mutex_};
+    sleeping_ = false;
+    running_.swap(posted_);
+  }
+  for (const auto& action : running_)
+    action();
+  running_.clear();
+}
+
+void grpc_loop::run_timers() {
+  // A timer that is set meanwhile is due after `now_`, so this ends.
+  while (!timers_->empty() && timers_->begin()->first.first < now_)
+    timers_->extract(timers_->begin()).mapped()();
+}
+
+void grpc_loop::run_events() {
+  while (!events_.empty())
+    for (const auto& call : std::exchange(events_, {}))
+      call->run_events();
+}
+
+void grpc_loop::check_connections() {
+  if (now_ < std::max(next_check_, earliest_check_))
+    return;
+  earliest_check_ = now_ + check_interval_min;
+  next_check_ = connections_.empty() ? clock::time_point::max() : now_ + check_interval_max;
+  for (const auto& [key, connection] : connections_)
+    connection->check();
+}
+
+void grpc_loop::flush_connections() {
+  // A connection that has more to write adds itself again, for the next turn.
+  const auto count = to_flush_.size();
+  for (std::size_t i = 0; i < count; ++i)
+    to_flush_[i]->flush();
+  to_flush_.erase(to_flush_.begin(), to_flush_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+// --- connections ---------------------------------------------------------------------------------
+
+void grpc_loop::accept_connections() {
+  for (std::size_t accepts = 0; accepts < accepts_per_turn_max; ++accepts) {
+    const auto socket = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (socket < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
+      warn("gRPC connections cannot be accepted: " + std::generic_category().message(errno));
+      sockets_.change(listener_, &listener_, false, false);
+      after(accept_retry_delay, [this] {
+        if (!draining())
+          sockets_.change(listener_, &listener_, true, false);
+      }).detach();
+    }
+    if (socket < 0)
+      return;
+    if (connections_.size() - closed_.size() >= options_.connections_max) {
+      ::close(socket);
+      count_refusal();
+      warn("refusing gRPC connections: the limit of " + std::to_string(options_.connections_max) +
+           " is reached");
+      continue;
+    }
+    configure_client_socket(socket);
+    auto peer = std::make_shared<grpc_peer>();
+    peer->id = ++last_connection_;
+    peer->address = address_behind(socket);
+    peer->all_calls = calls_;
+    auto connection = std::make_unique<grpc_connection>(*this, socket, std::move(peer));
+    if (const auto* const key = connection.get(); connection->start())
+      connections_.emplace(key, std::move(connection));
+    check_at(now_ + check_interval_max);
+  }
+}
+
+void grpc_loop::shed_connections(const buffer_pool& pool, buffer_account& (grpc_connection::*account)()) {
+  while (pool.overflows()) {
+    const auto burden = [&](const auto& entry) { return ((*entry.second).*account)().burden(now_); };
+    auto& worst = *std::ranges::max_element(connections_, {}, burden)->second;
+    warn("closing a gRPC connection from " + worst.peer()->address +
+         ": the buffers of all connections exceed " + std::to_string(2 * pool.bytes_max) +
+         " bytes, and this one has held the most");
+    count_refusal();
+    worst.close();
+  }
+}
+
+void grpc_loop::destroy_closed() {
+  for (auto* connection : std::exchange(closed_, {})) {
+    std::erase(to_read_, connection);
+    std::erase(to_flush_, connection);
+    connections_.erase(connection);
+  }
+}
+
+void grpc_loop::warn(const std::string& line) {
+  if (!options_.warn || now_ < next_warning_)
+    return;
+  next_warning_ = now_ + warning_interval;
+  options_.warn(line);
+}
+
+// --- the end -------------------------------------------------------------------------------------
+
+void grpc_loop::drain() {
+  drain_until_ = now_ + options_.drain_timeout;
+  sockets_.remove(listener_);
+  ::close(std::exchange(listener_, -1));
+  if (hooks_.on_drain)
+    hooks_.on_drain();
+  for (const auto& [key, connection] : connections_)
+    connection->drain();
+}
+
+bool grpc_loop::drained() const {
+  const auto lingers = [](const auto& entry) { return entry.second->lingering(); };
+  return drain_until_ && (now_ >= *drain_until_ || std::ranges::all_of(connections_, lingers));
+}
+
+void grpc_loop::close_connections() {
+  for (const auto& [key, connection] : connections_)
+    connection->close();
+  destroy_closed();
+}
+
+void grpc_loop::release() {
+  std::vector<std::function<void()>> dropped;
+  {
+    const std::lock_guard lock{mutex_};
+    released_ = true;
+    published_.connections = published_.input_bytes = published_.output_bytes = 0;
+    dropped.swap(posted_);
+  }
+  if (listener_ >= 0)
+    ::close(std::exchange(listener_, -1));
+  // Connections are left only if a handler has thrown.
+  hooks_ = {};
+  close_connections();
+  for (const auto& call : std::exchange(events_, {}))
+    call->drop_handlers();
+  running_.clear();
+  dropped.clear();
+  while (!timers_->empty())
+    static_cast<void>(timers_->extract(timers_->begin()));
+}
+
+}  // namespace quorate

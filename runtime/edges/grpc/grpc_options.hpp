@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The settings and limits of a gRPC server.
+#pragma once
+
+#include "runtime/sockets/byte_stream.hpp"
+
+#include <chrono>
+#include <string>
+
+namespace quorate {
+
+struct grpc_options {
+  stream_factory streams = plain_streams;  ///< wraps accepted connections, for example in TLS
+  /// Receives problems that an operator should know about. Optional.
+  std::function<void(const std::string& line)> warn = {};
+
+  std::size_t connections_max = 4096;  ///< further connections are refused
+  std::size_t streams_max = 1024;      ///< open calls on one connection
+  /// Calls that are open, or cancelled but still held by a service. One connection may have four times
+  /// `streams_max` of them.
+  std::size_t calls_max = 262'144;
+  std::size_t header_bytes_max = 16 * 1024;
+  std::size_t message_bytes_max = 2 << 20;  ///< of a request; a larger one gets RESOURCE_EXHAUSTED
+  /// Of a response before its conversion to JSON, which needs the whole message in memory.
+  std::size_t json_response_bytes_max = 64 << 20;
+
+  /// Buffered input of one connection and of all. Beyond either, a call that needs more is refused, unless
+  /// its connection holds little. Beyond twice the total, the connection with the most is closed.
+  std::size_t connection_input_bytes_max = 64 << 20;
+  std::size_t input_bytes_max = 256 << 20;
+  std::size_t call_output_bytes_max = 256 * 1024;  ///< a call with this much unsent is not `writable`
+  /// The same for unsent output; see `grpc_call::has_room`.
+  std::size_t connection_output_bytes_max = 64 << 20;
+  std::size_t output_bytes_max = 256 << 20;
+
+  /// From accepting a connection until TLS is established and the protocol is known.
+  std::chrono::milliseconds handshake_timeout{10'000};
+  std::chrono::milliseconds header_timeout{10'000};  ///< for the header of an HTTP/1.1 request
+  std::chrono::milliseconds drain_timeout{3'000};    ///< on stop, for unary calls in flight
+};
+
+}  // namespace quorate
