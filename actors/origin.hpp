@@ -61,6 +61,7 @@ struct member {
   std::string zone = {};                   ///< its failure domain; empty: it has not said
   std::vector<std::string> machines = {};  ///< that its program can run in a keyspace
   bool holds_shards = false;               ///< false: it only routes requests to shards
+  std::string etcd = {};                   ///< the address of its etcd API; empty if it has none
   friend bool operator==(const member&, const member&) = default;
 };
 

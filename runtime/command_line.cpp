@@ -36,6 +36,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       host*   IP address or host name that peers connect to
       port*   TCP port that peers connect to
       http*   "host:port" to bind for clients
+      etcd    "host:port" to bind for the etcd v3 API; default none
       listen  "host:port" to bind for peers; defaults to host and port
       votes   false: replicate the data without voting
       standby true: replicate without voting until promoted to replace an unreachable member
@@ -52,6 +53,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms
   cluster.timeouts.suspect            silence after which a node is considered unreachable; default 1s
   cluster.timeouts.rules              maximum age of the access rules for keyspace requests; default 10s
+  cluster.etcd.progress               interval of progress notifications to etcd watchers; default 5s
   cluster.limits.link-bytes           maximum bytes in flight to one peer; default 16777216
   cluster.limits.requests-in-flight   maximum concurrent client requests; default 4096
   cluster.limits.connections          maximum client connections; default 4096
@@ -59,6 +61,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.limits.log-entries          batches retained for lagging nodes; default 20000
   cluster.limits.log-bytes            bytes retained for lagging nodes; default 268435456
   cluster.limits.move-bytes           bytes per second that shard moves copy into a node; default 67108864
+  cluster.limits.store-memory         bytes for the state's memtables and caches; default 201326592
   cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
   cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
   cluster.tls.clients                 false: serve HTTP without TLS
@@ -249,7 +252,7 @@ status check_encryption(const cluster_spec& spec, const node_spec& node) {
     return failure{errc::bad_config,
                    "cluster.insecure: " + node.name + " listens on " + node.http_host +
                        " without cluster.tls for clients; set tls.clients = true or insecure = true"};
-  return {};
+  return check_etcd_encryption(spec, node);
 }
 
 }  // namespace

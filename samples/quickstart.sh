@@ -44,7 +44,7 @@ while (($#)); do
 done
 
 readonly spec=${QUORATE_SPEC:-samples/cluster.conf}
-declare -A host=() port=() http=() pid=()
+declare -A host=() port=() http=() etcd=() pid=()
 nodes=()
 cluster= certs=
 
@@ -61,6 +61,7 @@ read_spec() {
     host[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
     port[${BASH_REMATCH[1]}]=${BASH_REMATCH[3]}
     http[${BASH_REMATCH[1]}]=${BASH_REMATCH[4]}
+    [[ ! "$line" =~ etcd\ =\ \"([^\"]+)\" ]] || etcd[${nodes[-1]}]=${BASH_REMATCH[1]}
   done <"$spec"
   ((${#nodes[@]} == 3)) || die "$spec must describe three nodes, each on one line."
   # What is relative begins at the spec.
@@ -174,7 +175,7 @@ build() {
 refuse_taken_ports() {
   local node address
   for node in "${nodes[@]}"; do
-    for address in "${host[$node]}:${port[$node]}" "${http[$node]}"; do
+    for address in "${host[$node]}:${port[$node]}" "${http[$node]}" ${etcd[$node]:+"${etcd[$node]}"}; do
       if (exec 3<>"/dev/tcp/${address%:*}/${address##*:}") 2>/dev/null; then
         die "Port ${address##*:} on ${address%:*} is in use by another program, and $spec needs it for $node."
       fi
@@ -364,6 +365,7 @@ step "Starting three nodes"
 for node in "${nodes[@]}"; do
   start "$node"
   say "   $node  process ${pid[$node]}, clients on $scheme://${http[$node]}, peers on ${host[$node]}:${port[$node]}"
+  [[ -z ${etcd[$node]:-} ]] || say "       etcd clients on $scheme://${etcd[$node]}"
 done
 for node in "${nodes[@]}"; do await_health "$node"; done
 say "The cluster is bootstrapped. Data and logs are in ${data#"$PWD"/}."
@@ -382,13 +384,19 @@ if [[ $keep == yes ]]; then
   for node in "${nodes[@]}"; do pids+=" ${pid[$node]}"; done
   one=${http[${nodes[0]}]} two=${http[${nodes[1]}]} three=${http[${nodes[2]}]}
   ask="curl${who[*]:+ -K ${certs#"$PWD"/}/curl.conf}"
+  etcd_example=
+  if [[ -n ${etcd[${nodes[0]}]:-} ]]; then
+    folder=${certs#"$PWD"/}
+    etcd_example=$'\n'"   etcdctl --endpoints=$scheme://${etcd[${nodes[0]}]}"
+    etcd_example+="${certs:+ --cacert=$folder/ca.pem --cert=$folder/admin.pem --key=$folder/admin.key} put k v"
+  fi
   cat <<TEXT
 Try:
    $ask $scheme://$one/append_log -d '{"key":"k","value":{"any":"JSON"}}'
    $ask '$scheme://$two/log?from=0&limit=10'
    $ask '$scheme://$three/log?key=k&consistency=local'
    $ask $scheme://$one/healthz
-   $ask $scheme://$two/cluster
+   $ask $scheme://$two/cluster$etcd_example
 Connect the quorate command, the client libraries and the samples:
    export QUORATE_ENDPOINTS=$one,$two,$three${certs:+ QUORATE_CURL_CONF=$(printf %q "$certs/curl.conf")}
 Stop it:

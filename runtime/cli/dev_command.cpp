@@ -29,6 +29,7 @@ using std::chrono::steady_clock;
 
 constexpr std::uint16_t first_http_port = 8101;
 constexpr std::uint16_t first_peer_port = 7101;
+constexpr std::uint16_t first_etcd_port = 2379;
 constexpr std::chrono::seconds dev_start_timeout{120};
 constexpr std::chrono::seconds dev_stop_timeout{10};
 
@@ -121,6 +122,7 @@ struct dev_node {
   std::string name;
   std::uint16_t http_port = 0;
   std::uint16_t peer_port = 0;
+  std::uint16_t etcd_port = 0;
   pid_t process = 0;  ///< 0: not running
 };
 
@@ -142,8 +144,10 @@ public:
       nodes_.push_back({"n" + std::to_string(i + 1),
                         ports_.take(args.has("--port") ? args.number("--port") + i : first_http_port,
                                     args.has("--port"))});
-    for (auto& node : nodes_)
+    for (auto& node : nodes_) {
       node.peer_port = ports_.take(first_peer_port, false);
+      node.etcd_port = ports_.take(first_etcd_port, false);
+    }
     write_config(args.text("--protocol"));
     if (tls_ && !has_certificates)
       create_certificates();
@@ -191,12 +195,15 @@ public:
 
   void print_instructions(bool as_json) const {
     std::string urls;
+    std::string etcd_urls;
     auto nodes = nlohmann::json::array();
     std::string rows;
     for (const auto& node : nodes_) {
       urls.append(urls.empty() ? "" : ",").append(url_of(node));
+      etcd_urls.append(etcd_urls.empty() ? "" : ",").append(url_of(node.etcd_port));
       nodes.push_back({{"name", node.name},
                        {"url", url_of(node)},
+                       {"etcd", url_of(node.etcd_port)},
                        {"peer", endpoint("127.0.0.1", node.peer_port)},
                        {"pid", node.process}});
       rows += "  " + node.name + "  " + url_of(node) + "  peer port " + std::to_string(node.peer_port) +
@@ -206,13 +213,14 @@ public:
     if (as_json)
       return print_object({{"cluster", "demo"},
                            {"endpoints", urls},
+                           {"etcd_endpoints", etcd_urls},
                            {"curl_config", config},
                            {"directory", directory_.path.string()},
                            {"nodes", nodes}});
     print("The cluster \"demo\" is ready" + std::string{tls_ ? "" : ", open to all users of this machine"} +
           ".\n\n" + rows + "\nData and logs: " + escaped(directory_.path.string()) +
-          "\nWeb console: " + url_of(nodes_.front()) +
-          "/console/\nTo connect from another terminal:\n\n  export QUORATE_ENDPOINTS=" + urls +
+          "\nWeb console: " + url_of(nodes_.front()) + "/console/\netcd API: " + etcd_urls +
+          "\nTo connect from another terminal:\n\n  export QUORATE_ENDPOINTS=" + urls +
           (tls_ ? " QUORATE_CURL_CONF=" + shell_word(config) : "") +
           "\n  quorate put greeting hello\n\nPress Ctrl-C to stop it.\n");
   }
@@ -231,9 +239,10 @@ public:
 private:
   [[nodiscard]] fs::path certificates() const { return directory_.path / "certs"; }
   [[nodiscard]] fs::path log_of(const dev_node& node) const { return directory_.path / (node.name + ".log"); }
-  [[nodiscard]] std::string url_of(const dev_node& node) const {
-    return (tls_ ? "https://" : "http://") + endpoint("127.0.0.1", node.http_port);
+  [[nodiscard]] std::string url_of(std::uint16_t port) const {
+    return (tls_ ? "https://" : "http://") + endpoint("127.0.0.1", port);
   }
+  [[nodiscard]] std::string url_of(const dev_node& node) const { return url_of(node.http_port); }
   [[nodiscard]] bool running() const {
     return std::ranges::any_of(nodes_, [](const dev_node& node) { return node.process != 0; });
   }
@@ -244,7 +253,8 @@ private:
         << protocol << "\"\n  limits { disk-reserve = 67108864 }\n  nodes = [\n";
     for (const auto& node : nodes_)
       out << "    { name = \"" << node.name << R"(", host = "127.0.0.1", port = )" << node.peer_port
-          << R"(, http = "127.0.0.1:)" << node.http_port << "\" },\n";
+          << R"(, http = "127.0.0.1:)" << node.http_port << R"(", etcd = "127.0.0.1:)" << node.etcd_port
+          << "\" },\n";
     out << "  ]\n";
     if (tls_)
       out << R"(  tls { ca = "certs/ca.pem", certificate = "certs/{node}.pem", )"

@@ -29,7 +29,7 @@ std::uint64_t node_files(std::uint64_t others) {
 }  // namespace
 
 std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const cluster_spec& spec,
-                                                   std::uint64_t segment_bytes) {
+                                                   std::uint64_t segment_bytes, bool serves_etcd) {
   file_budget out;
   out.granted = granted;
   // The log may stand in files that are half empty.
@@ -38,12 +38,15 @@ std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const 
   out.own = own_files;
   out.turned_away = std::min(turned_away_max, granted / 32);
   const auto set_aside = out.storage + out.nodes + out.own + out.turned_away;
-  if (granted < set_aside + connections_min)
+  const std::uint64_t ports = serves_etcd ? 2 : 1;
+  const auto needed = set_aside + ports * connections_min;
+  if (granted < needed)
     return failure{errc::io_failed, "only " + std::to_string(granted) +
                                         " open files are allowed (ulimit -n), but this node needs at least " +
-                                        std::to_string(set_aside + connections_min) + "; raise the limit"};
-  out.connections = std::min(spec.limits.connections, granted - set_aside);
-  out.shards = granted - set_aside - out.connections;
+                                        std::to_string(needed) + "; raise the limit"};
+  out.connections = std::min(spec.limits.connections, (granted - set_aside) / ports);
+  out.etcd_connections = serves_etcd ? out.connections : 0;
+  out.shards = granted - set_aside - ports * out.connections;
   return out;
 }
 

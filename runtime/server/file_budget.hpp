@@ -19,10 +19,11 @@ struct file_budget {
   std::uint64_t turned_away = 0;  ///< clients beyond `connections` that are still told so
   std::uint64_t connections = 0;  ///< clients: those of the spec, or as many as are left
   std::uint64_t shards = 0;       ///< the stores of shards: what is left after clients
+  std::uint64_t etcd_connections = 0;  ///< like `connections`; the two ports share what is left equally
 
   /// Or why that is too few to run with.
-  [[nodiscard]] static std::variant<file_budget, failure> of(std::uint64_t granted, const cluster_spec& spec,
-                                                             std::uint64_t segment_bytes);
+  [[nodiscard]] static std::variant<file_budget, failure>
+  of(std::uint64_t granted, const cluster_spec& spec, std::uint64_t segment_bytes, bool serves_etcd = false);
 };
 
 /// Raises the limit of open files as far as the system lets us. \returns what holds then

@@ -29,8 +29,9 @@ status take_value(std::variant<T, failure> result, T& out) {
 
 status count_files(booted_node& node, std::uint64_t files_max, node_logger& log) {
   const auto& spec = node.spec;
-  if (auto failed =
-          take_value(file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes), node.files))
+  if (auto failed = take_value(
+          file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes, node.self.etcd_port != 0),
+          node.files))
     return failed;
   if (node.files.connections < spec.limits.connections)
     log.write(severity::warning, "node",
@@ -56,7 +57,12 @@ status bind_ports(booted_node& node) {
   if (auto failed = take_value(listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
                                node.peer_port))
     return failed;
-  return take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port);
+  if (auto failed =
+          take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port))
+    return failed;
+  if (self.etcd_port == 0)
+    return std::nullopt;
+  return take_value(listening_socket::open(self.etcd_host, self.etcd_port, "etcd clients"), node.etcd_port);
 }
 
 status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
@@ -161,7 +167,9 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   if (setup.machine)
     known.machines = {setup.spec.machine};
 
-  auto failed = count_files(node, setup.files_max, log);
+  auto failed = check_etcd_encryption(node.spec, node.self);
+  if (!failed)
+    failed = count_files(node, setup.files_max, log);
   if (!failed)
     failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
   if (!failed)

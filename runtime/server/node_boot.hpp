@@ -20,10 +20,11 @@ struct booted_node {
   std::shared_ptr<tls_context> tls;  ///< null without TLS
   listening_socket peer_port;
   listening_socket http_port;
+  listening_socket etcd_port;  ///< not open unless the node serves the etcd API
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.
-/// It writes nothing until it holds the lock and both ports. Errors: as for `running_node::start`.
+/// It writes nothing until it holds the lock and all ports. Errors: as for `running_node::start`.
 [[nodiscard]] status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks);
 
 /// Lowers a flush threshold by up to a quarter, depending on the node. Replicas write the same bytes at the same time, so with

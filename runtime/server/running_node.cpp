@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/running_node.hpp"
 
+#include "runtime/edges/etcd/gateway.hpp"
+#include "runtime/edges/grpc/grpc_server.hpp"
 #include "runtime/edges/http/http_backend.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/machines.hpp"
@@ -40,6 +42,15 @@ transport_peer peer_of(const node_spec& n) {
   return {.id = n.id, .name = n.name, .host = n.host, .port = n.port};
 }
 
+/// Removes the parts for one edge and returns them in their order.
+std::vector<feed_part> take_parts_of(std::vector<feed_part>& parts, edge_id edge) {
+  const auto own = std::stable_partition(parts.begin(), parts.end(),
+                                         [edge](const feed_part& part) { return edge_of(part.id) != edge; });
+  std::vector<feed_part> out{std::make_move_iterator(own), std::make_move_iterator(parts.end())};
+  parts.erase(own, parts.end());
+  return out;
+}
+
 }  // namespace
 
 /// Creates a node's parts and connects them. A part may use those that are declared before it.
@@ -67,6 +78,8 @@ private:
   void watch_certificates();
   [[nodiscard]] status create_transport();
   [[nodiscard]] http_options gateway_options();
+  [[nodiscard]] bool serves_etcd() const { return boot_.self.etcd_port != 0; }
+  void create_etcd_gateway();
   void start_roles(const http_options& http);
   void connect_replies(node_host_setup& host);
   void watch_disks();
@@ -97,6 +110,8 @@ private:
   std::unique_ptr<disk_watch> disks_;
   std::unique_ptr<node_data> data_;
   std::unique_ptr<node_admin> admin_;
+  std::unique_ptr<grpc_server> grpc_;  ///< null unless the node serves the etcd API
+  std::unique_ptr<etcd::gateway> etcd_;
   std::unique_ptr<http_gateway> http_;
 };
 
@@ -145,14 +160,21 @@ status running_node::assembly::start_parts() {
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
+  if (serves_etcd())
+    create_etcd_gateway();
   monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
-                     certificates_.get(), &access_->audit()});
+                     certificates_.get(), &access_->audit(), etcd_.get()});
 
   auto failed = http_->bind(std::move(boot_.http_port));
   if (!failed)
     failed = network_->start();
   if (!failed)
     failed = http_->start(std::bind_front(&failure_latch::guard, &failure_));
+  if (!failed && grpc_)
+    failed = grpc_->start(std::move(boot_.etcd_port), std::bind_front(&failure_latch::guard, &failure_));
+  if (!failed && grpc_)
+    log_.write(severity::info, "node",
+               "serves the etcd API on " + endpoint(boot_.self.etcd_host, boot_.self.etcd_port));
   if (!failed)
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
@@ -252,6 +274,26 @@ http_options running_node::assembly::gateway_options() {
   return options;
 }
 
+void running_node::assembly::create_etcd_gateway() {
+  const auto& spec = boot_.spec;
+  etcd::options settings;
+  settings.tls = boot_.tls && spec.tls.clients;
+  settings.metrics_open = spec.observe.metrics_open;
+  settings.limits.in_flight_max = spec.limits.requests_in_flight;
+  settings.request_timeout = spec.timeouts.request;
+  settings.suspect_timeout = spec.timeouts.suspect;
+  settings.progress_interval = spec.etcd.progress;
+  settings.slow_request = spec.observe.slow_request;
+
+  grpc_options port;
+  port.connections_max = boot_.files.etcd_connections;
+  port.warn = [this](const std::string& line) { log_.write(severity::warning, "etcd", line); };
+  if (settings.tls)
+    port.streams = boot_.tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
+  grpc_ = std::make_unique<grpc_server>(std::move(port));
+  etcd_ = std::make_unique<etcd::gateway>(*grpc_, settings, *data_, *admin_, *monitor_);
+}
+
 void running_node::assembly::start_roles(const http_options& http) {
   const auto& [disk, journal, state, shards] = boot_.storage;
   node_host_setup h;
@@ -308,14 +350,17 @@ void running_node::assembly::connect_replies(node_host_setup& host) {
                    [this](std::vector<client_reply> replies) { http_->answer(std::move(replies)); });
   host.replies.add(node_admin::edge,
                    [this](const std::vector<client_reply>& replies) { admin_->deliver(replies); });
+  if (serves_etcd())
+    host.replies.add(etcd::gateway_edge,
+                     [this](std::vector<client_reply> replies) { etcd_->answer(std::move(replies)); });
   host.feeds = [this](std::vector<feed_part> parts) {
-    const auto others = std::stable_partition(parts.begin(), parts.end(),
-                                              [](const feed_part& p) { return edge_of(p.id) == http_edge; });
-    if (others != parts.end() && setup_.feeds)
-      setup_.feeds({std::make_move_iterator(others), std::make_move_iterator(parts.end())});
-    parts.erase(others, parts.end());
-    if (!parts.empty())
-      http_->feed(std::move(parts));
+    if (auto own = take_parts_of(parts, http_edge); !own.empty())
+      http_->feed(std::move(own));
+    if (serves_etcd())
+      if (auto own = take_parts_of(parts, etcd::gateway_edge); !own.empty())
+        etcd_->feed(std::move(own));
+    if (!parts.empty() && setup_.feeds)
+      setup_.feeds(std::move(parts));
   };
 }
 
@@ -355,6 +400,8 @@ void running_node::assembly::stop() {
   // First, because clients of other nodes would also wait for a leader that is gone.
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
+  if (grpc_)
+    grpc_->stop();
   if (http_)
     http_->stop();
   if (network_)

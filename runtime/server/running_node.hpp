@@ -35,7 +35,7 @@ struct running_node_setup {
   std::uint64_t files_max = 1024;  ///< the number of file descriptors that the node may use
   /// The state machine named `spec.machine`. If null, the name is looked up in the registry.
   machine_factory machine = nullptr;
-  /// Sinks for the replies to additional client edges, whose IDs are 1 to 251.
+  /// Sinks for the replies to additional client edges, whose IDs are 1 to 251. The etcd API uses 251 if it is on.
   reply_router replies = {};
   /// The sink for the stream parts of those edges.
   std::function<void(std::vector<feed_part>)> feeds = {};

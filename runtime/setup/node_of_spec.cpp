@@ -64,6 +64,7 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.self = self.id;
   n.name = self.name;
   n.http = client_address_of(self);
+  n.etcd = etcd_address_of(self);
   n.protocols = names_of(all_protocols());
   n.purpose = purpose_of(self);
   n.disk = disk;
@@ -95,6 +96,8 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.clients.requests_max = spec.limits.requests_in_flight;
   n.log.entries_max = spec.limits.log_entries;
   n.log.bytes_max = spec.limits.log_bytes;
+  n.memory.set("replica.recent_bytes_max", spec.limits.store_memory / 4);
+  n.memory.set("replica.snapshot_holds_log_ms", 120'000);
   n.shards = shards_of_spec(spec, self, n.make_machine);
   return n;
 }

@@ -110,6 +110,22 @@ std::string client_address_of(const node_spec& node) {
   return endpoint(is_wildcard(node.http_host) ? node.host : node.http_host, node.http_port);
 }
 
+std::string etcd_address_of(const node_spec& node) {
+  if (node.etcd_port == 0)
+    return "";
+  return endpoint(is_wildcard(node.etcd_host) ? node.host : node.etcd_host, node.etcd_port);
+}
+
+status check_etcd_encryption(const cluster_spec& spec, const node_spec& node) {
+  const auto encrypted = !spec.tls.ca.empty() && spec.tls.clients;
+  if (node.etcd_port == 0 || is_loopback(node.etcd_host) || encrypted || spec.insecure)
+    return std::nullopt;
+  return failure{errc::bad_config,
+                 "cluster.insecure: " + node.name + " would serve the etcd API on " +
+                     endpoint(node.etcd_host, node.etcd_port) +
+                     " without TLS; configure cluster.tls for clients, or set insecure = true"};
+}
+
 bool is_restricted(const cluster_spec& spec, const node_spec& node) {
   return spec.tls.ca.empty() && !spec.insecure &&
          !(is_loopback(node.listen_host) && is_loopback(node.http_host));

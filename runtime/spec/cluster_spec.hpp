@@ -42,6 +42,8 @@ struct node_spec {
   std::string zone = {};         ///< its failure domain; empty: its name
   /// Whether it holds replicas of shards, or only routes requests to them. By default all but standbys do.
   std::optional<bool> shards = std::nullopt;
+  std::string etcd_host = {};   ///< what it binds for the etcd API, like `http_host`
+  std::uint16_t etcd_port = 0;  ///< 0: it does not serve that API
 };
 
 /// A keyspace that the cluster creates once it has enough nodes, unless its name was ever used.
@@ -60,6 +62,8 @@ struct keyspace_spec {
 [[nodiscard]] std::string address_of(const node_spec& node);
 /// Where clients do: what is bound to every address is reached where the other nodes reach the node.
 [[nodiscard]] std::string client_address_of(const node_spec& node);
+/// The advertised address of the node's etcd API, by the same rule; empty if it has none.
+[[nodiscard]] std::string etcd_address_of(const node_spec& node);
 
 struct spec_timeouts {
   duration request = std::chrono::seconds{5};           ///< what a client waits for when it does not say
@@ -80,7 +84,8 @@ struct spec_limits {
   std::uint64_t log_bytes = 256ULL * 1024 * 1024;
   std::uint64_t disk_reserve = 0;  ///< bytes of each disk that writes leave free; 0: see disk_gauge.hpp
   std::uint64_t streams = 2048;    ///< HTTP event streams per node; they also count as connections
-  std::uint64_t move_bytes = 64ULL * 1024 * 1024;  ///< of shard replicas, copied into one node per second
+  std::uint64_t move_bytes = 64ULL * 1024 * 1024;     ///< of shard replicas, copied into one node per second
+  std::uint64_t store_memory = 192ULL * 1024 * 1024;  ///< for the memtables and caches of group 0's state
 };
 
 /// Files in PEM; in their names "{node}" stands for the node's. Either none is named, or all are.
@@ -111,6 +116,12 @@ struct spec_observe {
   duration shutdown_delay{};  ///< between the first sign to clients that it stops, and the stop
 };
 
+/// Settings of the etcd API.
+struct spec_etcd {
+  /// The interval of progress notifications to idle watchers that ask for them.
+  duration progress = std::chrono::seconds{5};
+};
+
 /// One cluster. Read from a file it is valid; embedded, whoever fills it in answers for it.
 struct cluster_spec {
   std::string name;
@@ -133,6 +144,7 @@ struct cluster_spec {
   spec_observe observe;
   std::vector<std::string> warnings = {};  ///< about values that were adjusted when the file was read
   std::vector<keyspace_spec> keyspaces = {};
+  spec_etcd etcd = {};
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;
@@ -140,6 +152,9 @@ struct cluster_spec {
 
 /// Whether `node` listens beyond loopback with neither `tls` nor `insecure` (runtime/access/restricted_mode.hpp).
 [[nodiscard]] bool is_restricted(const cluster_spec& spec, const node_spec& node);
+
+/// Fails with bad_config if `node` would serve the etcd API beyond loopback with neither TLS nor `insecure`.
+[[nodiscard]] status check_etcd_encryption(const cluster_spec& spec, const node_spec& node);
 
 /// Gives the nodes the numbers that all specs with these names agree on, whatever order they list them in: the voting ones 1,
 /// 2, …, as they are founded; the others numbers that no member ever gets.

@@ -36,6 +36,8 @@ caf::config_value node_values(const node_spec& node) {
             endpoint(node.listen_host.empty() ? node.host : node.listen_host,
                      node.listen_port == 0 ? node.port : node.listen_port));
   set_value(out, "http", endpoint(node.http_host.empty() ? node.host : node.http_host, node.http_port));
+  if (node.etcd_port != 0 || !node.etcd_host.empty())
+    set_value(out, "etcd", endpoint(node.etcd_host.empty() ? node.host : node.etcd_host, node.etcd_port));
   set_value(out, "votes", node.votes && !node.standby);
   set_value(out, "standby", node.standby);
   return caf::config_value{std::move(out)};
@@ -66,6 +68,7 @@ caf::settings cluster_values(const cluster_spec& spec) {
   set_value(section("timeouts"), "request", spec.timeouts.request);
   set_value(section("timeouts"), "heartbeat", spec.timeouts.heartbeat);
   set_value(section("timeouts"), "suspect", spec.timeouts.suspect);
+  set_value(section("etcd"), "progress", spec.etcd.progress);
 
   const auto& limits = spec.limits;
   for (const auto& [key, value] :

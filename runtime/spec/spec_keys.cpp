@@ -30,6 +30,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.nodes[].port", value_kind::number},
     known_key{"cluster.nodes[].listen", value_kind::text},
     known_key{"cluster.nodes[].http", value_kind::text},
+    known_key{"cluster.nodes[].etcd", value_kind::text},
     known_key{"cluster.nodes[].votes", value_kind::flag},
     known_key{"cluster.nodes[].standby", value_kind::flag},
     known_key{"cluster.nodes[].zone", value_kind::text},
@@ -65,6 +66,8 @@ constexpr std::array known_keys = {
     known_key{"cluster.observe.slow-request", value_kind::duration},
     known_key{"cluster.observe.trace-ratio", value_kind::fraction},
     known_key{"cluster.observe.traces", value_kind::text},
+    known_key{"cluster.etcd", value_kind::dictionary},
+    known_key{"cluster.etcd.progress", value_kind::duration},
     known_key{"cluster.limits", value_kind::dictionary},
     known_key{"cluster.limits.link-bytes", value_kind::size},
     known_key{"cluster.limits.requests-in-flight", value_kind::number},
@@ -74,6 +77,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.limits.disk-reserve", value_kind::size},
     known_key{"cluster.limits.streams", value_kind::number},
     known_key{"cluster.limits.move-bytes", value_kind::size},
+    known_key{"cluster.limits.store-memory", value_kind::size},
 };
 
 }  // namespace

@@ -35,6 +35,8 @@ static_assert(log_bytes_min >= limits::long_batch_bytes);
 constexpr std::uint64_t log_bytes_max = 1024ULL * 1024 * 1024 * 1024;
 constexpr std::uint64_t disk_reserve_min = 1024 * 1024;
 constexpr std::uint64_t disk_reserve_max = log_bytes_max;
+constexpr std::uint64_t store_memory_min = 24ULL * 1024 * 1024;
+constexpr std::uint64_t store_memory_max = log_bytes_max;
 constexpr std::uint64_t move_bytes_min = 1024 * 1024;
 constexpr std::uint64_t move_bytes_max = log_bytes_max;
 
@@ -46,6 +48,10 @@ bool is_name(std::string_view name) {
 
 bool contains(const std::vector<std::string>& names, std::string_view name) {
   return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+bool addresses_overlap(const std::string& one, const std::string& other) {
+  return one == other || is_wildcard(one) || is_wildcard(other);
 }
 
 std::string in_range(std::uint64_t least, std::uint64_t most) {
@@ -245,6 +251,9 @@ status spec_reader::read_node(std::size_t at) {
       return problem;
   if (auto problem = read_endpoint(path + ".http", node.http_host, node.http_port))
     return problem;
+  if (value_at(path + ".etcd") != nullptr)
+    if (auto problem = read_endpoint(path + ".etcd", node.etcd_host, node.etcd_port))
+      return problem;
   const auto read_flag = [&](const char* key, bool& out) {
     if (const auto* value = value_at(path + key))
       out = caf::get<bool>(*value);
@@ -299,18 +308,27 @@ status spec_reader::check_addresses() const {
   for (std::size_t i = 0; i < spec_.nodes.size(); ++i) {
     const auto& node = spec_.nodes[i];
     const auto path = "cluster.nodes[" + std::to_string(i) + "]";
-    // All addresses of a machine include the one that the other nodes use, and each machine has its own loopback.
-    const auto of_machine =
-        is_wildcard(node.http_host) || (is_loopback(node.http_host) && !is_loopback(node.host));
     if (auto problem = take(node.host, node.port, path + ".port"))
       return problem;
-    if (auto problem = take(of_machine ? node.host : node.http_host, node.http_port, path + ".http"))
+    const auto take_for_clients = [&](const std::string& key, const std::string& host, std::uint16_t port) {
+      // All addresses of a machine include the one that the other nodes use, and each machine has its own loopback.
+      const auto of_machine = is_wildcard(host) || (is_loopback(host) && !is_loopback(node.host));
+      if (auto problem = take(of_machine ? node.host : host, port, path + key))
+        return problem;
+      // Behind a translation of addresses the port that others dial need not be free on this machine.
+      if (node.listen_port == port && addresses_overlap(node.listen_host, host))
+        return status{fail(path + key, endpoint(host, port) + " is already this node's peer address")};
+      return status{};
+    };
+    if (auto problem = take_for_clients(".http", node.http_host, node.http_port))
       return problem;
-    // Behind a translation of addresses the port that others dial need not be free on this machine.
-    if (node.listen_port == node.http_port &&
-        (node.listen_host == node.http_host || is_wildcard(node.listen_host) || is_wildcard(node.http_host)))
-      return fail(path + ".http",
-                  endpoint(node.http_host, node.http_port) + " is already this node's peer address");
+    if (node.etcd_port == 0)
+      continue;
+    if (auto problem = take_for_clients(".etcd", node.etcd_host, node.etcd_port))
+      return problem;
+    if (node.etcd_port == node.http_port && addresses_overlap(node.etcd_host, node.http_host))
+      return fail(path + ".etcd",
+                  endpoint(node.etcd_host, node.etcd_port) + " is already this node's HTTP address");
   }
   return {};
 }
@@ -374,6 +392,8 @@ status spec_reader::read_timeouts() {
     return problem;
   if (auto problem = read_duration("cluster.timeouts.rules", 1s, 24h, out.rules))
     return problem;
+  if (auto problem = read_duration("cluster.etcd.progress", 10ms, 1h, spec_.etcd.progress))
+    return problem;
   if (out.suspect < 2 * out.heartbeat)
     return fail("cluster.timeouts.suspect",
                 duration_text(out.suspect) + " is less than two heartbeats (cluster.timeouts.heartbeat is " +
@@ -409,6 +429,9 @@ status spec_reader::read_limits() {
   if (auto problem = read_raised("cluster.limits.log-bytes", log_bytes_min, log_bytes_max, out.log_bytes))
     return problem;
   if (auto problem = read_number("cluster.limits.move-bytes", move_bytes_min, move_bytes_max, out.move_bytes))
+    return problem;
+  if (auto problem =
+          read_number("cluster.limits.store-memory", store_memory_min, store_memory_max, out.store_memory))
     return problem;
   return read_number("cluster.limits.disk-reserve", disk_reserve_min, disk_reserve_max, out.disk_reserve);
 }

@@ -16,9 +16,9 @@ data:
       protocol = "mencius"
       tls { ca = "/certs/ca.pem", certificate = "/identity/node.pem", key = "/identity/node.key", crl = "/certs/crl.pem" }
       nodes = [
-        { name = "quorate-0", host = "quorate-0.quorate", port = 7101, http = "0.0.0.0:8101", listen = "0.0.0.0:7101" },
-        { name = "quorate-1", host = "quorate-1.quorate", port = 7101, http = "0.0.0.0:8101", listen = "0.0.0.0:7101" },
-        { name = "quorate-2", host = "quorate-2.quorate", port = 7101, http = "0.0.0.0:8101", listen = "0.0.0.0:7101" },
+        { name = "quorate-0", host = "quorate-0.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
+        { name = "quorate-1", host = "quorate-1.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
+        { name = "quorate-2", host = "quorate-2.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
       ]
     }
 ---
@@ -34,6 +34,7 @@ spec:
   ports:
     - { name: nodes, port: 7101 }
     - { name: http, port: 8101 }
+    - { name: etcd, port: 2379 }
 ---
 # For clients: the nodes that are ready.
 apiVersion: v1
@@ -44,6 +45,7 @@ spec:
   selector: { app: quorate }
   ports:
     - { name: http, port: 8101 }
+    - { name: etcd, port: 2379 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -96,6 +98,7 @@ spec:
           ports:
             - { name: nodes, containerPort: 7101 }
             - { name: http, containerPort: 8101 }
+            - { name: etcd, containerPort: 2379 }
           # Allows an hour for recovery or migration before the liveness probe begins.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }

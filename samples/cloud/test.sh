@@ -55,11 +55,14 @@ fi
 
 ports=($(python3 -c '
 import socket
-open_ones = [socket.socket() for _ in range(6)]
+open_ones = [socket.socket() for _ in range(9)]
 for s in open_ones: s.bind(("127.0.0.1", 0))
 print(*(s.getsockname()[1] for s in open_ones))'))
 conf=$root/etc/quorate/cluster.conf
-for i in 0 1 2; do sed -i "s/710$((i + 1))/${ports[2 * i]}/; s/810$((i + 1))/${ports[2 * i + 1]}/" "$conf"; done
+for i in 0 1 2; do
+  sed -i "s/= 710$((i + 1))\b/= ${ports[2 * i]}/; s/:810$((i + 1))\b/:${ports[2 * i + 1]}/" "$conf"
+  sed -i "s/:610$((i + 1))\b/:${ports[6 + i]}/" "$conf"
+done
 
 "$root/usr/bin/quorate" cert --dir="$root/etc/quorate/certs" init demo n1 n2 n3 >/dev/null
 

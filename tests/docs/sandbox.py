@@ -10,8 +10,8 @@ from pathlib import Path
 
 from pages import ROOT
 
-# Examples use 7x0y for peers, 8x0y for HTTP and 9091 for Prometheus.
-PORT = re.compile(r"\b(?:[78][1-9]0[1-9]|9091)\b")
+# Examples use 6x0y for the etcd API, 7x0y for peers, 8x0y for HTTP and 9091 for Prometheus.
+PORT = re.compile(r"\b(?:[678][1-9]0[1-9]|9091)\b")
 
 # tests/observe/run.sh unpacks Prometheus here if it is not installed.
 PROMETHEUS = os.environ.get("QUORATE_PROMETHEUS") or str(ROOT / "build/prometheus/usr/bin")

@@ -8,6 +8,8 @@ import signal
 import subprocess
 import tempfile
 import unittest
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 from cli_support import QUORATE, Terminal, environment, is_running, quorate
@@ -71,6 +73,10 @@ class Dev(unittest.TestCase):
             screen = terminal.screen.decode()
             nodes = [int(pid) for pid in re.findall(r"pid (\d+)", screen)]
             self.assertEqual(len(nodes), 3)
+            etcd_url = re.search(r"etcd API: (\S+)", screen)[1].split(",")[2]
+            with closing(HTTPConnection(etcd_url.removeprefix("http://"))) as connection:
+                connection.request("GET", "/version")
+                self.assertIn(b"etcdserver", connection.getresponse().read())
             os.kill(nodes[0], signal.SIGKILL)
             terminal.type_after(b"n1 has exited", b"")
             endpoints = re.search(r"export QUORATE_ENDPOINTS=(\S+)", screen)[1]

@@ -61,10 +61,13 @@ class Node:
         self.peer_port = cluster.reserve_port()
         self.http_port = cluster.reserve_port()
         self.address = f"127.0.0.1:{self.http_port}"
+        self.etcd_port = cluster.reserve_port() if cluster.etcd else None
+        self.etcd_address = f"127.0.0.1:{self.etcd_port}" if cluster.etcd else None
         self.process = None
 
     def row(self):
-        more = "".join(f", {name} = {json.dumps(value)}" for name, value in self.settings.items()
+        settings = {"etcd": self.etcd_address} | self.settings
+        more = "".join(f", {name} = {json.dumps(value)}" for name, value in settings.items()
                        if value is not None)
         return (f'{{ name = "{self.name}", host = "127.0.0.1", port = {self.peer_port}, '
                 f'http = "{self.address}"{more} }}')
@@ -99,17 +102,18 @@ class Node:
     def log(self):
         return self.cluster.log(self.name)
 
-    def connect(self, identity="admin"):
+    def connect(self, identity="admin", etcd=False):
         """Returns an HTTP connection. `identity` names a certificate in certs/; None presents none."""
+        address = self.etcd_address if etcd else self.address
         if not self.cluster.tls:
-            return http.client.HTTPConnection(self.address, timeout=TIMEOUT_SECONDS)
+            return http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)
         context = self.cluster.tls_context(identity)
-        return http.client.HTTPSConnection(self.address, timeout=TIMEOUT_SECONDS, context=context)
+        return http.client.HTTPSConnection(address, timeout=TIMEOUT_SECONDS, context=context)
 
-    def request(self, method, path, body=None, headers=None, identity="admin"):
-        """Sends one request. A dictionary as `body` is sent as JSON."""
+    def request(self, method, path, body=None, headers=None, identity="admin", etcd=False):
+        """Sends one request, to the etcd port if `etcd`. A dictionary as `body` is sent as JSON."""
         content = json.dumps(body) if isinstance(body, dict) else body
-        with contextlib.closing(self.connect(identity)) as connection:
+        with contextlib.closing(self.connect(identity, etcd)) as connection:
             connection.request(method, path, content, headers or {})
             response = connection.getresponse()
             return Response(response.status, response.headers, response.read())
@@ -134,8 +138,10 @@ class Node:
 class Cluster(contextlib.ExitStack):
     """Use in a `with` block: it ends all processes, and prints their logs if the block fails."""
 
-    def __init__(self, size=3, protocol="mencius", settings="", tls=True):
+    def __init__(self, size=3, protocol="mencius", settings="", tls=True, etcd=False):
+        """With `etcd`, each node serves the etcd API at its `etcd_address`."""
         super().__init__()
+        self.etcd = etcd
         self.protocol = protocol
         self.settings = settings
         self.tls = tls

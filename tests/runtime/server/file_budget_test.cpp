@@ -37,6 +37,16 @@ TEST_CASE("clients get what is left of the files that were granted, and never mo
   CHECK(usual.connections > 400);
 }
 
+TEST_CASE("the HTTP port and the etcd port share the files that are left") {
+  const auto few = std::get<file_budget>(file_budget::of(1024, spec_of(3), segment_bytes, true));
+  CHECK(few.etcd_connections > 200);
+  CHECK(few.connections + few.etcd_connections + few.shards + few.turned_away + few.storage + few.nodes +
+            few.own ==
+        1024);
+  CHECK(std::get<file_budget>(file_budget::of(65'536, spec_of(3), segment_bytes, true)).etcd_connections ==
+        4096);
+}
+
 TEST_CASE("a node that could serve nobody says how many files it needs") {
   const auto found = file_budget::of(128, spec_of(3), segment_bytes);
   REQUIRE(std::holds_alternative<failure>(found));
