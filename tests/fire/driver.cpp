@@ -40,7 +40,8 @@ fire::fire(const fire_options& options) : options_(options), plan_(options.seed,
 cluster_plan fire::context() {
   cluster_plan plan{.nodes = options_.nodes,
                     .more_spec = "  limits { log-entries = 1000, log-bytes = 2097152 }",
-                    .protocol = options_.protocol};
+                    .protocol = options_.protocol,
+                    .etcd = true};
   for (std::size_t n = 1; n <= options_.nodes; ++n) {
     node_place p;
     disks_.emplace_back(place_ / ("slow" + std::to_string(n)));
@@ -103,7 +104,7 @@ bool fire::round() {
   append_clients hasty{cluster_->endpoints(),
                        "h" + number + "-",
                        {.per_node = 1, .timeout = milliseconds{100}, .think = options_.think}};
-  kv_clients keys{"r" + number + ".", cluster_->endpoints(), peer_ports()};
+  kv_clients keys{"r" + number + ".", cluster_->endpoints(), peer_ports(), cluster_->etcd_endpoints()};
   for (const auto& a : std::exchange(options_.first, {}))
     perform({{a}, milliseconds{200}, {}});
   for (std::size_t i = 0; i < strikes_per_round && !over(); ++i)
@@ -111,14 +112,16 @@ bool fire::round() {
   const auto healed = cluster_->wait_all_healthy(heal_takes);
   if (healed)
     wrong_ += keys.stop();
+  if (keys.acknowledged() >= 200 && keys.acknowledged_by_etcd_ports() == 0)
+    wrong_ += "the etcd ports have acknowledged no put\n";
   append_round r{page->end, patient.stop()};
   r.seen.add(hasty.stop());
   const auto gap = r.seen.longest_gap();
   longest_gap_ = std::max(longest_gap_, gap);
   r.seen.add(std::exchange(away_, {}));
   say("round " + number + ": " + std::to_string(r.seen.count(append_fate::acknowledged)) + " appends and " +
-      std::to_string(keys.acknowledged()) + " puts acknowledged, longest gap " +
-      std::to_string(gap / milliseconds{1}) + " ms");
+      std::to_string(keys.acknowledged()) + " puts (" + std::to_string(keys.acknowledged_by_etcd_ports()) +
+      " over gRPC) acknowledged, longest gap " + std::to_string(gap / milliseconds{1}) + " ms");
   rounds_.push_back(std::move(r));
   if (!healed || !cluster_->trouble().empty())
     return false;

@@ -40,6 +40,7 @@ void http_parser_bytes(std::string_view bytes);
 void append_body_bytes(std::string_view bytes);
 void json_text_bytes(std::string_view bytes);
 void http_query_bytes(std::string_view bytes);
+void grpc_framing_bytes(std::string_view bytes);
 void spec_bytes(std::string_view bytes);
 void commands_bytes(std::string_view bytes);
 void append_log_bytes(std::string_view bytes);

@@ -11,6 +11,7 @@ std::span<const target> targets() {
       {"append_body", &append_body_bytes},
       {"json_text", &json_text_bytes},
       {"http_query", &http_query_bytes},
+      {"grpc_framing", &grpc_framing_bytes},
       {"spec", &spec_bytes},
       {"commands", &commands_bytes},
       {"append_log", &append_log_bytes},

@@ -2,6 +2,7 @@
 #include "tests/harness/process/kv_clients.hpp"
 
 #include "actors/prng.hpp"
+#include "tests/harness/process/etcd_key_client.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -23,10 +24,31 @@ std::int64_t count_of(std::chrono::steady_clock::time_point at) {
   return at.time_since_epoch().count();
 }
 
+key_reply put_over_http(http_client& http, const std::string& target, const std::string& value) {
+  using enum key_reply::fate;
+  const auto reply = http.request("PUT", target, value);
+  if (!reply || reply->status == 504)
+    return {reply || http.sent() ? unknown : refused};
+  if (reply->status == 503 || reply->status == 429 || reply->status == 507)
+    return {refused};
+  if (reply->status != 200)
+    return {.what = unexpected, .error = std::to_string(reply->status) + " " + reply->body.substr(0, 200)};
+  const auto answer = nlohmann::json::parse(reply->body, nullptr, false);
+  return {executed, answer.is_object() ? answer.value("revision", std::int64_t{0}) : 0};
+}
+
+key_reply get_over_http(http_client& http, const std::string& target) {
+  const auto reply = http.get(target);
+  if (!reply || (reply->status != 200 && reply->status != 404))
+    return {};
+  return {key_reply::fate::executed, 0, reply->status == 200 ? std::optional{reply->body} : std::nullopt};
+}
+
 }  // namespace
 
-kv_clients::kv_clients(std::string name, const std::vector<endpoint>& nodes, client_options peers)
-    : name_(std::move(name)), seen_(nodes.size()), client_(std::move(peers)) {
+kv_clients::kv_clients(std::string name, const std::vector<endpoint>& nodes, client_options peers,
+                       std::vector<endpoint> etcd)
+    : name_(std::move(name)), etcd_(std::move(etcd)), seen_(nodes.size()), client_(std::move(peers)) {
   watch_ = kv{client_}.watch(name_, [this](const kv_watch::events& now) {
     const std::lock_guard lock{mutex_};
     if (now.code != errc::ok)
@@ -51,6 +73,9 @@ kv_clients::~kv_clients() {
 void kv_clients::run(std::size_t number, const endpoint& at) {
   auto& own = seen_[number];
   http_client http{at, timeout + beyond_timeout};
+  std::optional<etcd_key_client> grpc;
+  if (!etcd_.empty())
+    grpc.emplace(etcd_[number], timeout, timeout + beyond_timeout);
   prng random{number + 1};
   const auto limit = "timeout_ms=" + std::to_string(timeout.count());
   struct mayfly {
@@ -81,32 +106,30 @@ void kv_clients::run(std::size_t number, const endpoint& at) {
     }
     timed<key_model::operation> op;
     op.invoked = count_of(from);
+    const auto over_grpc = grpc && random.chance(50);
+    const auto target = "/kv/" + key + "?" + limit;
     if (random.chance(50)) {
       op.what.what = key_model::kind::put;
       op.what.value = std::to_string(number) + "." + std::to_string(n);
-      const auto reply = http.request("PUT", "/kv/" + key + "?" + limit, op.what.value);
-      if (!reply && !http.sent())
+      const auto reply =
+          over_grpc ? grpc->put(key, op.what.value) : put_over_http(http, target, op.what.value);
+      if (reply.what == key_reply::fate::unexpected)
+        own.wrong += "PUT: " + reply.error + "\n";
+      if (reply.what == key_reply::fate::unexpected || reply.what == key_reply::fate::refused)
         continue;
-      if (reply && reply->status != 200 && reply->status != 504) {
-        if (reply->status != 503 && reply->status != 429 && reply->status != 507)
-          own.wrong += "PUT: " + std::to_string(reply->status) + " " + reply->body.substr(0, 200) + "\n";
-        continue;
-      }
-      if (reply && reply->status == 200) {
+      if (reply.what == key_reply::fate::executed) {
         op.returned = count_of(clock::now());
-        const auto answer = nlohmann::json::parse(reply->body, nullptr, false);
-        const auto revision = answer.is_object() ? answer.value("revision", std::int64_t{0}) : 0;
-        if (!own.puts.emplace(revision, key + "=" + op.what.value).second)
-          own.wrong += "two puts have revision " + std::to_string(revision) + "\n";
+        if (!own.puts.emplace(reply.revision, key + "=" + op.what.value).second)
+          own.wrong += "two puts have revision " + std::to_string(reply.revision) + "\n";
         ++acknowledged_;
+        acknowledged_by_etcd_ports_ += over_grpc ? 1 : 0;
       }
     } else {
-      const auto reply = http.get("/kv/" + key + "?" + limit);
-      if (!reply || (reply->status != 200 && reply->status != 404))
+      auto reply = over_grpc ? grpc->get(key) : get_over_http(http, target);
+      if (reply.what != key_reply::fate::executed)
         continue;
       op.returned = count_of(clock::now());
-      if (reply->status == 200)
-        op.what.read = reply->body;
+      op.what.read = std::move(reply.value);
     }
     own.by_key[key].push_back(std::move(op));
   }

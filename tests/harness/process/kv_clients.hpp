@@ -32,7 +32,9 @@ struct kv_history {
 class kv_clients {
 public:
   /// `nodes`: where each answers clients; `peers`: where it listens for other nodes. `name`: no other clients' keys begin with it.
-  kv_clients(std::string name, const std::vector<endpoint>& nodes, client_options peers);
+  /// With `etcd`, the same nodes' etcd ports, half of the puts and gets go there.
+  kv_clients(std::string name, const std::vector<endpoint>& nodes, client_options peers,
+             std::vector<endpoint> etcd = {});
   ~kv_clients();
   kv_clients(const kv_clients&) = delete;
   kv_clients& operator=(const kv_clients&) = delete;
@@ -42,6 +44,9 @@ public:
   [[nodiscard]] std::string stop();
 
   [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_.load(); }
+  [[nodiscard]] std::uint64_t acknowledged_by_etcd_ports() const {
+    return acknowledged_by_etcd_ports_.load();
+  }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -54,8 +59,10 @@ private:
   void wait_for_watch(std::int64_t revision);
 
   std::string name_;
+  std::vector<endpoint> etcd_;
   std::atomic<bool> stopping_{false};
   std::atomic<std::uint64_t> acknowledged_{0};
+  std::atomic<std::uint64_t> acknowledged_by_etcd_ports_{0};
   std::vector<seen> seen_;  // each thread has its own
   std::vector<std::thread> threads_;
 

@@ -116,8 +116,9 @@ process_cluster::process_cluster(cluster_plan plan) : plan_(std::move(plan)) {
   if (::mkdtemp(name.data()) == nullptr)
     trouble_ += "no temporary directory could be made\n";
   directory_ = name;
-  const auto ports = free_ports(2 * plan_.nodes);
-  if (ports.size() < 2 * plan_.nodes) {
+  const auto needed = (plan_.etcd ? 3 : 2) * plan_.nodes;
+  const auto ports = free_ports(needed);
+  if (ports.size() < needed) {
     trouble_ += "not enough free ports\n";
     return;
   }
@@ -126,6 +127,8 @@ process_cluster::process_cluster(cluster_plan plan) : plan_(std::move(plan)) {
     n.name = "n" + std::to_string(i + 1);
     n.peer = ports[2 * i];
     n.http = ports[2 * i + 1];
+    if (plan_.etcd)
+      n.etcd = ports[2 * plan_.nodes + i];
     if (i < plan_.places.size())
       n.place = plan_.places[i];
     nodes_.push_back(std::move(n));
@@ -155,9 +158,18 @@ void process_cluster::write_spec(const fs::path& file, std::size_t nodes) const 
     const auto more = plan_.more_of.find(i + 1);
     out << "    { name = \"" << n.name << "\", host = \"" << n.place.host << "\", port = " << n.peer
         << ", http = \"" << n.place.host << ":" << n.http << "\""
+        << (plan_.etcd ? ", etcd = \"" + n.place.host + ":" + std::to_string(n.etcd) + "\"" : "")
         << (more == plan_.more_of.end() ? "" : more->second) << " },\n";
   }
   out << "  ]\n}\n";
+}
+
+std::vector<endpoint> process_cluster::etcd_endpoints() const {
+  std::vector<endpoint> out;
+  for (const auto& n : nodes_)
+    if (n.etcd != 0)
+      out.push_back({n.place.host, n.etcd});
+  return out;
 }
 
 std::vector<std::uint16_t> process_cluster::http_ports() const {

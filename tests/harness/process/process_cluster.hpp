@@ -38,6 +38,7 @@ struct cluster_plan {
   std::size_t founders =
       0;  ///< only so many nodes stand in the spec of the first ones, and found the cluster; 0: all
   std::map<std::size_t, std::string> more_of = {};  ///< behind a node's keys in the spec: ", standby = true"
+  bool etcd = false;                                ///< the nodes also serve the etcd API
 };
 
 /// Nodes 1, 2, …, each a node_runtime with its data directory and its log file, from one spec file. All of it
@@ -58,6 +59,8 @@ public:
   [[nodiscard]] std::uint16_t peer_port(std::size_t n) const { return nodes_[n - 1].peer; }
   [[nodiscard]] endpoint at(std::size_t n) const { return {nodes_[n - 1].place.host, http_port(n)}; }
   [[nodiscard]] std::vector<endpoint> endpoints() const;
+  /// Empty unless the plan has `etcd`.
+  [[nodiscard]] std::vector<endpoint> etcd_endpoints() const;
   [[nodiscard]] const std::filesystem::path& directory() const { return directory_; }
   [[nodiscard]] std::filesystem::path spec() const { return directory_ / "cluster.conf"; }
   [[nodiscard]] std::filesystem::path data(std::size_t n) const;
@@ -118,6 +121,7 @@ private:
     std::string name;
     std::uint16_t peer = 0;
     std::uint16_t http = 0;
+    std::uint16_t etcd = 0;
     node_place place;
     child_process process;
     std::string program = {};  ///< empty: the plan's

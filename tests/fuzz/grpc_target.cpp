@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The framing that the etcd port adds to HTTP.
+
+#include "runtime/edges/grpc/grpc_framing.hpp"
+#include "runtime/edges/http/http_target.hpp"
+#include "tests/fuzz/target.hpp"
+
+#include <algorithm>
+
+namespace quorate::fuzz {
+
+namespace {
+
+constexpr std::size_t fuzzed_message_bytes_max = 200;
+
+struct split_body {
+  std::vector<std::string> messages;
+  message_splitter::outcome end = message_splitter::outcome::incomplete;
+  friend bool operator==(const split_body&, const split_body&) = default;
+};
+
+split_body split_in_pieces(std::string_view bytes, message_splitter::format format, std::size_t piece) {
+  message_splitter splitter{format, fuzzed_message_bytes_max};
+  split_body out;
+  std::string held;
+  for (std::size_t at = 0; at < bytes.size(); at += piece) {
+    std::string_view rest = held.append(bytes.substr(at, piece));
+    auto found = splitter.next(rest);
+    for (; found.what == message_splitter::outcome::message; found = splitter.next(rest)) {
+      expect(found.message.size() <= fuzzed_message_bytes_max, "a message is within the limit");
+      out.messages.emplace_back(found.message);
+    }
+    out.end = found.what;
+    if (found.what != message_splitter::outcome::incomplete)
+      break;
+    expect(rest.size() < fuzzed_message_bytes_max + grpc_prefix_bytes, "at most one message is held");
+    held.erase(0, held.size() - rest.size());
+  }
+  return out;
+}
+
+void check_splitting(std::string_view bytes) {
+  using enum message_splitter::format;
+  for (const auto format : {prefixed, json}) {
+    const auto whole = split_in_pieces(bytes, format, bytes.size() + 1);
+    for (const std::size_t piece : {1, 7})
+      expect(whole == split_in_pieces(bytes, format, piece), "the size of the pieces makes no difference");
+    std::string again;
+    for (const auto& message : whole.messages) {
+      if (format == prefixed)
+        append_grpc_prefix(again, static_cast<std::uint32_t>(message.size()));
+      else
+        expect(message.starts_with('{') && message.ends_with('}'), "a JSON message is an object");
+      again += message;
+    }
+    expect(format == json || bytes.starts_with(again), "the messages are those that were sent");
+  }
+}
+
+void check_detection(std::string_view bytes) {
+  auto decided = http_version::undecided;
+  for (std::size_t size = 0; size <= std::min(bytes.size(), 2 * http2_preface.size()); ++size) {
+    const auto version = detect_http_version(bytes.substr(0, size));
+    expect(decided == http_version::undecided || version == decided, "a decision is final");
+    expect(size < http2_preface.size() || version != http_version::undecided, "the preface's length decides");
+    decided = version;
+  }
+  expect((decided == http_version::http2) == bytes.starts_with(http2_preface), "only the preface is HTTP/2");
+}
+
+void check_header_values(std::string_view bytes) {
+  const auto timeout = parse_grpc_timeout(bytes);
+  const auto unit_at = bytes.find_first_not_of("0123456789");
+  const auto well_formed = bytes.size() >= 2 && unit_at == bytes.size() - 1 &&
+                           std::string_view{"HMSmun"}.find(bytes.back()) != std::string_view::npos;
+  expect(timeout.has_value() == well_formed, "a timeout is digits and a unit");
+  expect(!timeout || (timeout->count() >= 0 && *timeout <= grpc_timeout_max), "a timeout saturates");
+  expect(!grpc_codec_of(bytes) || bytes.starts_with("application/grpc"),
+         "only gRPC's content type has a codec");
+  const auto encoded = encode_grpc_message(bytes);
+  expect(std::ranges::all_of(encoded, [](char c) { return c >= ' ' && c <= '~'; }) &&
+             !encoded.starts_with(' ') && !encoded.ends_with(' '),
+         "an error text is a valid header value");
+  expect(percent_decoded(encoded, false) == bytes, "an error text arrives unchanged");
+}
+
+}  // namespace
+
+void grpc_framing_bytes(std::string_view bytes) {
+  check_splitting(bytes);
+  check_detection(bytes);
+  check_header_values(bytes);
+}
+
+}  // namespace quorate::fuzz
