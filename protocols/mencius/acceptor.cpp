@@ -139,7 +139,7 @@ void acceptor::on(node_id from, const Saved& msg, out& o) {
   for (auto i = std::exchange(durable_, msg.count()); i < durable_; ++i) {
     const auto* one = std::get_if<SlotVote>(&log_[i - log_begin_]);
     // What was suggested matters to its owner, who tells the others; what is revoked, to everybody.
-    if (owners_tell_ && one != nullptr && !one->has_ballot())
+    if (owners_tell_ && !pace_ && one != nullptr && !one->has_ballot())
       listeners_[own_].due = listeners_[lanes_.of(one->slot())].due = true;
     else
       for (auto& l : listeners_)
@@ -201,11 +201,16 @@ Votes acceptor::votes_message() const {
   msg.set_high(high_);
   if (claim_)
     *msg.mutable_claim() = *claim_;
+  if (pace_)
+    msg.set_pace(*pace_);
   return msg;
 }
 
 void acceptor::on(node_id from, const OwnClaim& msg, out& o) {
   if (from != self_)
+    return;
+  pace_ = msg.has_pace() ? std::optional{msg.pace()} : std::nullopt;
+  if (msg.claim().upto() == 0)
     return;
   claim_ = msg.claim();
   moved(own_, claim_->upto(), o.now());
@@ -215,7 +220,7 @@ void acceptor::on(node_id from, const OwnClaim& msg, out& o) {
 void acceptor::tell_claim(out& o) {
   // Rides with the votes that wait for the disk; where there are none, or the disk is slow, it goes by itself:
   // others wait for it. It is durable: the proposer claims only below a saved ceiling.
-  if (!waiting_ || o.now() < disk_slow_until_ || o.now() - waiting_since_ >= claim_wait) {
+  if (pace_ || !waiting_ || o.now() < disk_slow_until_ || o.now() - waiting_since_ >= claim_wait) {
     o.send_now(lanes_.members(), votes_message());
   } else if (!claim_armed_) {
     claim_armed_ = true;

@@ -37,7 +37,7 @@ struct acceptor_limits {
 /// there before, across restarts; below the floor nothing is given at all.
 /// Durability: a promise, a vote or the floor is saved before anybody hears of it; votes leave together, once
 /// the disk has said so, with the newest claim of the owner beside us. Those on a suggestion go to its owner, who tells the
-/// others once it has a majority.
+/// others once it has a majority; a wide member sends them to all.
 /// Source: Mao, Junqueira, Marzullo, "Mencius" (OSDI 2008), sections 4.1 and 4.3; L. Lamport, "Paxos Made
 /// Simple" (2001), section 2.2, phases 1(b) and 2(b).
 /// Deviation: a promise covers a range of a lane, and so does a vote for no-ops; each is taken or refused
@@ -153,6 +153,8 @@ private:
   duration objects_for_;         ///< after the lane has moved
 
   std::optional<Claim> claim_;
+  std::optional<std::uint64_t>
+      pace_;  ///< as of the proposer's latest claim; present while the member is wide
   /// A member, to which votes are told. Counts are of votes, from the first one of this boot on.
   struct listener {
     std::uint64_t told = 0;

@@ -147,7 +147,10 @@ void acceptor::on(node_id from, const BarrierQuery& msg, out& o) {
   reply.set_token(msg.token());
   reply.set_boot(msg.boot());
   reply.set_high(std::max(voted_, floor_));
-  // A vote that is not durable yet only makes the reader wait for more.
+  if (const auto bound = msg.bound(); msg.has_bound())
+    reply.set_untouched(bound >= floor_ &&
+                        by_lane_[lanes_.of(bound)].promises.find(lanes_.position(bound)) == nullptr);
+  // A vote or a promise that is not durable yet only makes the reader wait for more.
   o.send_now(from, std::move(reply));
 }
 

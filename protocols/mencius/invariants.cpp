@@ -18,7 +18,8 @@ void proposer::verify() const {
   const auto about = [&](slot s) { return who() + "own slot " + std::to_string(s); };
   own_.verify();
   ENSURE(armed_ || (open_.empty() && handed_.empty()), who() + "waits for others, and no timer will wake it");
-  ENSURE(open_.size() <= options_.window, who() + "has more suggestions open than the window");
+  ENSURE(open_.size() <= (was_wide_ ? wide_window : options_.window),
+         who() + "has more suggestions open than the window");
   std::uint64_t before = 0;
   for (const auto& [s, x] : open_) {
     ENSURE(own_.was_used(s), about(s) + " was suggested, and is not one that was used in this boot");

@@ -10,13 +10,14 @@ namespace quorate::mencius {
 
 lane_watch::lane_watch(lanes all, node_id self, duration shortest, timer_policy timers)
     : lanes_(std::move(all)), self_(lanes_.of(self)), others_needed_(majority{lanes_.size()}.size() - 1),
-      shortest_(shortest), timers_(timers), round_(timers.first_round()), by_lane_(lanes_.size()) {}
+      shortest_(shortest), timers_(timers), round_(timers.first_round()), by_lane_(lanes_.size()),
+      trips_(lanes_.size()) {}
 
 void lane_watch::start(time_point now) {
   // Everybody gets a chance to be heard.
   for (auto& s : by_lane_)
     s.heard = now;
-  majority_heard_ = now;
+  majority_heard_ = started_ = now;
 }
 
 time_point lane_watch::heard_by_majority() {
@@ -51,7 +52,7 @@ void lane_watch::refused(lane l, time_point now) {
   auto& s = by_lane_[l];
   s.moved = now;
   if (s.revoke_at)
-    s.revoke_at = std::max(*s.revoke_at, now + patience() * (1 + rank(l, now)));
+    s.revoke_at = std::max(*s.revoke_at, now + timeout(l, now));
 }
 
 void lane_watch::note_local_pause(duration time, time_point now) {
@@ -67,7 +68,24 @@ void lane_watch::note_local_pause(duration time, time_point now) {
 }
 
 bool lane_watch::silent(lane l, time_point now) const {
-  return l != self_ && now - std::max(by_lane_[l].heard, by_lane_[l].moved) > silent_after;
+  return l != self_ && now - std::max(by_lane_[l].heard, by_lane_[l].moved) > silent_after + trips_.to(l);
+}
+
+duration lane_watch::quorum_round_trip(time_point now) const {
+  return trips_.to_majority([&](lane l) { return !silent(l, now); });
+}
+
+duration lane_watch::network_wait(lane l) const {
+  return std::max(trips_.to(l), trips_.to_majority([l](lane other) { return other != l; }));
+}
+
+duration lane_watch::timeout(lane l, time_point now) const {
+  const auto place = rank(l, now);
+  // Members begin an epoch at different times, and miss what was sent before.
+  const auto starting = now - started_ < patience();
+  if (!wide_ || place > 0 || l == self_ || starting)
+    return patience() * (1 + place);
+  return local_patience() + network_wait(l);
 }
 
 std::uint32_t lane_watch::rank(lane l, time_point now) const {
@@ -94,16 +112,19 @@ lane_watch::turn lane_watch::due(lane l, slot front, slot need, bool at_once, ti
     s.front = front;
     s.spared = false;
     s.attempts = 0;
-    s.revoke_at = at_once ? now : now + patience() * (1 + rank(l, now));
+    s.revoke_at = at_once ? now : now + timeout(l, now);
   }
   if (now < *s.revoke_at)
     return turn::no;
   // A member that orders nothing hears of each lane a little later than it happens, and of one sooner than of the other: up to a quarter of the
   // patience. So a lane may have been in the way for all of it although everybody went silent only since.
-  if (!hears_majority(at_once ? std::max(patience(), quiet_max) : patience() * 3 / 4, now))
+  const auto base = wide_ ? local_patience() + network_wait(l) : patience();
+  if (!hears_majority(at_once ? std::max(patience(), quiet_max) : base * 3 / 4, now))
     return turn::listen;
   // Again only where this one fails; the random part ends duels.
-  const auto shortest = std::min(patience() / 2 * (std::int64_t{1} << std::min(s.attempts, 8U)), retry_max);
+  const auto backoff = std::min(base / 2 * (std::int64_t{1} << std::min(s.attempts, 8U)), retry_max);
+  // An attempt takes two round trips.
+  const auto shortest = std::max(backoff, 3 * network_wait(l));
   ++s.attempts;
   const auto wait = static_cast<std::uint64_t>(shortest.count());
   s.revoke_at = now + duration{static_cast<std::int64_t>(random.between(wait, wait * 2))};

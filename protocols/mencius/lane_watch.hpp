@@ -4,6 +4,7 @@
 
 #include "actors/prng.hpp"
 #include "protocols/mencius/lanes.hpp"
+#include "protocols/mencius/round_trips.hpp"
 #include "protocols/mencius/timer_policy.hpp"
 
 #include <optional>
@@ -30,6 +31,15 @@ public:
   lane_watch(lanes all, node_id self, duration shortest, timer_policy timers = {});
 
   void start(time_point now);
+  /// `wide`: the member follows the rules for wide-area clusters.
+  void set_round_trips(round_trips trips, bool wide) {
+    trips_ = std::move(trips);
+    wide_ = wide;
+  }
+  [[nodiscard]] const round_trips& trips() const { return trips_; }
+  [[nodiscard]] bool wide() const { return wide_; }
+  /// The round trip to the nearest majority of members that are not `silent`.
+  [[nodiscard]] duration quorum_round_trip(time_point now) const;
   /// Anything came from this member. \returns for how long no majority had been heard before it, where that was
   /// longer than the patience: for so long this member was cut off.
   duration heard(node_id from, time_point now);
@@ -41,7 +51,8 @@ public:
   /// about others. Whom it would revoke at once gets one more chance; one only, since it may always stand
   /// still.
   void note_local_pause(duration time, time_point now);
-  /// A batch took so long to its majority, from its first vote or from when its bytes came.
+  /// A batch took so long to its majority, from its first vote or from when its bytes came. A wide
+  /// member passes only what exceeds the network's round trip.
   void took(duration round) { round_ = timers_.next_round(round_, round); }
   /// Nothing has been heard of the owner for long, from itself or from others.
   [[nodiscard]] bool silent(lane l, time_point now) const;
@@ -53,7 +64,9 @@ public:
     return others_needed_ == 0 || now - majority_heard_ <= time;
   }
   /// How long a lane may be in the way.
-  [[nodiscard]] duration patience() const { return std::max(shortest_, round_ * rounds); }
+  [[nodiscard]] duration patience() const { return std::max(local_patience(), trips_.longest() * rounds); }
+  /// The part of it that allows for disks and event loops.
+  [[nodiscard]] duration local_patience() const { return std::max(shortest_, round_ * rounds); }
   /// Whether this member is the first one alive behind the owner.
   [[nodiscard]] bool first_successor(lane l, time_point now) const { return rank(l, now) == 0; }
   [[nodiscard]] duration round() const { return round_; }
@@ -80,6 +93,11 @@ private:
   };
 
   [[nodiscard]] std::uint32_t rank(lane l, time_point now) const;
+  /// The time in which a live owner moves its lane, as far as the network goes: the round trip to it, or to a
+  /// majority without it, whose votes decide its batches.
+  [[nodiscard]] duration network_wait(lane l) const;
+  /// How long the lane may be in the way before this member revokes it.
+  [[nodiscard]] duration timeout(lane l, time_point now) const;
   [[nodiscard]] time_point heard_by_majority();
 
   lanes lanes_;
@@ -92,6 +110,9 @@ private:
   timer_policy timers_;
   duration round_;
   std::vector<state> by_lane_;
+  round_trips trips_;
+  bool wide_ = false;
+  time_point started_{};
 };
 
 }  // namespace quorate::mencius

@@ -25,11 +25,12 @@ constexpr duration position_every = 100ms;  // while there is news
 constexpr duration position_idle = 200ms;
 constexpr duration news_fresh = 2s;
 constexpr duration tidings_wait_min = 100us;
-constexpr duration late_after = 1ms;    // a batch that others have decided waits for a lane; or half a round
-constexpr duration absence_min = 15ms;  // by which a timer is late
-constexpr duration transfer_max = 1s;   // one that took longer was held up
-constexpr duration moved_every = 5ms;   // the acceptor beside us hears of it
-constexpr duration idle_every_max = 5ms;  // who neither orders commands nor reads hears of others' so often
+constexpr duration late_after = 1ms;  // a batch that others have decided waits for a lane; or half a round
+constexpr duration wide_late_after = 10ms;  // beyond half the round trip to a majority
+constexpr duration absence_min = 15ms;      // by which a timer is late
+constexpr duration transfer_max = 1s;       // one that took longer was held up
+constexpr duration moved_every = 5ms;       // the acceptor beside us hears of it
+constexpr duration idle_every_max = 5ms;    // who neither orders commands nor reads hears of others' so often
 
 }  // namespace
 
@@ -44,12 +45,14 @@ learner::learner(const protocol_context& context, majority quorum, lane_blocks b
       blocks_(blocks), limits_(learner_limits::of(context.limits)), quorum_(quorum),
       account_(context.account), ledger_(lanes_, context.start.value, past_limits::of(context.limits)),
       tallies_(lanes_, quorum, tally_limits::of(context.limits)), long_batches_(lanes_.size()),
-      claims_(lanes_.size()), watch_(lanes_, context.self, options_.revoke_after), barriers_(quorum),
-      tidings_(lanes_.size(), own_, {}), moved_told_(lanes_.size()), slow_(lanes_.size()),
-      lag_(lanes_.size(), quorum) {
+      claims_(lanes_.size()), watch_(lanes_, context.self, options_.revoke_after),
+      barriers_(quorum, context.account), tidings_(lanes_.size(), own_, {}), moved_told_(lanes_.size()),
+      slow_(lanes_.size()), lag_(lanes_.size(), quorum) {
   std::erase(others_, self_);
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
+  if (context.level < pace_level)
+    options_.pace = pace_mode::off;
   watch_ = lane_watch{lanes_, self_, options_.revoke_after, timers_};
   tidings_ = tidings{lanes_.size(), own_, idle_every()};
 }
@@ -57,7 +60,12 @@ learner::learner(const protocol_context& context, majority quorum, lane_blocks b
 duration learner::ask_after(time_point now) const {
   // Where everything is slow, questions would make it slower.
   const auto wait = std::max<duration>(ask_after_min, 2 * watch_.round());
-  return timers_.at_least(wait, 3 * watch_.round()) + hears_late(now);
+  return timers_.at_least(wait, 3 * watch_.round()) + hears_late(now) + quorum_trip_ * 3 / 2;
+}
+
+duration learner::usual_wait(time_point now) const {
+  return watch_.wide() ? quorum_trip_ / 2 + wide_late_after
+                       : std::max(late_after, watch_.round() / 2) + hears_late(now);
 }
 
 void learner::ask_later(time_point now) {
@@ -72,6 +80,8 @@ duration learner::idle_every() const {
 
 void learner::start(out& o) {
   watch_.start(o.now());
+  pace_ = {lanes_.position(ledger_.next()), o.now()};
+  follow_round_trips(o);
   news_at_ = o.now();
   ask_later(o.now());
   tell_position(o);  // who is ahead answers at once
@@ -90,6 +100,7 @@ void learner::on(node_id from, const Began& msg, out& o) {
 void learner::heard(node_id from, out& o) {
   notice_absence(o.now());
   const auto cut_off = std::min(watch_.heard(from, o.now()), o.now() - held_since_);
+  follow_round_trips(o);
   if (!held_up() || cut_off <= watch_.patience())
     return;
   slow_.note_local_pause(cut_off, o.now());
@@ -109,7 +120,9 @@ void learner::moved(lane l, slot upto, out& o) {
   msg.set_lane(l);
   msg.set_upto(upto);
   msg.set_front(ledger_.front(l));
-  msg.set_patience(static_cast<std::uint64_t>(watch_.patience().count()));
+  // A wide member's lane moves all the time, so a longer objection would only delay a revocation.
+  const auto patience = watch_.wide() ? 2 * watch_.local_patience() : watch_.patience();
+  msg.set_patience(static_cast<std::uint64_t>(patience.count()));
   // A hint; nothing rests on it.
   o.send_now(self_, std::move(msg));
 }
@@ -118,9 +131,11 @@ void learner::moved(lane l, slot upto, out& o) {
 
 void learner::on(node_id from, const Votes& msg, out& o) {
   heard(from, o);
+  if (msg.has_pace() && watch_.wide())
+    hear_pace(from, msg.pace(), o);
   // One that does not go along with votes goes to everybody.
   if (msg.has_claim())
-    learn(msg.claim(), o, msg.slots_size() > 0);
+    learn(msg.claim(), o, msg.slots_size() > 0 && !msg.has_pace());
   for (const auto& vote : msg.slots())
     count(from, vote, o);
   for (const auto& vote : msg.noops())
@@ -134,7 +149,7 @@ void learner::on(node_id from, const Settled& msg, out& o) {
   for (const auto& claim : msg.claims())
     learn(claim, o);
   // A round, as this member sees it: from the batch's coming here to its owner's word, but for what that has waited on purpose.
-  if (msg.slots_size() > 0)
+  if (msg.slots_size() > 0 && !watch_.wide())
     if (const auto last = bodies_.find(msg.slots().rbegin()->slot()); last != bodies_.end())
       watch_.took(std::max(o.now() - last->second.at - duration{static_cast<std::int64_t>(msg.waited())},
                            duration{0}));
@@ -207,7 +222,8 @@ void learner::count(node_id voter, const SlotVote& vote, out& o) {
   if (v.at == ballot{}) {
     // Of others' batches only their owners hear all votes, and at once.
     if (lanes_.of(s) == own_)
-      watch_.took(o.now() - result.since);
+      watch_.took(watch_.wide() ? std::max(o.now() - result.since - quorum_trip_, duration{0})
+                                : o.now() - result.since);
   }
   choose(s, v.id, v.at == ballot{} ? v.since : s, o);
 }
@@ -343,7 +359,7 @@ void learner::deliver(out& o) {
   while (auto next = ledger_.take_next()) {
     auto& [s, value] = *next;
     tallies_.drop(s);
-    slow_.goes_on(s, std::max(late_after, watch_.round() / 2) + hears_late(o.now()), o.now());
+    slow_.goes_on(s, usual_wait(o.now()), o.now());
     o.send(self_, delivered{std::move(value), cursor{s + 1}, generation_});
   }
   note_waiting(o);
@@ -362,7 +378,7 @@ void learner::deliver(out& o) {
 
 /// Who holds up the others, and for how long.
 void learner::measure_waiting(out& o) {
-  const auto waits = ledger_.first_waiting().has_value();
+  const auto waits = first_delayed(o.now()).has_value();
   const auto now = ledger_.lowest();
   // Shorter ones are the way of every command, or of its news.
   constexpr duration held_up_min = 5ms + idle_every_max;
@@ -376,7 +392,7 @@ void learner::measure_waiting(out& o) {
 }
 
 void learner::note_waiting(out& o) {
-  const auto first = ledger_.first_waiting();
+  const auto first = first_delayed(o.now());
   if (!first || !first->has_body) {
     slow_.nothing_waits();
     return;
@@ -396,6 +412,7 @@ void learner::note_waiting(out& o) {
 
 void learner::on(timer_tag tag, out& o) {
   notice_absence(o.now());
+  follow_round_trips(o);
   if (tag == tidings_timer) {
     tidings_due_.reset();
     tell_settled(o);
@@ -415,7 +432,8 @@ void learner::on(timer_tag tag, out& o) {
   if (held_up() && !lag_.waits_for_sync(ledger_.next(), o.now())) {
     if (o.now() >= ask_at_) {
       ask(o);
-      ask_every_ = std::min(ask_every_ * 2, timers_.at_least(ask_every_max, watch_.patience()));
+      ask_every_ = watch_.trips().repeat_after(
+          std::min(ask_every_ * 2, timers_.at_least(ask_every_max, watch_.patience())));
       ask_at_ = o.now() + ask_every_;
     }
     revoke(o);
@@ -432,7 +450,9 @@ void learner::arm(out& o) {
   armed_ = true;
   // At the latest when a lane is to be revoked: the others wait for that.
   const auto due = watch_.next_due();
-  const auto longest = timers_.at_least(tick, watch_.patience() / 4);
+  // A wide member is held up nearly all the time.
+  const auto longest = watch_.wide() ? std::max(watch_.local_patience() / 4, quorum_trip_ / 16)
+                                     : timers_.at_least(tick, watch_.patience() / 4);
   const auto after =
       due && *due > o.now() ? std::clamp<duration>(*due - o.now(), tick_min, longest) : longest;
   tick_due_ = o.now() + after;

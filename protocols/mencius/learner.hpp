@@ -11,6 +11,7 @@
 #include "protocols/mencius/ledger.hpp"
 #include "protocols/mencius/options.hpp"
 #include "protocols/mencius/own_lane.hpp"
+#include "protocols/mencius/pace.hpp"
 #include "protocols/mencius/slow_lanes.hpp"
 #include "protocols/mencius/tallies.hpp"
 #include "protocols/mencius/tidings.hpp"
@@ -50,9 +51,11 @@ struct learner_limits {
 class learner {
 public:
   using out = outbox<Position, Ask, Facts, with_payload<Chosen>, Recall, Forgotten, BarrierQuery, Slow, InUse,
-                     Decided, Voided, Advanced, Revoke, Moved, Settled, delivered, reached, fell_behind>;
-  using handles = messages<Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>, Forgotten,
-                           BarrierReply, Began, Tell, Refused, Settled, Reads, fast_forward, barrier>;
+                     Decided, Voided, Advanced, Revoke, Moved, Settled, Pace, NextSlotQuery, delivered,
+                     reached, fell_behind>;
+  using handles =
+      messages<Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>, Forgotten, BarrierReply,
+               Began, Tell, Refused, Settled, Reads, NextSlot, fast_forward, barrier>;
   static constexpr role_kind kind = role_kind::learner;
   static constexpr role_kind place = kind;  ///< the former name
 
@@ -76,6 +79,7 @@ public:
   void on(node_id from, const Refused& msg, out& o);
   void on(node_id from, const Settled& msg, out& o);
   void on(node_id from, const Reads& msg, out& o);
+  void on(node_id from, const NextSlot& msg, out& o);
   void on(node_id from, const fast_forward& msg, out& o);
   void on(node_id from, const barrier& msg, out& o);
   void on(timer_tag tag, out& o);
@@ -114,6 +118,14 @@ private:
   void learn(const Claim& claim, out& o, bool to_us_alone = false);
   void supply(slot s, const batch_id& id, const payload& body, out& o);
   void deliver(out& o);
+  /// Reads the round trips now and then, and tells the proposer what follows from them.
+  void follow_round_trips(out& o);
+  void hear_pace(node_id from, std::uint64_t position, out& o);
+  void tell_pace(out& o);
+  /// The first chosen batch whose wait may be the fault of a slow owner.
+  [[nodiscard]] std::optional<ledger::waiting> first_delayed(time_point now) const;
+  /// How long such a batch may wait without being late.
+  [[nodiscard]] duration usual_wait(time_point now) const;
   void note_waiting(out& o);
   void measure_waiting(out& o);
   void finish_barriers(out& o);
@@ -174,6 +186,10 @@ private:
   std::uint64_t generation_ = 0;
 
   lane_watch watch_;
+  std::optional<time_point> trips_read_at_;
+  duration quorum_trip_{};  ///< to the nearest majority of live members
+  pace pace_;               ///< the highest that was heard of
+  time_point jump_settles_at_{};
   time_point listen_at_{};  ///< a majority is to be heard, or nothing can be revoked
   duration listen_every_{};
   open_barriers barriers_;

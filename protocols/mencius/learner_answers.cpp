@@ -182,9 +182,24 @@ void learner::on(node_id from, const Position& msg, out& o) {
 void learner::on(node_id from, const barrier& msg, out& o) {
   if (from != self_)
     return;
-  if (const auto number = barriers_.open(msg.id, o.now()))
+  const auto number = barriers_.open(msg.id, msg.keep_from, o.now());
+  if (number && watch_.wide()) {
+    // Only the proposer knows its next slot. What this learner knows of the lane may be out of date.
+    NextSlotQuery request;
+    request.set_token(*number);
+    o.send(self_, std::move(request));
+  } else if (number) {
     query(*number, lanes_.members(), o);
+  }
   arm(o);
+}
+
+void learner::on(node_id from, const NextSlot& msg, out& o) {
+  if (from != self_)
+    return;
+  barriers_.set_bound(msg.token(), msg.slot());
+  if (barriers_.bound_of(msg.token()))
+    query(msg.token(), lanes_.members(), o);
 }
 
 void learner::query(std::uint64_t number, const std::vector<node_id>& whom, out& o) {
@@ -192,6 +207,8 @@ void learner::query(std::uint64_t number, const std::vector<node_id>& whom, out&
   msg.set_token(number);
   msg.set_boot(boot_.value);
   msg.set_high(high_);
+  if (const auto bound = barriers_.bound_of(number))
+    msg.set_bound(*bound);
   o.send(whom, std::move(msg));
 }
 
@@ -200,7 +217,7 @@ void learner::on(node_id from, const BarrierReply& msg, out& o) {
   // Tokens start anew with each boot: an answer to an earlier one says nothing about now.
   if (msg.boot() != boot_.value)
     return;
-  if (const auto target = barriers_.answered(msg.token(), from, msg.high()))
+  if (const auto target = barriers_.answered(msg.token(), from, msg.high(), !msg.untouched()))
     hear(*target, o);
   finish_barriers(o);
 }

@@ -75,7 +75,7 @@ void learner::listen(out& o) {
   if (o.now() < listen_at_ || others_.empty())
     return;
   listen_every_ = std::clamp<duration>(listen_every_ * 2, listen_every_min, listen_every_max);
-  listen_at_ = o.now() + listen_every_;
+  listen_at_ = o.now() + watch_.trips().repeat_after(listen_every_);
   Ask msg;
   msg.set_from(ledger_.next());
   msg.set_no_long(true);  // all answer

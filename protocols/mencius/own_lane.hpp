@@ -15,11 +15,12 @@ struct lane_blocks {
   slot reach =
       slot{1} << 28;  ///< a slow one does, and a revocation reaches so far: many yields of the others
   slot ceiling = slot{1} << 24;  ///< slots that one save reserves: many yields
+  std::uint64_t jump = 10'000;   ///< positions: a suggestion further ahead of the pace (a second) raises it
 
   [[nodiscard]] static lane_blocks of(const role_limits& limits) {
     const lane_blocks own;
     return {limits.of("blocks.yield", own.yield), limits.of("blocks.reach", own.reach),
-            limits.of("blocks.ceiling", own.ceiling)};
+            limits.of("blocks.ceiling", own.ceiling), limits.of("blocks.jump", own.jump)};
   }
 };
 
@@ -58,6 +59,8 @@ public:
   }
   void reserved(slot ceiling) { durable_ = std::max(durable_, ceiling); }
   [[nodiscard]] bool usable() const { return next_ < durable_; }
+  /// Whether this boot has used a slot.
+  [[nodiscard]] bool has_used() const { return unused_from_ != begin_; }
   /// Whether it may be one that `use` has returned.
   [[nodiscard]] bool was_used(slot s) const {
     return lanes_.of(s) == own_ && begin_ <= s && s < unused_from_ && s < durable_;

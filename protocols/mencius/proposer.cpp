@@ -6,13 +6,13 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace quorate::mencius {
 
 namespace {
 
 constexpr timer_tag proposer_timer{1};
-constexpr timer_tag yield_timer{2};
 constexpr duration lost_margin = std::chrono::milliseconds{1};
 constexpr duration long_idle = std::chrono::seconds{1};
 
@@ -29,6 +29,7 @@ proposer::proposer(const protocol_context& context, majority quorum, lane_blocks
       high_(context.start.value), faster_(context.self) {
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
+  may_be_wide_ = context.level >= pace_level && options_.pace != pace_mode::off;
   batches_ = context.batches_before();
 }
 
@@ -41,6 +42,7 @@ void proposer::recover(const journal_view& saved) {
 
 void proposer::start(out& o) {
   active_at_ = o.now();
+  pace_ = {lanes_.position(high_), o.now()};
   Began where;
   where.set_slot(own_.begin());
   o.send(self_, std::move(where));
@@ -58,14 +60,19 @@ void proposer::move_on(out& o) {
     durable.set_ceiling(*ceiling);
     o.send(self_, std::move(durable));
   }
-  if (const auto skipped = own_.new_claim()) {
-    OwnClaim msg;
-    msg.mutable_claim()->set_lane(lanes_.of(self_));
-    msg.mutable_claim()->set_from(skipped->from);
-    msg.mutable_claim()->set_upto(skipped->upto);
-    // Lies below a ceiling that is durable, and is never taken back.
-    o.send_now(self_, std::move(msg));
-  }
+  if (const auto skipped = own_.new_claim())
+    send_claim(*skipped, o);
+}
+
+void proposer::send_claim(own_lane::claim skipped, out& o) {
+  OwnClaim msg;
+  msg.mutable_claim()->set_lane(lanes_.of(self_));
+  msg.mutable_claim()->set_from(skipped.from);
+  msg.mutable_claim()->set_upto(skipped.upto);
+  if (wide_)
+    msg.set_pace(pace_.at(o.now()));
+  // Lies below a ceiling that is durable, and is never taken back.
+  o.send_now(self_, std::move(msg));
 }
 
 void proposer::on(node_id from, const Reserved& msg, out& o) {
@@ -73,7 +80,7 @@ void proposer::on(node_id from, const Reserved& msg, out& o) {
     return;
   own_.reserved(msg.ceiling());
   move_on(o);
-  fill_window(o);
+  suggest_waiting(o);
 }
 
 void proposer::hear(slot high, out& o) {
@@ -81,7 +88,9 @@ void proposer::hear(slot high, out& o) {
     return;
   high_ = high;
   const auto skipped = own_.skip_to(high_);
-  if (idle_ && own_.next() - high_ < (slow(o.now()) ? own_.blocks().reach : own_.blocks().yield) / 2)
+  // With the pace, H may grow by many seconds' worth of slots from one write to the next.
+  const auto yielded = wide_ || slow(o.now()) ? distance(o.now()) : own_.blocks().yield;
+  if (idle_ && own_.next() - high_ < yielded / 2)
     yield(o);
   else if (skipped)
     move_on(o);
@@ -112,7 +121,8 @@ slot proposer::distance(time_point now) const {
 void proposer::yield(out& o) {
   idle_ = true;
   // Not from where it stands: that may be far ahead already.
-  own_.skip_to(std::max(own_.next(), high_ + distance(o.now())));
+  const auto from = wide_ ? std::max(high_, paced_slot({}, o.now())) : high_;
+  own_.skip_to(std::max(own_.next(), from + distance(o.now())));
   move_on(o);
 }
 
@@ -125,9 +135,18 @@ void proposer::on(node_id, const propose& msg, out& o) {
 }
 
 void proposer::fill_window(out& o) {
+  if (wide_ && (!queue_.empty() || !foreign_.empty()) && window_has_room()) {
+    keep_pace({}, o);
+    // Others learn of the skip from the suggestion only once it has a vote on disk.
+    move_on(o);
+  }
+  suggest_waiting(o);
+}
+
+void proposer::suggest_waiting(out& o) {
   if (slow(o.now()))
     hand_off(o);
-  while (open_.size() < options_.window && own_.usable() && (!queue_.empty() || !foreign_.empty())) {
+  while ((!queue_.empty() || !foreign_.empty()) && own_.usable() && window_has_room()) {
     suggestion x;
     if (!foreign_.empty()) {
       x.body = foreign_.front().body;
@@ -147,15 +166,18 @@ void proposer::fill_window(out& o) {
 void proposer::suggest(suggestion x, out& o) {
   if (idle_) {
     idle_ = false;
-    o.set_timer(yield_timer, timers_.at_least(options_.yield_after, round_));
+    o.set_timer(yield_timer, wide_ ? timer_policy::beat : timers_.at_least(options_.yield_after, round_));
   }
   active_at_ = o.now();
   const auto place = own_.use();
+  if (wide_)
+    raise_pace_to(place.at, o.now());
   x.id = {self_, boot_, ++batches_};
   o.mark(x.id, batch_stage::proposed);
   x.since = place.since;
   x.begun = x.sent_at = o.now();
-  x.silence = timers_.at_least(options_.resend_after, 4 * round_);
+  x.silence = std::max(timers_.at_least(options_.resend_after, 4 * round_),
+                       account_->round_trip_to_nearest(quorum_.size(), lanes_.members()) * 3 / 2);
   x.repeat_at = o.now() + x.silence;
   high_ = std::max(high_, place.at + 1);
   send_suggestion(place.at, x, lanes_.members(), o);
@@ -175,7 +197,10 @@ void proposer::send_suggestion(slot s, const suggestion& x, const std::vector<no
 
 /// To those who have taken what was sent before: to others it is still on its way.
 void proposer::suggest_again(slot s, suggestion& x, out& o) {
-  if (const auto to = x.gate.open_to(*account_, lanes_.members()); !to.empty())
+  const auto waited = std::max(o.now() - std::exchange(x.sent_at, o.now()), duration{0});
+  auto overdue = lanes_.members();
+  std::erase_if(overdue, [&](node_id member) { return waited < account_->repeat_after({}, member); });
+  if (const auto to = x.gate.open_to(*account_, overdue); !to.empty())
     send_suggestion(s, x, to, o);
 }
 
@@ -224,7 +249,6 @@ void proposer::on(node_id from, const Decided& msg, out& o) {
   // What left long before it and is not decided was lost, and everybody waits for it.
   for (auto it = open_.begin(); it != found; ++it)
     if (auto& earlier = it->second; earlier.sent_at + 2 * round_ + lost_margin < x.begun) {
-      earlier.sent_at = o.now();
       earlier.repeat_at = o.now() + earlier.silence;
       suggest_again(it->first, earlier, o);
     }
@@ -301,6 +325,8 @@ void proposer::give_way(slot s, out& o) {
 // --- time ----------------------------------------------------------------------------------------
 
 void proposer::on(timer_tag tag, out& o) {
+  if (tag == yield_timer && wide_)
+    return beat(o);
   if (tag == yield_timer) {
     const auto idle_since = o.now() - active_at_;
     // Whose suggestion is under way is not idle: its client may have the next command as soon as it has its answer.
@@ -319,9 +345,9 @@ void proposer::on(timer_tag tag, out& o) {
   for (auto& [s, x] : open_) {
     if (x.repeat_at > o.now())
       continue;
-    x.silence = std::min(x.silence * 2, timers_.at_least(silence_max, 4 * round_));
+    x.silence = std::min(x.silence * 2,
+                         account_->repeat_after(timers_.at_least(silence_max, 4 * round_), lanes_.members()));
     x.repeat_at = o.now() + x.silence;
-    x.sent_at = o.now();
     suggest_again(s, x, o);
     give_way(s, o);
   }

@@ -9,6 +9,7 @@
 #include "protocols/contract.hpp"
 #include "protocols/mencius/options.hpp"
 #include "protocols/mencius/own_lane.hpp"
+#include "protocols/mencius/pace.hpp"
 #include "protocols/mencius/revocation.hpp"
 #include "protocols/mencius/timer_policy.hpp"
 #include "protocols/quorum.hpp"
@@ -31,14 +32,16 @@ namespace quorate::mencius {
 /// Source: Mao, Junqueira, Marzullo, "Mencius" (OSDI 2008), sections 4.1 to 4.4.
 /// Deviations: an owner may yield far ahead (the paper skips up to what others use); a range is revoked under
 /// one ballot; a revoked batch is proposed again only when its slot is known to be decided otherwise; a
-/// member that is slower than the others hands its commands to one of them.
+/// member that is slower than the others hands its commands to one of them; a wide member skips with the
+/// clock.
 class proposer {
 public:
-  using out = outbox<with_payload<Suggest>, Prepare, AcceptNoops, with_payload<Accept>, proposal_withdrawn,
-                     stepped_aside, Reserved, OwnClaim, Began, with_payload<HandOff>, HandedOver, Refused>;
+  using out =
+      outbox<with_payload<Suggest>, Prepare, AcceptNoops, with_payload<Accept>, proposal_withdrawn,
+             stepped_aside, Reserved, OwnClaim, Began, with_payload<HandOff>, HandedOver, Refused, NextSlot>;
   using handles = messages<propose, withdraw_proposal, step_aside, Promise, with_payload<Found>, Nack, Slow,
                            with_payload<HandOff>, HandedOver, Reserved, InUse, Promised, Decided, Voided,
-                           Advanced, Revoke>;
+                           Advanced, Revoke, Pace, NextSlotQuery>;
   static constexpr role_kind kind = role_kind::proposer;
   static constexpr role_kind place = kind;  ///< the former name
 
@@ -56,6 +59,9 @@ public:
   static constexpr duration absence_min = std::chrono::milliseconds{15};  ///< by which a timer is late
   static constexpr std::size_t taken_max = 1'024;  ///< numbers that are remembered, of one member
   static constexpr std::size_t handed_max = 16;    ///< hand-offs on their way, from one member
+  /// A wide member has up to this many batches open, while they hold less than `window` times these bytes.
+  static constexpr std::size_t wide_window = 64;
+  static constexpr std::size_t wide_window_bytes = std::size_t{1} << 20;
 
   /// \pre the context's options are valid. Only tests pass a quorum or other blocks.
   explicit proposer(const protocol_context& context);
@@ -81,12 +87,16 @@ public:
   void on(node_id from, const Voided& msg, out& o);
   void on(node_id from, const Advanced& msg, out& o);
   void on(node_id from, const Revoke& msg, out& o);
+  void on(node_id from, const Pace& msg, out& o);
+  void on(node_id from, const NextSlotQuery& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
 
 private:
   friend struct testing::spoil<proposer>;
+
+  static constexpr timer_tag yield_timer{2};  ///< also that of a wide member's beats
 
   /// A batch that a slower member has handed to us.
   struct foreign {
@@ -114,11 +124,21 @@ private:
   };
 
   void fill_window(out& o);
+  void suggest_waiting(out& o);
+  [[nodiscard]] bool window_has_room() const;
   void suggest(suggestion x, out& o);
   [[nodiscard]] bool slow(time_point now) const { return now < slow_until_ && faster_ != self_; }
   void send_suggestion(slot s, const suggestion& x, const std::vector<node_id>& to, out& o);
   void suggest_again(slot s, suggestion& x, out& o);
   void move_on(out& o);
+  void send_claim(own_lane::claim skipped, out& o);
+  /// Where a wide member suggests: half its quorum's round trip ahead of the pace, and `ahead` more.
+  [[nodiscard]] slot paced_slot(duration ahead, time_point now) const;
+  /// Skips to `paced_slot` if this member is wide. The caller sends the claim.
+  void keep_pace(duration ahead, out& o);
+  /// Lets the pace follow a suggestion that lies far ahead of it: after a yield, a revocation or a restart.
+  void raise_pace_to(slot used, time_point now);
+  void beat(out& o);
   void hear(slot high, out& o);
   void yield(out& o);
   [[nodiscard]] slot distance(time_point now) const;
@@ -127,12 +147,16 @@ private:
   [[nodiscard]] slot refused_by_enough() const;
   /// The suggestion in this slot does not come to an end: moves on where anybody refuses it.
   void give_way(slot s, out& o);
+  void prepare(const revocation& r, const std::vector<node_id>& to, out& o);
+  /// Whether a revocation asks the own acceptor only once that completes the majority. A failed attempt then
+  /// leaves no lone promise over a healthy lane, which would cost that lane its majority at the next failure.
+  [[nodiscard]] bool asks_self_last() const;
+  /// Of the members that have complained, the one to hand commands to.
+  [[nodiscard]] std::optional<node_id> faster_member(node_id latest) const;
   void accept(revocation& r, out& o);
   void hand_off(out& o);
   void take_back_handed(out& o);
-  [[nodiscard]] duration hand_again() const {
-    return std::clamp(round_ * hand_rounds, hand_again_min, hand_again_max);
-  }
+  [[nodiscard]] duration hand_again() const;
   [[nodiscard]] ballot next_ballot(out& o);
   void arm(out& o);
 
@@ -142,6 +166,7 @@ private:
   majority quorum_;
   options options_;
   timer_policy timers_;
+  bool may_be_wide_ = false;
   std::shared_ptr<const link_account> account_;
 
   own_lane own_;
@@ -151,6 +176,11 @@ private:
   slot high_ = 0;           ///< above every slot with a batch that was heard of
   time_point active_at_{};  ///< when there last was a command
   bool idle_ = false;       ///< has yielded, and stays out of the way
+
+  bool wide_ = false;      ///< as the learner says
+  bool was_wide_ = false;  ///< at any time
+  pace pace_;
+  duration quorum_trip_{};  ///< to the nearest majority of live members; only while wide
 
   std::map<node_id, slot> refused_upto_;  ///< by member: of the own lane
   std::map<lane, revocation> revocations_;

@@ -2,8 +2,10 @@
 // What a proposer does about other members: it revokes slots of theirs, and hands commands off or takes them.
 #include "protocols/mencius/proposer.hpp"
 #include "protocols/mencius/proposer_rows.hpp"
+#include "protocols/mencius/round_trips.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::mencius {
 
@@ -23,18 +25,31 @@ void proposer::on(node_id from, const Revoke& msg, out& o) {
     return;
   const span_of_lane range{msg.lane(), msg.from(), msg.to()};
   const auto at = next_ballot(o);
-  revocations_.insert_or_assign(range.which, revocation{lanes_, range, at});
+  auto& attempt = revocations_.insert_or_assign(range.which, revocation{lanes_, range, at}).first->second;
   o.count("mencius_revocations", lanes_.owner(range.which));
   o.note(severity::debug, "revoking [" + std::to_string(range.from) + ", " + std::to_string(range.to) +
                               ") of " + text(lanes_.owner(range.which)) + " with " + text(at));
+  auto to = lanes_.members();
+  attempt.self_asked = attempt.lacks_only(self_, quorum_) || !asks_self_last();
+  if (!attempt.self_asked)
+    std::erase(to, self_);
+  prepare(attempt, to, o);
+}
+
+bool proposer::asks_self_last() const {
+  // After a restart the distant members connect last, so this member may be wide without knowing it.
+  return wide_ || (may_be_wide_ && round_trips{lanes_, *account_}.incomplete());
+}
+
+void proposer::prepare(const revocation& r, const std::vector<node_id>& to, out& o) {
   Prepare ask;
-  ask.set_lane(range.which);
-  ask.set_from(range.from);
-  ask.set_to(range.to);
-  quorate::to_wire(at, ask.mutable_ballot());
+  ask.set_lane(r.range().which);
+  ask.set_from(r.range().from);
+  ask.set_to(r.range().to);
+  quorate::to_wire(r.at(), ask.mutable_ballot());
   ask.set_high(high_);
   // Waits for the ceiling of rounds: a ballot that a restart would use again must not be heard of.
-  o.send(lanes_.members(), std::move(ask));
+  o.send(to, std::move(ask));
 }
 
 void proposer::on(node_id from, const Promise& msg, out& o) {
@@ -42,8 +57,13 @@ void proposer::on(node_id from, const Promise& msg, out& o) {
   const auto at = quorate::from_wire(msg.ballot());
   for (auto& [l, r] : revocations_) {
     // Only the very ballot counts: an older one's promises say nothing about what was voted for since.
-    if (r.at() != at || !r.promised(from, msg, quorum_))
+    if (r.at() != at)
       continue;
+    if (!r.promised(from, msg, quorum_)) {
+      if (r.lacks_only(self_, quorum_) && !std::exchange(r.self_asked, true))
+        prepare(r, {self_}, o);
+      return;
+    }
     AcceptNoops msg_out;
     *msg_out.mutable_vote() = to_wire(r.range(), at);
     for (const auto& [s, vote] : r.batches())
@@ -94,13 +114,12 @@ void proposer::on(node_id from, const Slow&, out& o) {
   if (complaints_.size() <= lanes_.size() - quorum_.size())
     return;
   if (!slow(o.now())) {
-    const auto usable = std::find_if(complaints_.begin(), complaints_.end(),
-                                     [&](const auto& c) { return c.first != useless_; });
-    if (usable == complaints_.end())
+    const auto faster = faster_member(from);
+    if (!faster)
       return;
     // Soon again after we had tried for ourselves: longer this time.
     slow_for_ = o.now() < slow_until_ + slow_for ? std::min(slow_for_ * 2, slow_for_max) : slow_for;
-    faster_ = useless_ != from ? from : usable->first;
+    faster_ = *faster;
     o.note(severity::info,
            "this node is delaying its peers: " + text(faster_) + " orders this node's commands for a while");
     o.count("mencius_yields", faster_);
@@ -109,6 +128,23 @@ void proposer::on(node_id from, const Slow&, out& o) {
     yield(o);
   }
   fill_window(o);
+}
+
+std::optional<node_id> proposer::faster_member(node_id latest) const {
+  if (!wide_ && latest != useless_)
+    return latest;
+  std::optional<node_id> best;
+  for (const auto& [member, at] : complaints_)
+    if (member != useless_ &&
+        (!best || (wide_ && account_->round_trip(member) < account_->round_trip(*best))))
+      best = member;
+  return best;
+}
+
+duration proposer::hand_again() const {
+  // The other member's own round trip to a majority is not known here.
+  const auto network = account_->round_trip(faster_) + account_->longest_round_trip(lanes_.members());
+  return std::max(std::clamp(round_ * hand_rounds, hand_again_min, hand_again_max), network * 3 / 2);
 }
 
 void proposer::hand_off(out& o) {

@@ -22,6 +22,10 @@ public:
 
   /// \returns true where this promise makes the majority
   bool promised(node_id from, const Promise& msg, const majority& quorum);
+  /// Whether `member` has not promised, and its promise would make the majority.
+  [[nodiscard]] bool lacks_only(node_id member, const majority& quorum) const {
+    return !decided_ && !promises_.has(member) && quorum.reached(promises_.size() + 1);
+  }
   /// Bytes of a batch that somebody voted for.
   void found(slot s, const batch_id& id, payload body);
 
@@ -31,6 +35,8 @@ public:
   [[nodiscard]] std::optional<std::pair<slot, batch>> next_batch();
   [[nodiscard]] bool decided() const { return decided_; }
   [[nodiscard]] bool done() const { return decided_ && proposed_.size() == batches_.size(); }
+
+  bool self_asked = true;  ///< the Prepare has gone to the revoker's own acceptor
 
 private:
   lanes lanes_;

@@ -9,6 +9,7 @@ namespace quorate::testing {
 
 network_model::network_model(std::size_t nodes, const network_conditions& conditions, std::uint64_t seed)
     : nodes_(nodes), conditions_(conditions), links_(nodes * nodes), free_at_(nodes), prng_(seed) {
+  restore_distances();
   if (!conditions.uneven)
     return;
   for (auto& way : links_) {
@@ -23,6 +24,20 @@ void network_model::heal() {
   conditions_.stray = 0;
   for (auto& way : links_)
     static_cast<condition&>(way) = {};
+  restore_distances();
+}
+
+void network_model::restore_distances() {
+  for (std::uint32_t from = 1; from <= nodes_; ++from)
+    for (std::uint32_t to = 1; to <= nodes_; ++to)
+      link_of(node_id{from}, node_id{to}).distance =
+          conditions_.distances.one_way(node_id{from}, node_id{to});
+}
+
+duration network_model::flight(const link& way) {
+  const auto most =
+      static_cast<std::uint64_t>(static_cast<double>(way.distance.count()) * conditions_.jitter / 100);
+  return most == 0 ? way.distance : way.distance + duration{prng_.below(most)};
 }
 
 duration network_model::delay(const link& way) {
@@ -63,7 +78,7 @@ void network_model::forget_ended(link& way, time_point now) {
 std::uint64_t network_model::taken(node_id from, node_id to, time_point now) {
   auto& way = link_of(from, to);
   // The receiver's word that it has them takes its time.
-  forget_ended(way, now - conditions_.delay_max);
+  forget_ended(way, now - conditions_.delay_max - 2 * way.distance);
   return way.taken;
 }
 
@@ -93,6 +108,8 @@ const std::vector<duration>& network_model::plan(node_id from, node_id to, time_
     plan_.push_back(delay(way));
   if (conditions_.duplication > 0 && prng_.chance(conditions_.duplication))
     plan_.push_back(delay(way));
+  for (auto& wait : plan_)
+    wait += flight(way);
   if (const auto longer = transmission(way, from, now, bytes); longer > duration{})
     for (auto& wait : plan_)
       wait += longer;

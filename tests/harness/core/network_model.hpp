@@ -4,6 +4,7 @@
 
 #include "actors/ids.hpp"
 #include "actors/prng.hpp"
+#include "tests/harness/core/delay_matrix.hpp"
 
 #include <deque>
 #include <vector>
@@ -21,6 +22,9 @@ struct network_conditions {
   duration delay_max = std::chrono::microseconds(500);
   duration stray_max = std::chrono::milliseconds(100);
   std::uint64_t bytes_per_second = 0;  ///< of all that one node sends; 0: as much as it likes
+  /// Added to the delays above, also after healing. Without it, nodes know no round trips.
+  delay_matrix distances = {};
+  double jitter = 0;  ///< percent of its distance by which a message may be late
 };
 
 /// Decides when the copies of each message arrive. Cuts are counted, so that faults may overlap.
@@ -33,6 +37,13 @@ public:
   void mend(node_id from, node_id to) { --link_of(from, to).cuts; }
   /// Everything that is sent from now on takes so much longer; less than nothing undoes it. These add up too.
   void slow_down(node_id from, node_id to, duration more) { link_of(from, to).more += more; }
+  /// Changes the distance of one direction. Healing restores the scenario's distances.
+  void reroute(node_id from, node_id to, duration distance) { link_of(from, to).distance = distance; }
+  [[nodiscard]] bool has_distances() const { return conditions_.distances.sites() > 0; }
+  /// The sum of the current distances of both directions.
+  [[nodiscard]] duration round_trip(node_id a, node_id b) {
+    return link_of(a, b).distance + link_of(b, a).distance;
+  }
   /// From now on nothing is lost, doubled or late.
   void heal();
   /// When the copies of a message that is sent now arrive, as waits from now; none where it is lost.
@@ -63,6 +74,7 @@ private:
     time_point last{};
   };
   struct link : condition {
+    duration distance{};
     std::uint64_t handed = 0;
     std::uint64_t taken = 0;
     duration took{};                 ///< of the last one that has ended
@@ -72,7 +84,9 @@ private:
   [[nodiscard]] link& link_of(node_id from, node_id to) {
     return links_[(from.value - 1) * nodes_ + to.value - 1];
   }
+  void restore_distances();
   [[nodiscard]] duration delay(const link& way);
+  [[nodiscard]] duration flight(const link& way);
   /// How long these bytes wait for others, and take themselves.
   [[nodiscard]] duration transmission(link& way, node_id from, time_point now, std::size_t bytes);
   static void forget_ended(link& way, time_point now);

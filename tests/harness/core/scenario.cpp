@@ -61,6 +61,9 @@ constexpr fault_shape shapes[] = {
     {fault_kind::drop_keyspace, "drop_keyspace", 0, 0, 0},
     {fault_kind::upgrade, "upgrade", 0, 0, 0},
     {fault_kind::restore_keyspace, "restore_keyspace", 0, 0, 0},
+    // See wide_scenario.
+    {fault_kind::reroute, "reroute", 0, 0, 0},
+    {fault_kind::clock_stands, "clock_stands", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {
@@ -360,6 +363,9 @@ std::string text(const scenario& s) {
          std::to_string(s.network.delay_min.count() / 1000) + ".." +
          std::to_string(s.network.delay_max.count() / 1000) + "us" + (s.network.reorder ? ", reorders" : "") +
          (s.network.uneven ? ", uneven" : "") + "\n";
+  if (s.network.distances.sites() > 0)
+    out +=
+        "distances " + s.network.distances.text() + "us, jitter " + std::to_string(s.network.jitter) + "%\n";
   out += "log entries " + std::to_string(s.log.entries_max) + " bytes " + std::to_string(s.log.bytes_max) +
          ", flush every " + std::to_string(s.timings.flush_every.count() / 1'000'000) + "ms, sync " +
          std::to_string(s.sync_min.count() / 1000) + ".." + std::to_string(s.sync_max.count() / 1000) +

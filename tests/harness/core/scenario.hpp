@@ -52,6 +52,9 @@ enum class fault_kind : std::uint8_t {
   /// An operator backs up `keyspace`, which must be of `key_value`. From `lasts` later until the faults end,
   /// each of its shards that has no majority is restored through the node.
   restore_keyspace,
+  // For wide-area runs:
+  reroute,       ///< messages from the first node to the second travel `amount` milliseconds, until healing
+  clock_stands,  ///< the node's clock stands still, while its timers keep firing
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);

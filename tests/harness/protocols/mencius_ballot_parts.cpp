@@ -95,9 +95,9 @@ public:
       asked_.taken(by, message);
   }
 
-  void sent(const role_start& from, const std::vector<node_id>&, const box& message) override {
+  void sent(const role_start& from, const std::vector<node_id>& to, const box& message) override {
     if (const auto* prepare = message.get<mencius::Prepare>())
-      prepared(from, from_wire(prepare->ballot()));
+      prepared(from, to, from_wire(prepare->ballot()));
     else if (const auto* promise = message.get<mencius::Promise>())
       promised(from, *promise);
     else if (const auto* votes = message.get<mencius::Votes>())
@@ -105,11 +105,13 @@ public:
   }
 
 private:
-  void prepared(const role_start& from, const ballot& b) {
+  /// A revoker may ask its own acceptor later than the others, but none twice.
+  void prepared(const role_start& from, const std::vector<node_id>& to, const ballot& b) {
     if (b.node != from.node)
       fail(text(from) + " prepares ballot " + text(b) + " of another");
-    if (!prepared_.insert(b).second)
-      fail(text(from) + " prepares ballot " + text(b) + " a second time");
+    for (const auto acceptor : to)
+      if (!prepared_.emplace(b, acceptor).second)
+        fail(text(from) + " prepares ballot " + text(b) + " a second time");
   }
 
   said& of(const role_start& from, lane l) { return said_[{from.disk, l}]; }
@@ -249,7 +251,7 @@ private:
   }
 
   asking_order asked_;
-  std::set<ballot> prepared_;
+  std::set<std::pair<ballot, node_id>> prepared_;
   std::map<std::pair<disk_id, lane>, said> said_;
 };
 

@@ -120,18 +120,22 @@ public:
   }
 
   void taken(const role_start& by, node_id from, const box& message) override {
+    if (const auto* query = message.get<mencius::BarrierQuery>())
+      bounds_[by.node] = query->bound();  // the response leaves in the same step
     if (by.role != role_kind::learner)
       return;
     next_.taken(by, message);
     auto& mine = open_[by.node];
-    if (const auto* asked = message.get<barrier>(); asked != nullptr && from == by.node)
-      mine.barriers.emplace(asked->id, waiting{record().chosen_end(), mine.queries, 0});
-    else if (message.get<fast_forward>() != nullptr)
+    if (const auto* asked = message.get<barrier>(); asked != nullptr && from == by.node) {
+      mine.barriers.emplace(asked->id, waiting{record().chosen_end(), delivered_end_, mine.queries, 0});
+      mine.latest = asked->id;
+    } else if (message.get<fast_forward>() != nullptr) {
       mine.barriers.clear();
-    else if (const auto* reply = message.get<mencius::BarrierReply>())
+    } else if (const auto* reply = message.get<mencius::BarrierReply>()) {
       for (auto& [id, w] : mine.barriers)
         if (reply->boot() == by.boot.value && reply->token() > w.query)
           w.heard |= record().bit_of(from);
+    }
   }
 
   void sent(const role_start& from, const std::vector<node_id>&, const box& message) override {
@@ -142,6 +146,9 @@ public:
       if (const auto* votes = message.get<mencius::Votes>())
         for (const auto& v : votes->slots())
           voted_[from.disk] = std::max(voted_[from.disk], v.slot() + 1);
+    if (const auto* promise = message.get<mencius::Promise>())
+      if (const auto* range = record().prepared(from_wire(promise->ballot())))
+        promised_[{from.disk, range->which}].assign(range->begin, range->end, true);
     if (from.role != role_kind::learner)
       return;
     next_.sent(from, message);
@@ -150,23 +157,39 @@ public:
       mine.queries = std::max(mine.queries, query->token());
     else if (const auto* done = message.get<reached>())
       reaches(from, mine, done->id);
+    else if (const auto* batch = message.get<delivered>())
+      delivered_end_ = std::max(delivered_end_, batch->at.value);
+    else if (message.get<mencius::NextSlotQuery>() != nullptr)
+      bounded(mine);
   }
 
 private:
   struct waiting {
     slot chosen_end;      ///< when it was asked for
+    slot delivered_end;   ///< the same, of what any learner had delivered
     std::uint64_t query;  ///< the last one before it
     std::uint64_t heard;  ///< a bit per member
   };
   struct learner {
     std::multimap<token, waiting> barriers;  ///< a replica asks again under the same name
     std::uint64_t queries = 0;
+    token latest{};
   };
+
+  /// A barrier with a bound may leave out what is chosen and delivered nowhere: no client has seen it.
+  static void bounded(learner& mine) {
+    for (auto [it, end] = mine.barriers.equal_range(mine.latest); it != end; ++it)
+      it->second.chosen_end = it->second.delivered_end;
+  }
 
   void replied(const role_start& from, const mencius::BarrierReply& m) {
     if (m.high() < voted_[from.disk])
       fail(text(from) + " says that it voted for batches below " + std::to_string(m.high()) +
            " only, and it did below " + std::to_string(voted_[from.disk]));
+    const auto bound = bounds_[from.node];
+    const auto& lanes = record().lanes();
+    if (m.untouched() && promised_[{from.disk, lanes.of(bound)}].find(lanes.position(bound)) != nullptr)
+      fail(text(from) + ", " + at(bound) + "calls it untouched, and has promised over it");
   }
 
   void reaches(const role_start& from, learner& mine, const token& id) {
@@ -186,6 +209,9 @@ private:
 
   std::map<node_id, learner> open_;
   std::map<disk_id, slot> voted_;
+  std::map<node_id, slot> bounds_;  ///< of each acceptor's latest query
+  std::map<std::pair<disk_id, mencius::lane>, mencius::interval_map<bool>> promised_;
+  slot delivered_end_ = 0;
   positions next_;
 };
 

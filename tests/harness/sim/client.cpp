@@ -13,6 +13,7 @@ namespace {
 
 // How much longer than its own deadline a client waits for the node to keep it.
 constexpr duration patience = std::chrono::seconds(1);
+constexpr double drift_within_patience = 10;  // percent
 
 duration up_to(prng& random, duration low, duration high) {
   return duration{
@@ -100,7 +101,9 @@ bool client::ask(std::vector<client_call> calls, duration timeout, bool as_admin
       around_.shards->invoked(operations_[number]);
     else
       around_.checks.tell(&check::invoked, operations_[number]);
-    around_.events.after(timeout + patience,
+    // A clock may run at half speed.
+    const auto granted = around_.plan.clock_drift > drift_within_patience ? 2 * timeout : timeout;
+    around_.events.after(granted + patience,
                          [this, number, still = stood_still_()] { give_up(number, still, duration{0}); });
   }
   return true;

@@ -2,6 +2,7 @@
 #include "tests/harness/sim/cluster.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/round_trip_window.hpp"
 #include "actors/rows.hpp"
 #include "balancers/registry.hpp"
 #include "protocols/quorum.hpp"
@@ -44,8 +45,26 @@ public:
   }
   [[nodiscard]] duration transfer_in_background(node_id from) const override { return transfer(from); }
   [[nodiscard]] bool background_on_its_way(node_id to) const override { return !idle(to); }
+  [[nodiscard]] duration round_trip(node_id to) const override {
+    const auto* window = window_of(to);
+    return window == nullptr ? duration{} : window->minimum();
+  }
+  void record_round_trip(node_id to, duration sample) const override {
+    if (auto* window = window_of(to))
+      window->add(sample, events_.now());
+  }
 
 private:
+  /// Null without a delay matrix, so that random delays make no member wide. The matrix gives the first sample.
+  [[nodiscard]] round_trip_window* window_of(node_id number) const {
+    const auto n = network_.has_distances() ? other(number) : std::nullopt;
+    if (!n)
+      return nullptr;
+    const auto [entry, fresh] = windows_.try_emplace(*n);
+    if (fresh)
+      entry->second.add(network_.round_trip(self_, *n), events_.now());
+    return &entry->second;
+  }
   /// Nothing for itself and for whom nobody knows.
   [[nodiscard]] std::optional<node_id> other(node_id number) const {
     const auto place = place_of_(number);
@@ -56,6 +75,7 @@ private:
   std::function<std::optional<node_id>(node_id)> place_of_;
   network_model& network_;
   const event_queue& events_;
+  mutable std::map<node_id, round_trip_window> windows_;  ///< by place
 };
 
 // A node whose disk has failed is started again by whoever watches over it.
@@ -405,9 +425,11 @@ void cluster::flap(node_id n, time_point until) {
 void cluster::strike_links(const fault& f) {
   const auto first = f.nodes.front();
   // A script that was shrunk may have lost the second one.
-  if (f.kind == fault_kind::one_way) {
+  if (f.kind == fault_kind::one_way || f.kind == fault_kind::reroute) {
     if (f.nodes.size() < 2 || f.nodes[1] == first)
       return;
+    if (f.kind == fault_kind::reroute)
+      return network_.reroute(first, f.nodes[1], std::chrono::milliseconds(f.amount));
     network_.cut(first, f.nodes[1]);
     during(f.lasts, [this, first, second = f.nodes[1]] { network_.mend(first, second); });
     return;
@@ -437,7 +459,7 @@ void cluster::strike(const fault& f) {
     isolate(f.nodes, true, true, f.lasts);
     return;
   }
-  if (f.kind == fault_kind::one_way || f.kind == fault_kind::slow_link) {
+  if (f.kind == fault_kind::one_way || f.kind == fault_kind::slow_link || f.kind == fault_kind::reroute) {
     strike_links(f);
     return;
   }
@@ -492,6 +514,9 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::clock:
     n.jump_clock(std::chrono::milliseconds(f.amount));
     break;
+  case fault_kind::clock_stands:
+    n.stop_clock(f.lasts);
+    break;
   case fault_kind::slow_disk:
     n.slow_disk(std::chrono::milliseconds(f.amount));
     during(f.lasts, [&n] { n.slow_disk({}); });
@@ -535,6 +560,7 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::split:
   case fault_kind::one_way:
   case fault_kind::slow_link:
+  case fault_kind::reroute:
   case fault_kind::set_members:
   case fault_kind::replace_node:
   case fault_kind::set_protocol:

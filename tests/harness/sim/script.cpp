@@ -42,6 +42,8 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("network.delay-min", s.network.delay_min);
   visit("network.delay-max", s.network.delay_max);
   visit("network.bytes-per-second", s.network.bytes_per_second);
+  visit("network.distances", s.network.distances);
+  visit("network.jitter", s.network.jitter);
   visit("disk.sync-min", s.sync_min);
   visit("disk.sync-max", s.sync_max);
   visit("local-max", s.local_max);
@@ -87,6 +89,9 @@ void for_each_field(Scenario& s, Visitor visit) {
 std::string word(const std::string& text) {
   return text;
 }
+std::string word(const delay_matrix& distances) {
+  return distances.text();
+}
 std::string word(bool yes) {
   return yes ? "yes" : "no";
 }
@@ -117,6 +122,11 @@ bool number_of(std::string_view text, Number& n) {
 bool read(std::string_view text, std::string& out) {
   out = text;
   return true;
+}
+bool read(std::string_view text, delay_matrix& out) {
+  const auto parsed = delay_matrix::parse(text);
+  out = parsed.value_or(out);
+  return parsed.has_value();
 }
 bool read(std::string_view text, bool& out) {
   out = text == "yes";

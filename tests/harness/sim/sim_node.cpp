@@ -34,8 +34,15 @@ sim_node::sim_node(node_setup setup, assembler make, sim_context& around, sim_cl
 }
 
 time_point sim_node::clock() const {
-  const auto real = static_cast<double>(around_.events.now().count());
+  const auto real = static_cast<double>(std::max(around_.events.now(), clock_stands_until_).count());
   return clock_offset_ + duration{static_cast<std::int64_t>(real * clock_rate_)};
+}
+
+void sim_node::stop_clock(duration lasts) {
+  const auto shown = clock();
+  clock_stands_until_ = std::max(clock_stands_until_, around_.events.now()) + lasts;
+  clock_offset_ -= clock() - shown;
+  stood_still_ += lasts;
 }
 
 duration sim_node::local_wait() {

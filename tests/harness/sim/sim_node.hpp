@@ -66,7 +66,7 @@ public:
   wire::Epoch force(std::uint64_t lineage);
   void freeze();
   void thaw();
-  /// For how long it has been frozen, in all its life.
+  /// For how long it has been frozen or its clock has stood, in all its life.
   [[nodiscard]] duration stood_still() const;
   void slow_down(double factor) { slowness_ = factor; }
   void slow_disk(duration longer) { sync_extra_ = longer; }
@@ -86,6 +86,8 @@ public:
   /// From its next start on it runs the current program.
   void upgrade() { setup_.level = level_newest; }
   void jump_clock(duration ahead) { clock_offset_ += ahead; }
+  /// Its clock shows the same time for this long, and then goes on from there.
+  void stop_clock(duration lasts);
   /// No fault of its own any more; it may still be down.
   void recover();
 
@@ -262,6 +264,7 @@ private:
   duration sync_extra_{};
   double clock_rate_ = 1;
   duration clock_offset_{};
+  time_point clock_stands_until_{};  ///< in simulated time
 };
 
 }  // namespace quorate::testing

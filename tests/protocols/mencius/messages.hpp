@@ -4,6 +4,7 @@
 
 #include "protocols/mencius/lanes.hpp"
 #include "protocols/mencius/ports.hpp"
+#include "tests/harness/core/lone_role.hpp"
 
 namespace quorate::testing {
 
@@ -93,10 +94,6 @@ inline me::Promise promise_of(const ballot& b, std::vector<me::SlotVote> slots =
   for (auto& v : slots)
     *m.add_slots() = std::move(v);
   return m;
-}
-
-inline bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
 }
 
 }  // namespace quorate::testing
