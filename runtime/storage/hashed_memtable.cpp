@@ -4,6 +4,8 @@
 #include "actors/hash.hpp"
 #include "runtime/storage/memtable_keys.hpp"
 
+#include <rocksdb/version.h>
+
 #include <algorithm>
 #include <array>
 #include <new>
@@ -285,6 +287,10 @@ private:
 }  // namespace
 
 std::shared_ptr<rocksdb::MemTableRepFactory> make_hashed_memtable_factory() {
+  // Before adding a release, check who frees the iterators of MemTableRep::Get, and run the tests with it.
+  constexpr auto is_tested_release = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR == 708;
+  if (!is_tested_release)
+    return std::make_shared<rocksdb::SkipListFactory>();
   return std::make_shared<hashed_memtable_factory>();
 }
 

@@ -13,7 +13,7 @@ namespace quorate {
 ///
 /// The database must use the bytewise comparator, no prefix extractor and one writer at a time. An iterator
 /// sees the keys that existed when it was created, so tailing iterators and `Refresh` are not supported.
-/// Nothing on disk depends on the memtable.
+/// Nothing on disk depends on the memtable. With a release other than RocksDB 7.8, this makes skip lists.
 [[nodiscard]] std::shared_ptr<rocksdb::MemTableRepFactory> make_hashed_memtable_factory();
 
 }  // namespace quorate
