@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::int32_t client_window_bytes = 16 << 20;
 
-struct client_call {
+struct open_grpc_call {
   grpc_client::done_handler done;
   grpc_client::message_handler on_message = {};  ///< null for a unary call
   std::string request = {};
@@ -29,7 +29,7 @@ struct client_call {
   std::string error = {};
 };
 
-void append_message(client_call& call, std::string_view message) {
+void append_message(open_grpc_call& call, std::string_view message) {
   call.request.reserve(call.request.size() + grpc_prefix_bytes + message.size());
   append_grpc_prefix(call.request, static_cast<std::uint32_t>(message.size()));
   call.request.append(message);
@@ -52,7 +52,7 @@ public:
       fields_.push_back(constant_http2_field(name, value));
   }
 
-  std::int32_t begin(std::string_view path, client_call call) {
+  std::int32_t begin(std::string_view path, open_grpc_call call) {
     if (!session_)
       open();
     fields_.front() = http2_field(":path", path);
@@ -66,7 +66,7 @@ public:
   }
 
   /// Returns the call, whose request the caller is about to extend; null if it has ended.
-  client_call* resume(const stream_id& id) {
+  open_grpc_call* resume(const stream_id& id) {
     auto* const call = id.generation == generation_ ? find(id.stream) : nullptr;
     if (call != nullptr)
       nghttp2_session_resume_data(session_.get(), id.stream);
@@ -135,7 +135,7 @@ private:
     }
   }
 
-  client_call* find(std::int32_t stream) {
+  open_grpc_call* find(std::int32_t stream) {
     const auto found = calls_.find(stream);
     return found == calls_.end() ? nullptr : &found->second;
   }
@@ -211,7 +211,7 @@ private:
   std::vector<nghttp2_nv> fields_;
   dialled_socket socket_;
   http2_session_ptr session_;
-  std::unordered_map<std::int32_t, client_call> calls_;
+  std::unordered_map<std::int32_t, open_grpc_call> calls_;
   std::uint64_t generation_ = 0;
   std::uint64_t calls_ended_ = 0;
   bool failed_ = false;
@@ -233,7 +233,7 @@ std::size_t grpc_client::connect(const grpc_target& target) {
 
 void grpc_client::call(std::size_t number, std::string_view path, std::string_view request,
                        done_handler done) {
-  client_call call{.done = std::move(done), .half_closed = true};
+  open_grpc_call call{.done = std::move(done), .half_closed = true};
   append_message(call, request);
   state_->connections.at(number)->begin(path, std::move(call));
 }
