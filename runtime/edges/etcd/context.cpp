@@ -91,9 +91,22 @@ void context::end_without_leader(const grpc_call_ptr& call) {
     need_leader_.push_back(call);
 }
 
+std::shared_ptr<void> context::on_drain(std::function<void()> handler) {
+  auto held = std::make_shared<std::function<void()>>(std::move(handler));
+  drain_handlers_.push_back(held);
+  return held;
+}
+
+void context::begin_drain() {
+  for (const auto& registered : std::exchange(drain_handlers_, {}))
+    if (const auto handler = registered.lock())
+      (*handler)();
+}
+
 void context::tick() {
   ticker_ = server_.after(leader_check_interval, [this] { tick(); });
   std::erase_if(need_leader_, [](const auto& call) { return call.expired(); });
+  std::erase_if(drain_handlers_, [](const auto& handler) { return handler.expired(); });
   if (has_leader())
     return;
   for (const auto& waiting : std::exchange(need_leader_, {}))

@@ -77,6 +77,8 @@ public:
   [[nodiscard]] std::optional<error> unsupported();
   /// If the call `requires_leader`, fails it as soon as there is none.
   void end_without_leader(const grpc_call_ptr& call);
+  /// Calls `handler` when the server begins to stop, unless the result has been destroyed by then.
+  [[nodiscard]] std::shared_ptr<void> on_drain(std::function<void()> handler);
   /// The compacted and the next revision of the local state. Empty if there is no cluster or readable state.
   [[nodiscard]] std::optional<event_window> local_window() const;
 
@@ -147,6 +149,7 @@ public:
   void deliver(std::vector<client_reply> replies);
   void deliver(std::vector<feed_part> parts);
   void end_turn();
+  void begin_drain();
   void end_call(const grpc_call& call, grpc_code code);
 
 private:
@@ -191,6 +194,7 @@ private:
   time_point cluster_read_at_{};
   std::optional<time_point> no_majority_since_;
   std::vector<std::weak_ptr<grpc_call>> need_leader_;
+  std::vector<std::weak_ptr<std::function<void()>>> drain_handlers_;
   grpc_timer ticker_;
   std::string header_ids_;  ///< the serialized fields before the revision
   std::int64_t answered_revision_ = 0;

@@ -175,6 +175,10 @@ private:
       if (const auto self = weak.lock())
         self->read_queue();
     };
+    // The call fails only after its key is gone, so that a retry at another node cannot lose it.
+    if (node_.server().draining())
+      return withdraw(&contender::on_stopped);
+    drain_ = node_.on_drain(read_again);
     if (is_transient(reply.code)) {
       retry_ = node_.server().after(contender_retry_interval, read_again);
       return;
@@ -208,7 +212,9 @@ private:
     });
   }
 
-  void withdraw() {
+  void on_stopped(const client_reply&) { fail(*call_, errors::not_executed); }
+
+  void withdraw(void (contender::*next)(const client_reply&) = nullptr) {
     if (created_ == 0)
       return;
     kvs::msg::Command command;
@@ -216,7 +222,7 @@ private:
         .add_success()
         ->mutable_delete_range()
         ->set_key(key_);
-    submit(request_kind::write, command, nullptr);
+    submit(request_kind::write, command, next);
   }
 
   context& node_;
@@ -229,6 +235,7 @@ private:
   std::optional<std::string> value_;
   principal who_;
   std::int64_t created_ = 0;  ///< the key's revision, once it is known
+  std::shared_ptr<void> drain_;
   change_wait wait_;
   grpc_timer retry_;
 };

@@ -23,6 +23,7 @@ gateway::gateway(grpc_server& server, options settings, data_backend& data, admi
   add_endpoints(node);
   server.set_hooks(
       {.on_turn_end = [&node] { node.end_turn(); },
+       .on_drain = [&node] { node.begin_drain(); },
        .on_call_end = [&node](const grpc_call& call, grpc_code code) { node.end_call(call, code); }});
 }
 
