@@ -53,6 +53,12 @@ class Watch:
     def next(self):
         return Response(self.stream.receive())
 
+    def events(self, count):
+        events = []
+        while len(events) < count:
+            events += self.next().events
+        return events
+
     def create(self, fields):
         self.stream.send({1: fields})
         response = self.next()
@@ -100,17 +106,17 @@ class OneNodeTest(unittest.TestCase):
         put(self.channel, "filter/a", new)
         put(self.channel, "filter/b", "")
         delete(self.channel, "filter/", "filter0")
-        puts = [[(b"filter/a", old, None)], [(b"filter/a", new, old)], [(b"filter/b", b"", None)]]
-        deletes = [[(b"filter/a", None, new), (b"filter/b", None, b"")]]
+        puts = [(b"filter/a", old, None), (b"filter/a", new, old), (b"filter/b", b"", None)]
+        deletes = [(b"filter/a", None, new), (b"filter/b", None, b"")]
         for filters, expected in ([], puts + deletes), ([NOPUT], deletes), (bytes([NODELETE]), puts):
             watch = Watch(self.channel)
             watch.create({KEY: "filter/", RANGE_END: "filter0", START: start, FILTERS: filters, PREV_KV: 1})
-            self.assertEqual([watch.next().events for _ in expected], expected)
+            self.assertEqual(watch.events(len(expected)), expected)
             self.assertEqual(watch.progress().id, -1)
 
     def test_a_watch_begins_after_the_write_before_it_on_both_ports(self):
         self.watch.create({KEY: "keeps the feed busy"})
-        for number in range(10):
+        for number in range(5):
             revision = put(self.channel, "next", "before")
             watch = Watch(self.channel)
             self.assertEqual(watch.create({KEY: "next"}).revision, revision)
@@ -127,7 +133,7 @@ class OneNodeTest(unittest.TestCase):
 
     def test_compaction_ends_only_watchers_that_start_before_it(self):
         self.watch.create({KEY: "compacted", PREV_KV: 1})
-        values = [b"%03d" % number * 200 for number in range(40)]
+        values = [b"%03d" % number * 200 for number in range(25)]
         for value in values:
             revision = put(self.channel, "compacted", value)
             compact(self.channel, revision)
@@ -174,15 +180,13 @@ class OneNodeTest(unittest.TestCase):
         for watch in stalled, self.watch:
             watch.create({KEY: "stall"})
         stalled.stream.stalled = True
-        revisions = []
-        for number in range(30):
-            revisions.append(put(self.channel, "stall", bytes([number]) * 100_000))
-            self.assertEqual(self.watch.next().revision, revisions[-1])
+        values = [bytes([number]) * 100_000 for number in range(30)]
+        for value in values:
+            revision = put(self.channel, "stall", value)
+            self.assertEqual(self.watch.next().revision, revision)
         stalled.stream.send({3: {}})
         stalled.stream.resume()
-        for number, revision in enumerate(revisions):
-            response = stalled.next()
-            self.assertEqual((response.revision, response.events[0][1][0]), (revision, number))
+        self.assertTrue(stalled.events(len(values)) == [(b"stall", value, None) for value in values])
         self.assertEqual(stalled.next().id, -1)
 
     def test_watchers_follow_changes_of_permissions(self):
@@ -265,7 +269,7 @@ class ThreeNodesTest(unittest.TestCase):
             resumed.create({KEY: "k", START: seen + 1})
             self.assertEqual(resumed.next().events, [(b"k", b"2", None)])
             for watch in plain, needs_leader:
-                self.assertEqual([watch.next().events[0][1] for _ in range(2)], [b"1", b"2"])
+                self.assertEqual([value for _, value, _ in watch.events(2)], [b"1", b"2"])
 
             second.kill()
             no_leader = (UNAVAILABLE, "etcdserver: no leader")

@@ -14,7 +14,7 @@ namespace quorate::etcd {
 /// The ID in a response that concerns no single watcher.
 inline constexpr std::int64_t no_watch_id = -1;
 
-/// The changes of one revision. They point into `rows`, which all watchers share.
+/// The changes of whole revisions. They point into `rows`, which all watchers share.
 struct revision_changes {
   std::vector<kvs::change> changes;
   std::vector<payload> rows;

@@ -20,6 +20,8 @@ std::vector<key_change> key_changes_in(const watch_response& response) {
   std::vector<key_change> changes;
   for (std::size_t at = 0; at < response.events.size(); ++at) {
     const auto& change = response.event(at);
+    if (change.at.main != response.event(0).at.main)
+      break;
     const auto entry = kvs::decode_entry(change.now).value_or(kvs::entry{});
     changes.push_back(
         {entry.deleted, std::string{change.key}, static_cast<std::int64_t>(change.at.main), {}});

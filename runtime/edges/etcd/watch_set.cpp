@@ -114,6 +114,8 @@ void watch_set::remove(watcher& gone) {
 void watch_set::end(watcher& gone, watch_response last) {
   last.id = gone.spec.id;
   last.canceled = true;
+  if (batcher_ != nullptr)
+    batcher_->flush();
   gone.owner->sink->send(std::move(last));
   remove(gone);
 }
@@ -193,7 +195,7 @@ void watch_set::resume(watch_sink& sink) {
   auto& resumed = found->second;
   if (resumed.own) {
     // A damaged row is reported when it is received again.
-    if (read(*resumed.own, &resumed))
+    if (read_own(resumed))
       drop_own_subscription(resumed);
   } else if (!resumed.behind.empty() && !std::exchange(resumed.queued, true)) {
     waiting_.push_back(&sink);
@@ -280,7 +282,7 @@ status watch_set::receive(feed_part part) {
       from.cursor.skip_to(window->first - 1);
   }
   from.cursor.add(std::move(part.rows));
-  auto failed = read(from, owner);
+  auto failed = owner != nullptr ? read_own(*owner) : read(shared_, nullptr);
   if (!failed && part.code != errc::ok && part.code != errc::compacted)
     failed = failure{part.code, std::string{part.why.view()}};
   if (failed || part.code != errc::ok) {
@@ -320,9 +322,17 @@ status watch_set::read(subscription& from, stream* owner) {
   const auto credit = cursor.take_credit((owner != nullptr ? own_credit_bytes : shared_credit_bytes) / 4);
   if (credit > 0 && from.id)
     source_.credit(*from.id, credit);
-  if (owner != nullptr)
-    rejoin(*owner);
   return std::nullopt;
+}
+
+status watch_set::read_own(stream& owner) {
+  watch_batcher batcher{[&](watch_response response) { owner.sink->send(std::move(response)); }};
+  batcher_ = &batcher;
+  auto failed = read(*owner.own, &owner);
+  batcher_ = nullptr;
+  batcher.flush();
+  rejoin(owner);
+  return failed;
 }
 
 bool watch_set::dispatch(const watch_cursor& cursor, stream* owner) {
@@ -379,7 +389,10 @@ void watch_set::send_events(watcher& to, const watch_cursor& cursor) {
   if (response.events.empty())
     return;
   to.idle = false;
-  to.owner->sink->send(std::move(response));
+  if (batcher_ != nullptr)
+    batcher_->add(std::move(response));
+  else
+    to.owner->sink->send(std::move(response));
 }
 
 // --- progress ------------------------------------------------------------------------------------

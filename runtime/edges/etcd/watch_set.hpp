@@ -2,6 +2,7 @@
 // All watchers of a node: which of them gets which event, and when.
 #pragma once
 
+#include "runtime/edges/etcd/watch_batcher.hpp"
 #include "runtime/edges/etcd/watch_cursor.hpp"
 #include "runtime/edges/etcd/watch_index.hpp"
 
@@ -154,6 +155,7 @@ private:
   void start_waiting();
   /// Dispatches the subscription's revisions until its rows end or its stream is congested.
   [[nodiscard]] status read(subscription& from, stream* owner);
+  [[nodiscard]] status read_own(stream& owner);
   /// Returns false if the owner is congested before all its watchers have the revision.
   [[nodiscard]] bool dispatch(const watch_cursor& cursor, stream* owner);
   void send_events(watcher& to, const watch_cursor& cursor);
@@ -170,6 +172,7 @@ private:
   std::deque<watch_sink*> waiting_;            ///< for a subscription; some may have been closed
   std::set<stream*> awaiting_progress_;
   std::vector<watcher*> matched_;
+  watch_batcher* batcher_ = nullptr;  ///< while a stream's own subscription is read
   std::size_t size_ = 0;
   std::uint64_t last_number_ = 0;
   std::uint64_t rules_version_ = 0;
