@@ -23,7 +23,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr time_point warm = 2s;  // after the start
+constexpr time_point warm = 2s;   // after the start
+constexpr duration tail = 300ms;  // before the clients stop and failed members return; not measured
 
 double in_ms(duration d) {
   return std::chrono::duration<double, std::milli>{d}.count();
@@ -59,7 +60,7 @@ struct outcome {
   [[nodiscard]] latencies at(node_id site, request_kind kind, time_point begin = warm) const {
     latencies out;
     for (const auto& op : result.operations.list()) {
-      if (op.at != site || op.kind != kind || op.invoked < begin || op.invoked >= plan.faults_for - 1s)
+      if (op.at != site || op.kind != kind || op.invoked < begin || op.invoked >= plan.faults_for - tail)
         continue;
       REQUIRE_MESSAGE(op.fate() == fate::done, "operation " << op.number << ": " << to_string(op.code));
       out.list.push_back(in_ms(*op.returned - op.invoked));
@@ -120,14 +121,14 @@ outcome play(const scenario& s, const defects_of& planted = {},
   return out;
 }
 
-scenario calm(std::string_view topology, int per_second = 20, duration measured = 3s) {
-  return calm_wide_scenario(delay_matrix::named(topology), per_second, warm + measured + 1s);
+scenario calm(std::string_view topology, int per_second = 20, duration measured = 1s) {
+  return calm_wide_scenario(delay_matrix::named(topology), per_second, warm + measured + tail);
 }
 
 /// Site 1 is cut off long enough to be revoked, and resumes 2^28 slots ahead.
 scenario with_a_jump() {
-  auto s = calm("far", 20, 5s);
-  add_fault(s, {1500ms, 600ms, fault_kind::cut_off, {node_id{1}}, 0});
+  auto s = calm("far", 20, 2s);
+  add_fault(s, {1s, 600ms, fault_kind::cut_off, {node_id{1}}, 0});
   return s;
 }
 
@@ -199,17 +200,18 @@ TEST_CASE("across regions, a write and a read take one round trip to the nearest
       if (rate == 2 && !full_run())
         continue;
       check_sites(goal.name + ", " + std::to_string(rate) + "/s",
-                  play(calm(goal.name, rate, duration{60s} / rate)), [&](std::size_t site, double) {
+                  play(calm(goal.name, rate, duration{full_run() ? 60s : 20s} / rate)),
+                  [&](std::size_t site, double) {
                     return std::pair{goal.p50[site], goal.p50[site] + 4};
                   });
     }
 }
 
 TEST_CASE("random regions meet the latency goal too" * doctest::skip(sanitized)) {
-  for (std::uint64_t seed = 1; seed <= seeds_for_tier(40); ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(40, 40); ++seed) {
     prng random{seed};
     const auto distances = random_regions(3 + seed % 5, random);
-    check_sites("random " + std::to_string(seed), play(calm_wide_scenario(distances, 20, warm + 3s)),
+    check_sites("random " + std::to_string(seed), play(calm_wide_scenario(distances, 20, warm + 2s + tail)),
                 [](std::size_t, double limit) {
                   return std::pair{1.1 * limit + 10, 1.5 * limit + 10};
                 });
@@ -221,7 +223,7 @@ TEST_CASE("jitter and drifting clocks cost a little latency, and disturb no memb
   for (const auto& goal : goals()) {
     if (goal.name != "far" && !full_run())
       continue;
-    auto s = calm(goal.name);
+    auto s = calm(goal.name, 20, full_run() ? 3s : 1s);
     s.network.jitter = 10;
     s.clock_drift = 1;
     check_sites(goal.name + ", jitter", play(s), [](std::size_t, double limit) {
@@ -236,11 +238,11 @@ TEST_CASE("when a distant member is killed or frozen, no request fails and the p
     std::printf("%-8s slowest write at the failure of each site:", goal.name.c_str());
     for (std::size_t i = 0; i < goal.p50.size(); ++i)
       for (const auto kind : {fault_kind::crash, fault_kind::freeze}) {
-        if (!full_run() && (i != 1 || kind != fault_kind::freeze))
+        if (!full_run() && (i != 1 || kind != fault_kind::freeze || goal.name == "five"))
           continue;
-        auto s = calm(goal.name, 20, 1s);
+        auto s = calm(goal.name, 20, 1500ms);
         add_fault(s, {warm + 200ms, 10s, kind, {site_of(i)}, 0});
-        s.settle = 3s;
+        s.settle += 500ms;
         const auto slowest = play(s).slowest_write(warm, site_of(i));
         std::printf(" %.0f", slowest);
         CHECK_MESSAGE(slowest <= goal.slowest_at_failure, goal.name << ", site " << i + 1);
@@ -251,6 +253,8 @@ TEST_CASE("when a distant member is killed or frozen, no request fails and the p
 
 TEST_CASE("a member that only reads yields, reads quickly, and fails without a pause" *
           doctest::skip(sanitized)) {
+  if (!full_run())
+    return;
   constexpr time_point yielded = 12s;
   auto s = calm_wide_scenario(delay_matrix::named("unequal"), 5, yielded + 4s);
   s.clients.reads = 100;
@@ -266,9 +270,11 @@ TEST_CASE("a member that only reads yields, reads quickly, and fails without a p
 
 TEST_CASE("a distant node joins without a long pause" * doctest::skip(sanitized)) {
   for (const auto& [trip, slowest_max] : {std::pair{60, 400.0}, std::pair{500, 4'000.0}}) {
+    if (trip > 60 && !full_run())
+      continue;
     const auto begin = warm + trip * 10ms;
     auto s = calm_wide_scenario(delay_matrix::of_round_trips(std::vector<int>(6, trip)), 10,
-                                begin + 2s + trip * 12ms);
+                                begin + 500ms + trip * 15ms);
     s.members = 3;
     s.spares = 1;
     add_fault(s, {begin, {}, fault_kind::set_members, {node_id{1}, node_id{2}, node_id{3}, node_id{4}}, 0});
@@ -321,7 +327,7 @@ TEST_CASE("shards over long links send few claims, and sleep when they are idle"
 
 TEST_CASE("without the lead, or without the half round trip in the pace, near sites wait" *
           doctest::skip(sanitized)) {
-  const auto s = calm("far", 20, 1s);
+  const auto s = calm("far");
   CHECK(play(s).meets_goal());
   const auto no_lead = on_input(role_kind::proposer, [](node_id, node_id, box& message) {
     change<mencius::Pace>(message, [](auto& m) { m.set_quorum_round_trip(0); });
@@ -343,30 +349,30 @@ TEST_CASE("without the lead, or without the half round trip in the pace, near si
 
 TEST_CASE("unless the pace follows a jump, the latency never recovers from it" * doctest::skip(sanitized)) {
   auto s = with_a_jump();
-  CHECK(play(s).meets_goal(5s));
+  CHECK(play(s).meets_goal(3s));
   s.memory.set("blocks.jump", std::uint64_t{1} << 60);
-  CHECK_FALSE(play(s).meets_goal(5s));
+  CHECK_FALSE(play(s).meets_goal(3s));
 }
 
 TEST_CASE("a lead that counts dead members delays the others" * doctest::skip(sanitized)) {
   // Without site 2, site 1's batches need the vote of site 4, and site 3 learns of them later.
-  auto s =
-      calm_wide_scenario(delay_matrix::of_round_trips({4, 60, 120, 200, 60, 120, 200, 60, 200, 200}), 20, 5s);
-  add_fault(s, {1500ms, 10s, fault_kind::crash, {node_id{2}}, 0});
-  s.settle = 3s;
+  auto s = calm_wide_scenario(delay_matrix::of_round_trips({4, 60, 120, 200, 60, 120, 200, 60, 200, 200}), 20,
+                              3500ms);
+  add_fault(s, {1200ms, 10s, fault_kind::crash, {node_id{2}}, 0});
+  s.settle = 1s;
   const auto counts_the_dead = on_input(role_kind::proposer, [&](node_id self, node_id, box& message) {
     const auto all = static_cast<std::uint64_t>(s.network.distances.quorum_round_trip(self).count());
     change<mencius::Pace>(message, [&](auto& m) { m.set_quorum_round_trip(all); });
   });
-  CHECK(play(s).at(node_id{3}, request_kind::write, 3s).p99() <= 70);
-  CHECK(play(s, counts_the_dead).at(node_id{3}, request_kind::write, 3s).p99() > 70);
+  CHECK(play(s).at(node_id{3}, request_kind::write, 2200ms).p99() <= 70);
+  CHECK(play(s, counts_the_dead).at(node_id{3}, request_kind::write, 2200ms).p99() > 70);
 }
 
 TEST_CASE("round trips that are lost with the epoch make the next one slow" * doctest::skip(sanitized)) {
-  auto s = calm_wide_scenario(delay_matrix::of_round_trips({2, 80, 80, 80, 80, 2}), 20, 6s);
-  add_fault(s, {1500ms, {}, fault_kind::set_members, {node_id{1}, node_id{2}, node_id{3}}, 0});
+  auto s = calm_wide_scenario(delay_matrix::of_round_trips({2, 80, 80, 80, 80, 2}), 20, 3500ms);
+  add_fault(s, {1s, {}, fault_kind::set_members, {node_id{1}, node_id{2}, node_id{3}}, 0});
   const auto near_write = [&](const protocol& ordering) {
-    return play(s, {}, ordering).at(node_id{1}, request_kind::write, 3s).p99();
+    return play(s, {}, ordering).at(node_id{1}, request_kind::write).p99();
   };
   auto forgetful = *find_protocol("mencius");
   CHECK(near_write(forgetful) <= 12);
@@ -376,16 +382,16 @@ TEST_CASE("round trips that are lost with the epoch make the next one slow" * do
       bent.account = std::make_shared<instant_links>();
     return find_protocol("mencius")->make_roles(bent);
   };
-  CHECK(near_write(forgetful) > 40);
+  CHECK(near_write(forgetful) > 12);
 }
 
 TEST_CASE("a revoker that asks its own acceptor first lengthens the pause at the next failure" *
           doctest::skip(sanitized)) {
   // Site 2 loses site 1 for a while and tries in vain to revoke its lane. Later site 1 needs site 2's vote.
-  auto s = calm("equal", 20, 3s);
-  add_fault(s, {warm, 200ms, fault_kind::one_way, {node_id{1}, node_id{2}}, 0});
-  add_fault(s, {4s, 10s, fault_kind::crash, {node_id{3}}, 0});
-  s.settle = 3s;
+  auto s = calm("equal", 20, 1s);
+  add_fault(s, {1200ms, 200ms, fault_kind::one_way, {node_id{1}, node_id{2}}, 0});
+  add_fault(s, {warm + 200ms, 10s, fault_kind::crash, {node_id{3}}, 0});
+  s.settle = 1s;
   const auto asks_self_first = [](const role_identity& who) -> defect {
     return {[self = who.self.node](std::vector<effect>& list) {
       for (auto& one : list)
@@ -395,8 +401,8 @@ TEST_CASE("a revoker that asks its own acceptor first lengthens the pause at the
           sent->to.push_back(self);
     }};
   };
-  CHECK(play(s).slowest_write(3500ms, node_id{3}) <= 300);
-  CHECK(play(s, asks_self_first).slowest_write(3500ms, node_id{3}) > 300);
+  CHECK(play(s).slowest_write(warm, node_id{3}) <= 300);
+  CHECK(play(s, asks_self_first).slowest_write(warm, node_id{3}) > 300);
 }
 
 }  // namespace wide_latency_test

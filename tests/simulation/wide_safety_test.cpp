@@ -279,7 +279,7 @@ TEST_CASE("wide clusters keep their promises under every fault") {
   }
   exploration what;
   what.first = wanted.first;
-  what.seeds = seeds_for_tier(wanted.seeds, 100);
+  what.seeds = seeds_for_tier(wanted.seeds, 250);
   what.members = wanted.members.value_or(0);
   what.workers = wanted.workers;
   what.stop_at_failure = !wanted.all;
