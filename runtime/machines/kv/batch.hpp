@@ -122,8 +122,6 @@ private:
   // --- compaction ---
   void forget_old();
   void sweep();
-  /// Erases the deleted keys and the replaced values of a compacted row.
-  void release(const change_row& row);
 
   /// Moves the long values of some current rows, written below feature level 5, to rows of their own.
   void convert_some();

@@ -11,10 +11,11 @@ namespace {
 
 // From feature level 5 on, history is compacted and erased in bursts, because finding the oldest row costs as
 // much as several puts. Changing these numbers needs a new level.
-constexpr std::uint64_t compaction_steps = 1'024;       ///< a burst is this fraction of the history's limit
-constexpr std::size_t burst_bytes_min = 2u << 20;       ///< that a batch may erase
-constexpr std::size_t burst_released_rows_min = 1'024;  ///< deleted keys and replaced values, likewise
-constexpr std::size_t range_erasure_rows_min = 16;      ///< fewer rows are erased one by one
+constexpr std::uint64_t compaction_steps = 1'024;  ///< a burst is this fraction of the history's limit
+// What a batch may erase even if it has written nothing.
+constexpr std::size_t burst_row_bytes = 256 * 1024;  ///< of rows of changes
+constexpr std::size_t burst_value_bytes = 4u << 20;  ///< of replaced values
+constexpr std::size_t burst_released_rows = 1'024;   ///< replaced values and deleted keys
 
 change change_in(const change_row& row, std::size_t i) {
   const auto c = i < row.size() ? row.at(i) : std::nullopt;
@@ -27,24 +28,62 @@ std::uint64_t last_revision_in(const change_row& row) {
   return change_in(row, row.size() - 1).at.main;
 }
 
-/// What a row of changes keeps from being erased.
-struct retained {
-  std::size_t bytes = 0;  ///< its own, and those of the long values that it has replaced
-  std::size_t rows = 0;   ///< of these values, and of deleted keys
-};
-
-retained retained_by(std::string_view bytes) {
-  const change_row row{bytes};
-  retained out{bytes.size(), 0};
-  for (std::size_t i = 0; i < row.size(); ++i) {
-    const auto c = change_in(row, i);
-    const auto replaced = c.before.empty() ? 0 : stored_entry(c.before).referenced_bytes;
-    out.bytes += replaced;
-    out.rows += replaced != 0 ? 1 : 0;
-    out.rows += stored_entry(c.now).deleted ? 1 : 0;
-  }
-  return out;
+/// The entry that a change has replaced; an empty one if there was none.
+entry replaced_by(const change& c) {
+  return c.before.empty() ? entry{} : stored_entry(c.before);
 }
+
+/// What a row counts in the history's size: its own bytes, and the long values that it has replaced.
+std::size_t retained_bytes(std::string_view bytes) {
+  const change_row row{bytes};
+  auto total = bytes.size();
+  for (std::size_t i = 0; i < row.size(); ++i)
+    total += replaced_by(change_in(row, i)).referenced_bytes;
+  return total;
+}
+
+/// Compacted rows of changes, and what can be erased with them.
+struct compacted_rows {
+  std::vector<std::string> rows;
+  std::vector<std::string> values;
+  std::vector<std::string> deleted_keys;  ///< their current rows
+  std::vector<place> deleted_at;          ///< for each of `deleted_keys`
+  std::size_t row_bytes = 0;
+  std::size_t value_bytes = 0;
+  std::uint64_t next_revision = 0;  ///< the first that has changes in later rows
+
+  void add(std::string_view key, std::string_view bytes) {
+    rows.emplace_back(key);
+    row_bytes += bytes.size();
+    const change_row row{bytes};
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      const auto c = change_in(row, i);
+      next_revision = c.at.main + (c.last ? 1 : 0);
+      if (const auto before = replaced_by(c); before.referenced_bytes != 0) {
+        values.push_back(value_key(before.mod));
+        value_bytes += before.referenced_bytes;
+      }
+      if (stored_entry(c.now).deleted) {
+        deleted_keys.push_back(current_key(c.key));
+        deleted_at.push_back(c.at);
+      }
+    }
+  }
+
+  /// Rows are erased one by one, because erasing a range makes the store read them again.
+  void erase_from(machine_state& state) && {
+    if (deleted_keys.size() > 1)
+      state.prefetch(deleted_keys);
+    // A deleted key's row goes with its deletion, unless the key has been written again.
+    for (std::size_t i = 0; i < deleted_keys.size(); ++i)
+      if (const auto row = state.get(deleted_keys[i]); row && stored_entry(*row).mod == deleted_at[i])
+        state.erase(std::move(deleted_keys[i]));
+    for (auto& key : rows)
+      state.erase(std::move(key));
+    for (auto& key : values)
+      state.erase(std::move(key));
+  }
+};
 
 }  // namespace
 
@@ -87,7 +126,7 @@ void batch::forget_old() {
     rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
       // The newest revision stays readable, whatever its size.
       upto = std::max(upto, std::min(last_revision_in(change_row{bytes}) + 1, head_.revision));
-      excess -= std::min<std::uint64_t>(excess, retained_by(bytes).bytes);
+      excess -= std::min<std::uint64_t>(excess, retained_bytes(bytes));
       read += bytes.size();
       return excess > 0 && ++rows < swept_rows_max && read < swept_bytes_max;
     });
@@ -101,60 +140,31 @@ void batch::forget_old() {
 void batch::sweep() {
   if (head_.sweeping == 0)
     return;
-  std::vector<std::pair<std::string, std::string>> compacted;
-  retained freed;
-  // Each batch may erase twice what it has added, so that erasing keeps up with any load.
+  compacted_rows found;
+  // Each batch may also erase twice what it has added, so that erasing keeps up with any load.
   const auto may_continue = [&] {
-    if (compacted.size() == swept_rows_max)
+    if (found.rows.size() == swept_rows_max)
       return false;
     if (!has_value_rows())
-      return compacted.size() < swept_rows || freed.bytes < 2 * written_;
-    return freed.bytes < burst_bytes_min + 2 * (written_ + replaced_) &&
-           freed.rows < burst_released_rows_min + 4 * changed_;
+      return found.rows.size() < swept_rows || found.row_bytes < 2 * written_;
+    return found.row_bytes < burst_row_bytes + 2 * written_ &&
+           found.value_bytes < burst_value_bytes + 2 * (written_ + replaced_) &&
+           found.values.size() + found.deleted_keys.size() < burst_released_rows + 4 * changed_;
+  };
+  const auto collect = [&](std::string_view key, std::string_view bytes) {
+    if (last_revision_in(change_row{bytes}) >= head_.compacted)
+      return false;
+    found.add(key, bytes);
+    head_.sweeping = may_continue() ? 0 : 1;
+    return head_.sweeping == 0;
   };
   head_.sweeping = 0;
-  rows_.scan(change_key({head_.swept, 0}), behind(change_prefix),
-             [&](std::string_view key, std::string_view bytes) {
-               if (last_revision_in(change_row{bytes}) >= head_.compacted)
-                 return false;
-               compacted.emplace_back(key, bytes);
-               const auto more = retained_by(bytes);
-               freed.bytes += more.bytes;
-               freed.rows += more.rows;
-               head_.sweeping = may_continue() ? 0 : 1;
-               return head_.sweeping == 0;
-             });
-  head_.history_bytes -= std::min<std::uint64_t>(head_.history_bytes, freed.bytes);
-  for (const auto& row : compacted)
-    release(change_row{row.second});
-  if (has_value_rows() && compacted.size() >= range_erasure_rows_min) {
-    rows_.erase_range(std::move(compacted.front().first), compacted.back().first + '\0');
+  rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), collect);
+  if (found.rows.empty())
     return;
-  }
-  for (auto& row : compacted)
-    rows_.erase(std::move(row.first));
-}
-
-void batch::release(const change_row& row) {
-  std::vector<std::string> deleted_keys;
-  std::vector<place> deleted_at;
-  for (std::size_t i = 0; i < row.size(); ++i) {
-    const auto c = change_in(row, i);
-    head_.swept = c.at.main + (c.last ? 1 : 0);
-    if (const auto before = c.before.empty() ? entry{} : stored_entry(c.before); before.referenced_bytes != 0)
-      rows_.erase(value_key(before.mod));
-    if (stored_entry(c.now).deleted) {
-      deleted_keys.push_back(current_key(c.key));
-      deleted_at.push_back(c.at);
-    }
-  }
-  if (deleted_keys.size() > 1)
-    rows_.prefetch(deleted_keys);
-  // A deleted key's row goes with its deletion, unless the key has been written again.
-  for (std::size_t i = 0; i < deleted_keys.size(); ++i)
-    if (const auto current = rows_.get(deleted_keys[i]);
-        current && stored_entry(*current).mod == deleted_at[i])
-      rows_.erase(std::move(deleted_keys[i]));
+  head_.swept = found.next_revision;
+  head_.history_bytes -= std::min<std::uint64_t>(head_.history_bytes, found.row_bytes + found.value_bytes);
+  std::move(found).erase_from(rows_);
 }
 
 }  // namespace quorate::kvs

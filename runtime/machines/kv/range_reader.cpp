@@ -14,8 +14,6 @@ namespace quorate::kvs {
 namespace {
 
 constexpr std::size_t answer_entry_overhead = 64;
-/// Counting fewer keys again is too cheap to displace another list from the cache.
-constexpr std::uint64_t cached_count_min = 64;
 
 bool is_wanted(const msg::Range& asked, const entry& e) {
   const auto within = [](std::uint64_t revision, std::int64_t least, std::int64_t most) {
@@ -42,7 +40,7 @@ class range_reader {
 public:
   range_reader(moment& at, const msg::Range& asked, const head& h, answer_room& room,
                const range_options& options)
-      : at_(at), asked_(asked), clock_ms_(h.clock_ms), room_(room), options_(options),
+      : at_(at), asked_(asked), head_(h), room_(room), options_(options),
         range_(key_range::of(asked.key(), asked.range_end())),
         limit_(asked.limit() > 0 ? static_cast<std::size_t>(asked.limit()) : SIZE_MAX),
         bytes_max_(asked.bytes_max() > 0 ? asked.bytes_max() : UINT64_MAX),
@@ -66,7 +64,7 @@ public:
     }
     values_.load();
     if (!asked_.no_count())
-      out_.set_count(static_cast<std::int64_t>(count_ ? *count_ : at_.count(range_)));
+      out_.set_count(static_cast<std::int64_t>(count_ ? *count_ : count_all(0, range_.from)));
     out_.set_truncated(options_.is_query && out_.more() && taken_ < limit_);
     return std::move(out_);
   }
@@ -97,7 +95,7 @@ private:
   void append(std::string_view key, const entry& e) {
     ++taken_;
     auto& added = *out_.add_entries();
-    added = pair_of(key, e, clock_ms_, asked_.keys_only());
+    added = pair_of(key, e, head_.clock_ms, asked_.keys_only());
     if (e.referenced_bytes != 0 && !asked_.keys_only())
       values_.add(e, added.mutable_value());
   }
@@ -127,14 +125,24 @@ private:
       count_ = passed;
       return;
     }
-    auto* const cache = options_.counts;
-    const auto known = cache != nullptr ? cache->find(out_.moment(), range_) : std::nullopt;
-    const auto total = known ? *known : passed + at_.count({std::move(stopped_at), range_.to});
+    const auto total = count_all(passed, std::move(stopped_at));
     count_ = total;
     // Clients ask for the next page from the last key plus a zero byte.
-    if (cache != nullptr && !out_.entries().empty() && total - passed_at_last_entry >= cached_count_min)
-      cache->remember(out_.moment(), {out_.entries().rbegin()->key() + '\0', range_.to},
-                      total - passed_at_last_entry);
+    if (options_.counts != nullptr && !out_.entries().empty())
+      options_.counts->remember(static_cast<std::uint64_t>(out_.moment()),
+                                {out_.entries().rbegin()->key() + '\0', range_.to},
+                                total - passed_at_last_entry);
+  }
+
+  /// The number of keys in the range, of which `passed` lie before `from`.
+  std::uint64_t count_all(std::uint64_t passed, std::string from) {
+    auto* const cache = options_.counts;
+    const auto revision = static_cast<std::uint64_t>(out_.moment());
+    const auto known = cache != nullptr ? cache->find(at_.rows(), head_, revision, range_) : std::nullopt;
+    const auto total = known ? *known : passed + at_.count({std::move(from), range_.to});
+    if (cache != nullptr)
+      cache->remember(revision, range_, total);
+    return total;
   }
 
   void read_sorted() {
@@ -190,7 +198,7 @@ private:
 
   moment& at_;
   const msg::Range& asked_;
-  std::uint64_t clock_ms_;
+  const head& head_;
   answer_room& room_;
   const range_options& options_;
   key_range range_;

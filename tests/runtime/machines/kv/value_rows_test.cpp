@@ -17,6 +17,7 @@
 #include <doctest/doctest.h>
 
 #include <map>
+#include <set>
 
 namespace quorate::testing::value_rows_test {
 
@@ -206,6 +207,46 @@ TEST_CASE("a paged list has exact counts, counts the range once, and reads each 
   query.mutable_range()->set_key(key_number(99) + '\0');
   query.mutable_range()->clear_revision();
   CHECK(store.ask(query).count() == static_cast<std::int64_t>(keys) - 100 - 19 + 1);
+}
+
+TEST_CASE("a repeated count is updated from the history, and stays exact") {
+  metered_store store;
+  store.fill(1'000, 10);
+  std::set<std::string> keys;
+  for (std::size_t i = 0; i < 1'000; ++i)
+    keys.insert(key_number(i));
+  std::map<std::int64_t, std::size_t> counts;
+  auto query = all_keys();
+  query.mutable_range()->set_count_only(true);
+  prng random{3};
+  int full_counts = 0;
+  for (int round = 0; round < 200; ++round) {
+    std::vector<std::string> commands;
+    auto revision = store.revision();
+    for (auto left = round == 100 ? 700 : random.between(1, 6); left > 0; --left) {
+      const auto key = key_number(random.below(1'500));
+      if (random.chance(20))
+        commands.push_back(put("outside", "v"));
+      else if (random.chance(50) && keys.erase(key) > 0)
+        commands.push_back(erase(key));
+      else
+        commands.push_back(put(*keys.insert(key).first, "v"));
+      counts[++revision] = keys.size();
+    }
+    if (round % 50 == 49) {
+      msg::Command compact;
+      compact.mutable_compact()->set_revision(revision);
+      commands.push_back(compact.SerializeAsString());
+    }
+    store.execute(commands);
+    // Often in the middle of a row of changes.
+    const auto at =
+        round % 50 == 49 ? revision : revision - static_cast<std::int64_t>(random.below(commands.size()));
+    query.mutable_range()->set_revision(at);
+    REQUIRE(store.ask(query).count() == static_cast<std::int64_t>(counts.at(at)));
+    full_counts += store.read.rows['c'] > 0 ? 1 : 0;
+  }
+  CHECK(full_counts <= 7);
 }
 
 TEST_CASE("a page of a past revision reads few rows of changes, and only its own values") {
