@@ -7,9 +7,8 @@
 
 #include <poll.h>
 
-#include <array>
+#include <algorithm>
 #include <charconv>
-#include <cstring>
 #include <unordered_map>
 
 namespace quorate::testing {
@@ -144,7 +143,7 @@ private:
                               std::uint32_t* flags, nghttp2_data_source*, void* self) {
     auto& call = *static_cast<connection*>(self)->find(stream);
     const auto size = std::min(room, call.request.size() - call.sent_bytes);
-    std::memcpy(to, call.request.data() + call.sent_bytes, size);
+    std::copy_n(http2_bytes(call.request) + call.sent_bytes, size, to);
     call.sent_bytes += size;
     if (call.sent_bytes == call.request.size()) {
       call.request.clear();
