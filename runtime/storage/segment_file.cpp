@@ -23,6 +23,8 @@ constexpr std::size_t head_summed = 32;
 constexpr std::size_t alignment = 8;  // of records, so that a search is fast
 constexpr std::size_t copy_bytes = 1u << 20;
 constexpr std::size_t zeros_at_once = 256u << 10;
+// The page cache may keep each write as one large page, all of which every later commit in it makes dirty.
+constexpr std::size_t zeros_per_write = 16u << 10;
 
 std::size_t aligned(std::size_t n) {
   return (n + alignment - 1) / alignment * alignment;
@@ -98,11 +100,13 @@ segment_file::opened segment_file::prepare(const durable_files& files, const std
     if (!file.is_open())
       return durable_files::cannot(unfinished, "created");
     // Zeros, not a hole: otherwise each sync would have to note that blocks have come into use.
-    const std::string zeros(std::min(bytes, zeros_at_once), '\0');
-    for (std::size_t at = 0; at < bytes; at += zeros.size()) {
-      const auto next = std::min(zeros.size(), bytes - at);
-      if (auto failed = files.write(file, unfinished, at, std::string_view{zeros}.substr(0, next)))
-        return std::move(*failed);
+    const std::string zeros(zeros_per_write, '\0');
+    for (std::size_t at = 0; at < bytes; at += zeros_at_once) {
+      const auto next = std::min(zeros_at_once, bytes - at);
+      for (std::size_t done = 0; done < next; done += zeros.size())
+        if (auto failed =
+                files.write(file, unfinished, at + done, std::string_view{zeros}.substr(0, next - done)))
+          return std::move(*failed);
       // A little at a time: every sync of a commit meanwhile, on whatever node shares the disk, waits for all that the disk has been given.
       files.calls().write_out(file.get(), at, next);
       if (between)

@@ -236,7 +236,13 @@ power_rig::moment power_rig::any_moment() {
   const auto& events = trace->events();
   if (events.empty())
     return boot_began_;
+  // The many writes that fill a new segment would crowd out all other moments, so one in 16 counts.
+  const auto is_filler = [](const disk_event& e) {
+    return e.kind == disk_event_kind::write && e.data.empty() && e.offset % (256u << 10) != 0;
+  };
   auto at = random_() % events.size();
+  while (at > 0 && is_filler(events[at]))
+    at = random_() % events.size();
   // Half of the time where something else than a write happens: these are few.
   if (random_() % 2 == 0)
     for (std::size_t tries = 0; tries < events.size() && events[at].kind == disk_event_kind::write; ++tries)

@@ -266,7 +266,9 @@ TEST_CASE(
   struct counting final : system_calls {
     std::size_t waiting = 0;
     std::size_t most = 0;
+    std::size_t longest_write = 0;
     ssize_t pwrite(int fd, std::string_view bytes, std::uint64_t at) override {
+      longest_write = std::max(longest_write, bytes.size());
       waiting += bytes.size();
       most = std::max(most, waiting);
       return system_calls::pwrite(fd, bytes, at);
@@ -281,6 +283,7 @@ TEST_CASE(
   REQUIRE(std::holds_alternative<std::shared_ptr<segment_file>>(made));
   CHECK(std::get<std::shared_ptr<segment_file>>(made)->size() == 8u << 20);
   CHECK(calls.most <= 256u << 10);
+  CHECK(calls.longest_write <= 16u << 10);
 }
 
 TEST_CASE("checksums with and without the processor's help are the same") {
