@@ -1,67 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Nodes and clients connect over long round trips, and a dial that keeps failing is logged."""
-import contextlib
-import queue
 import socket
-import threading
-import time
 import unittest
 
 from cluster import BUILD, Cluster, wait_until
-
-ROUND_TRIP_SECONDS = 0.5
-
-
-def relay(source, target, not_before):
-    """Copies one direction of a connection, half a round trip late."""
-    in_flight = queue.SimpleQueue()
-
-    def deliver():
-        with contextlib.suppress(OSError):
-            while True:
-                due, data = in_flight.get()
-                time.sleep(max(0, due - time.monotonic()))
-                if not data:
-                    break
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
-
-    threading.Thread(target=deliver, daemon=True).start()
-    with contextlib.suppress(OSError):
-        while data := source.recv(1 << 16):
-            in_flight.put((max(time.monotonic(), not_before) + ROUND_TRIP_SECONDS / 2, data))
-    in_flight.put((0, b""))
-
-
-def move_far_away(node):
-    """Puts a delaying proxy at the node's peer address."""
-    cluster = node.cluster
-    listener = cluster.enter_context(socket.create_server(("127.0.0.1", node.peer_port)))
-    cluster.callback(listener.shutdown, socket.SHUT_RDWR)
-    own_port = cluster.reserve_port()
-    row = node.row().replace("http =", f'listen = "127.0.0.1:{own_port}", http =')
-    node.row = lambda: row
-
-    def serve(near):
-        with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", own_port)) as far:
-            # The TCP handshake takes a round trip too.
-            established = time.monotonic() + ROUND_TRIP_SECONDS
-            threading.Thread(target=relay, args=(near, far, established), daemon=True).start()
-            relay(far, near, established)
-
-    def accept():
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
-
-    threading.Thread(target=accept, daemon=True).start()
+from delayed_links import DelayedLinks
 
 
 class DistantNodesTest(unittest.TestCase):
     def test_nodes_and_clients_connect_with_tls_and_default_settings(self):
         with Cluster(size=2) as cluster:
-            move_far_away(cluster.nodes[1])
+            DelayedLinks(cluster, lambda _, listener: 500 if listener == "n2" else 0)
             near, far = cluster.start()
             tail = None
 

@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/messages/clock_messages.hpp"
+#include "tests/harness/core/wide_scenario.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
 #include "tests/tier.hpp"
@@ -169,6 +170,20 @@ TEST_CASE("keys live for as long as they are to, under faults and with clocks th
                                                  << found.failures.front().failure);
     std::printf("lifetimes, %s: %s\n", p.name.c_str(), text(found).c_str());
   }
+}
+
+TEST_CASE("over long links, keys neither end early nor live on for long") {
+  for (const auto& p : all_protocols())
+    for (const auto round_trip : full_run() ? std::vector{100, 200, 300} : std::vector{150}) {
+      auto s = calm_wide_scenario(delay_matrix::of_round_trips(std::vector<int>(3, round_trip)), 5, 10s);
+      s.machine = "key_value";
+      s.clients.reads = 80;
+      options how;
+      how.checks.emplace_back([](verdict& v) { return std::make_unique<lifetimes>(v, 0s, 0); });
+      how.work = [] { return std::make_unique<mayflies>(); };
+      const auto result = run(s, p, how);
+      CHECK_MESSAGE(result.ok, p.name << ", " << round_trip << " ms: " << result.failure);
+    }
 }
 
 TEST_CASE("a timekeeper that is wrong is caught" * doctest::skip(sanitized)) {

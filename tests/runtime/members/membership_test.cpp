@@ -3,6 +3,7 @@
 
 #include "actors/prng.hpp"
 #include "tests/harness/core/lone_role.hpp"
+#include "tests/harness/core/slow_account.hpp"
 
 #include <doctest/doctest.h>
 
@@ -30,6 +31,38 @@ connectivity belief(const lone_role<membership>& m) {
 }
 
 }  // namespace
+
+TEST_CASE("an echoed timestamp gives the round trip without the time for which it was held") {
+  round_trip_meter here{n1, std::make_shared<instant_links>()};
+  round_trip_meter there{n2, std::make_shared<instant_links>()};
+  wire::Heartbeat first;
+  first.set_clock_ns(1'000'000'000);
+  CHECK(!there.heard(n1, first, 500s));
+  wire::Heartbeat echo;
+  echo.add_hears(n1.value);
+  there.add_echo(n1, echo, 500s + 70ms);
+  CHECK(here.heard(n2, echo, 1150ms) == duration{80ms});
+  CHECK(!here.heard(n2, echo, 900ms));
+  CHECK(!here.heard(n2, echo, 60s));
+}
+
+TEST_CASE("a distant peer is not suspected before four round trips") {
+  const auto account = std::make_shared<slow_account>();
+  account->round_trips[n3] = 200ms;
+  auto distant = setup(3);
+  distant.account = account;
+  lone_role<membership> m{distant};
+  m.start();
+  for (const auto peer : {n2, n3})
+    m.on(peer, wire::Heartbeat{});
+  m.pass(700ms);
+  m.tick();
+  CHECK(!belief(m).peers.at(n2).reachable);
+  CHECK(belief(m).peers.at(n3).reachable);
+  m.pass(100ms);
+  m.tick();
+  CHECK(!belief(m).peers.at(n3).reachable);
+}
 
 TEST_CASE("suspicion grows with silence and falls with a heartbeat") {
   silence_meter meter{100ms};
