@@ -193,6 +193,16 @@ try {
   });
   if (!inside) throw new Error("nothing else can be checked without a login");
 
+  await check("the matrix has a round trip for each pair of members, and each member's limit", async () => {
+    await until("the round trips", 30, () => {
+      const cells = [...document.querySelectorAll(".round-trips td[data-to], .round-trips .limit")];
+      const number = cell => Number(cell.textContent.replaceAll(",", ""));
+      const isNearest = row =>
+        number(row.querySelector(".limit")) === Math.min(...[...row.querySelectorAll("td[data-to]")].map(number));
+      const rows = [...document.querySelectorAll(".round-trips tr[data-from]")];
+      return cells.length === 9 && cells.every(cell => number(cell) > 0) && rows.every(isNearest);
+    });
+  });
   await check("keys and log entries are text, whatever is in them", async () => {
     await ask("PUT", `/kv/${encodeURIComponent(attack)}`, attack);
     await ask("POST", "/append_log", JSON.stringify({key: attack, value: attack}));
@@ -220,6 +230,7 @@ try {
     await control("kill", "n2");
     await untilState(15, "n2", "unreachable");
     await untilSeen(5, ".lane[data-node=n2] .bar");
+    await untilSeen(15, ".round-trips tr[data-from=n2] .limit", "–");
     await untilSeen(5, "#verdict", "n2 is unreachable");
     await show("keyspaces");
     await untilSeen(5, "[data-keyspace=users] .summary", "2 degraded");

@@ -208,6 +208,10 @@ export class MockCluster {
         failing: 0,
         pickable: !silent(n),
       },
+      ...(!silent(n) && {
+        round_trips_ms: Object.fromEntries(this.nodes.filter(to => to !== n && !silent(to)).map(to => [to.name, 0.24])),
+        quorum_round_trip_ms: 0.24,
+      }),
       ...(n === node
         ? {self: true, reachable: true, applied: n.applied, room: "ok"}
         : {
