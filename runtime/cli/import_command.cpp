@@ -39,6 +39,13 @@ nlohmann::json import_summary(const import_state& state) {
   return {{"phase", phase}, {"revision", state.revision()}, {"keys", state.keys()}};
 }
 
+/// Throws unless the event, which has its previous entry, can be the end of a lease.
+void require_expiry(const kvs::msg::Event& event) {
+  if (event.type() != kvs::msg::Event::DELETE || event.prev_kv().lease() == 0)
+    throw std::runtime_error{"the source is still being written (key '" + event.kv().key().substr(0, 200) +
+                             "'); stop its writers, then repeat --finish"};
+}
+
 /// Drives an import from whichever state the cluster has stored.
 class etcd_import {
 public:
@@ -137,10 +144,8 @@ private:
       std::vector<kvs::msg::Event> pending;
       const auto on_events = [&](std::vector<kvs::msg::Event>&& events, bool is_fragment) {
         for (auto& event : events) {
-          if (expiries_only && (event.type() != kvs::msg::Event::DELETE || event.prev_kv().lease() == 0))
-            throw std::runtime_error{"the source is still being written (key '" +
-                                     event.kv().key().substr(0, 200) +
-                                     "'); stop its writers, then repeat --finish"};
+          if (expiries_only)
+            require_expiry(event);
           event.clear_prev_kv();
           if (repeated > 0)
             --repeated;
@@ -148,8 +153,8 @@ private:
             pending.push_back(std::move(event));
         }
         replay(pending, is_fragment);
-        report("catching_up",
-               "catching up: revision " + std::to_string(state().revision()) + " of " + std::to_string(goal));
+        report("catching_up", "catching up: revision " + std::to_string(state().revision()) + " of " +
+                                  std::to_string(std::max(goal, state().revision())));
         return is_behind();
       };
       source_.watch(state().revision() + (repeated > 0 ? 0 : 1), expiries_only, on_events);
@@ -187,10 +192,22 @@ private:
     note("all keys are verified, and the store is open at revision " + std::to_string(state().revision()));
   }
 
+  /// Fails early if the source was written after `revision`. Returns the revision up to which it was not.
+  [[nodiscard]] std::int64_t require_quiet_source(std::int64_t revision) {
+    if (source_.current().revision > revision)
+      source_.watch(revision + 1, true, [&](std::vector<kvs::msg::Event>&& events, bool) {
+        std::ranges::for_each(events, require_expiry);
+        revision = events.back().kv().mod_revision();
+        return false;
+      });
+    return revision;
+  }
+
   /// Compares every key with the source. Returns the IDs of their leases.
   [[nodiscard]] std::set<std::int64_t> verify() {
     std::set<std::int64_t> leases;
     std::int64_t verified = 0;
+    auto quiet_until = state().revision();
     for (std::string after;;) {
       const auto page = source_.read(after, state().revision());
       target_.compare(page.entries);
@@ -201,6 +218,7 @@ private:
       if (page.remaining == 0)
         break;
       after = page.entries.back().key();
+      quiet_until = require_quiet_source(quiet_until);
     }
     if (verified != state().keys())
       throw std::runtime_error{"the source has " + std::to_string(verified) + " keys, but this cluster has " +

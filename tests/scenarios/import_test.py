@@ -5,7 +5,7 @@ import json
 import unittest
 
 from cli_support import CommandLine, response, scripted_server
-from cluster import TIMEOUT_SECONDS, Cluster, wait_until
+from cluster import TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
 from grpc_client import encode
 
 
@@ -44,13 +44,16 @@ class Import(CommandLine, unittest.TestCase):
         self.node.ok("POST", "/command?service=1", encode({12: {1: step, field: message}}))
 
     def test_a_live_source_with_kills_and_a_compaction(self):
+        self.check_that_a_wrong_source_changes_nothing()
         lease = gateway(self.source, "lease/grant", TTL=600)["ID"]
         self.put(b"\0\xff")
         self.put(b"leased", lease=lease)
-        for number in range(40):
-            self.put(b"key%d" % (number % 30))
+        # More keys than the first page holds.
+        keys = [{"key": base64_text(b"key%d" % number)} for number in range(30)]
+        gateway(self.source, "kv/txn", success=[{"request_put": key} for key in keys])
+        self.put(b"key5")
         self.run_cli(*self.command)
-        self.assertEqual(self.status(), {"phase": "following", "revision": 43, "keys": 32})
+        self.assertEqual(self.status(), {"phase": "following", "revision": 5, "keys": 32})
         self.fails(1, "import", "put", "key", "too early")
 
         self.put(b"skipped")
@@ -108,17 +111,18 @@ class Import(CommandLine, unittest.TestCase):
         self.assertEqual(contents(self.cluster), contents(self.source))
         self.assertEqual(contents(self.cluster, revision=4)[1], [])
 
-    def test_a_wrong_source_changes_nothing(self):
+    def check_that_a_wrong_source_changes_nothing(self):
         self.fails(2, "--from must name", "import-etcd")
         self.fails(2, "only one of", *self.command, "--finish", "--follow")
         self.fails(1, "--from-cacert", "import-etcd", self.origin[0])
-        self.fails(1, "client URL of etcd", *self.command[:1], f"--from=https://{self.source_node.address}",
+        self.fails(1, "client URL of etcd", "import-etcd", f"--from=https://{self.source_node.address}",
                    *self.command[2:])
         with scripted_server(response(200, b"<html>")) as (address, _):
             self.fails(1, "JSON gateway", "import-etcd", f"--from={address}")
         self.assertEqual(self.status(), {"phase": "none", "revision": 1, "keys": 0})
 
-    def test_finishing_is_refused_while_the_source_is_written(self):
+    @full_run_only
+    def test_a_busy_source_prevents_finishing(self):
         def answer(revision, **fields):
             return response(200, {"header": {"cluster_id": "7", "revision": str(revision)}} | fields)
 
