@@ -115,7 +115,7 @@ fetch_storage_tests() {
 
 fetch_patroni() {
   use_suite "$(this_release)"
-  unpack_missing "$staging" postgresql python3-{click,dateutil,etcd,prettytable,psutil,psycopg2,urllib3,yaml}
+  unpack_missing "$staging" postgresql python3-{click,dateutil,etcd,idna,prettytable,psutil,psycopg2,urllib3,yaml}
   use_suite sid
   unpack "$staging" patroni
 }

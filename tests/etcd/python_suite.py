@@ -21,6 +21,7 @@ EXCLUDED = {
 }
 if not REFERENCE:
     EXCLUDED["TestAlarms"] = "raises alarms, which Quorate derives from its state"
+    EXCLUDED["test_snapshot"] = "opens the snapshot as etcd's database file"
 # The tests are older than this check of Hypothesis.
 CONFTEST = """
 from hypothesis import HealthCheck, settings

@@ -24,7 +24,8 @@ SUITES = {
 def run_suite(name, build, reference):
     module, programs = SUITES[name]
     folders = [HERE, HERE.parent / "scenarios", HERE.parent / "bench"]
-    environment = os.environ | {"QUORATE_BUILD": str(build), "PYTHONPATH": ":".join(map(str, folders))}
+    environment = os.environ | {"QUORATE_BUILD": str(build), "QUORATE_FULL": "1",
+                                "PYTHONPATH": ":".join(map(str, folders))}
     for program in dict.fromkeys(programs + ["etcd"] * reference):
         fetched = subprocess.run([HERE / "fetch.sh", program], stdout=subprocess.PIPE, text=True)
         if fetched.returncode != 0:

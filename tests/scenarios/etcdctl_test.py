@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import TIMEOUT_SECONDS, Cluster, wait_until
+from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, wait_until
 
 ETCDCTL = os.environ.get("QUORATE_ETCDCTL") or shutil.which("etcdctl")
 
@@ -40,7 +40,8 @@ class Etcdctl(unittest.TestCase):
             self.check_keys()
             self.check_leases_and_locks()
             self.check_cluster()
-            self.check_users()
+            if FULL_RUN:
+                self.check_users()
             self.check_a_killed_node()
 
     def check_keys(self):
