@@ -7,11 +7,13 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh etcd|compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans and faults; fails if a goal is missed.
              -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
+  wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
+             freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
   failover   kill, freeze, partition and slow down one of three processes: each protocol and etcd
   client     durable commands through the C++ client, compared with the hardware baseline
@@ -55,7 +57,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    etcd | compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -155,6 +157,7 @@ versus() {
 case "$what" in
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
+  wan) programs=(quorate_command); find_etcd ;;
   client) programs=(client_load) ;;
   kv) programs=(kv_load); find_etcd ;;
   length) programs=(length_load) ;;
@@ -181,6 +184,8 @@ if [[ $what == micro ]]; then
   done
 elif [[ $what == etcd ]]; then
   QUORATE_BUILD=$built tests/bench/etcd.py $smoke --output="$output" "$@" | tee "$output/etcd.md"
+elif [[ $what == wan ]]; then
+  QUORATE_BUILD=$built tests/bench/wan.py $smoke --output="$output" "$@" | tee "$output/wan.md"
 elif [[ $what == typed ]]; then
   "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth || $what == scale ]]; then
