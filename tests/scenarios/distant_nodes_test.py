@@ -16,7 +16,7 @@ class DistantNodesTest(unittest.TestCase):
 
             def client_sees_a_write():
                 nonlocal tail
-                # Over this link the watch's first read can time out, which ends the program.
+                # On a busy machine the watch's first read can time out, which ends the program.
                 if tail is None or tail.poll() is not None:
                     tail = cluster.spawn("tail", BUILD / "samples/tail", "k", f"127.0.0.1:{far.peer_port}",
                                          QUORATE_IDENTITY="certs/admin")
