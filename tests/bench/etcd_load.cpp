@@ -145,9 +145,10 @@ private:
 
 load_options read_options(command_words& given) {
   load_options options;
-  testing::grpc_target target{
-      .ca = given.word("ca", ""), .certificate = given.word("certificate", ""), .key = given.word("key", "")};
-  for (const auto& address : given.words("addresses", {"127.0.0.1:2379"})) {
+  testing::grpc_target target{.ca = given.word("--ca", ""),
+                              .certificate = given.word("--certificate", ""),
+                              .key = given.word("--key", "")};
+  for (const auto& address : given.words("--addresses", {"127.0.0.1:2379"})) {
     const auto colon = address.rfind(':');
     const auto port = numbers(address.substr(colon + 1));
     if (colon == std::string::npos || port.size() != 1 || port.front() > 65'535)
@@ -156,14 +157,14 @@ load_options read_options(command_words& given) {
     target.port = static_cast<std::uint16_t>(port.front());
     options.targets.push_back(target);
   }
-  options.connections = given.number("connections", 1);
-  options.workload = {.mix = given.word("mix", "put"),
-                      .keys = given.number("keys", 100'000),
-                      .value_bytes = given.number("bytes", 100),
-                      .clients = given.number("clients", 64),
-                      .seed = given.number("seed", 1)};
-  options.length = std::chrono::seconds{given.number("seconds", 6)};
-  options.compact_every = std::chrono::seconds{given.number("compact-seconds", 0)};
+  options.connections = given.number("--connections", 1);
+  options.workload = {.mix = given.word("--mix", "put"),
+                      .keys = given.number("--keys", 100'000),
+                      .value_bytes = given.number("--bytes", 100),
+                      .clients = given.number("--clients", 64),
+                      .seed = given.number("--seed", 1)};
+  options.length = std::chrono::seconds{given.number("--seconds", 6)};
+  options.compact_every = std::chrono::seconds{given.number("--compact-seconds", 0)};
   return options;
 }
 

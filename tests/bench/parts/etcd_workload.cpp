@@ -217,7 +217,8 @@ public:
   etcd_request next(std::size_t client) override {
     const auto& list = lists_[client];
     encoded range;
-    range.bytes(1, list.next_key).bytes(2, keys_end);
+    // Each scan has another end behind the last key, so no server can reuse an earlier scan's count.
+    range.bytes(1, list.next_key).bytes(2, std::string{keys_end} + std::to_string(list.number));
     if (count_only_)
       range.number(9, 1);
     else
@@ -230,7 +231,7 @@ public:
     const auto entry = last_field(response, 2);
     list.seen += entry.occurrences;
     if (count_only_ || list.seen == keys_) {
-      list = {};
+      list = {.number = ++scans_};
       return true;
     }
     if (list.revision == 0)
@@ -241,6 +242,7 @@ public:
 
 private:
   struct listing {
+    std::size_t number = 0;
     std::string next_key{keys_begin};
     std::uint64_t revision = 0;
     std::size_t seen = 0;
@@ -248,6 +250,7 @@ private:
 
   std::size_t keys_;
   bool count_only_;
+  std::size_t scans_ = 0;
   std::vector<listing> lists_;
 };
 
