@@ -82,7 +82,7 @@ struct counted_store {
     c.mutable_compact()->set_revision(static_cast<std::int64_t>(revision()));
     execute({c});
   }
-  [[nodiscard]] std::uint64_t revision() const { return head_of(rows).revision; }
+  [[nodiscard]] std::uint64_t revision() const { return kvs::head_of(rows).revision; }
 
   /// Leaves the number of rows that the query has touched in `touched`.
   contents read(const key_range& range, std::uint64_t at = 0, std::int64_t limit = 0) {

@@ -129,7 +129,9 @@ struct metered_store {
     REQUIRE(out.ParseFromString(answer.body));
     return out;
   }
-  [[nodiscard]] std::int64_t revision() const { return static_cast<std::int64_t>(head_of(rows).revision); }
+  [[nodiscard]] std::int64_t revision() const {
+    return static_cast<std::int64_t>(kvs::head_of(rows).revision);
+  }
   [[nodiscard]] traffic stored() const {
     traffic all;
     rows.scan("", "", [&](std::string_view key, std::string_view value) {
@@ -181,7 +183,7 @@ TEST_CASE("counts, lists of keys, comparisons of revisions and deletes read no l
   compare.set_result(msg::Compare::GREATER);
   key_range::under("k").name(*command.mutable_txn()->add_success()->mutable_delete_range());
   REQUIRE(store.execute_one(command).code == errc::ok);
-  CHECK(head_of(store.rows).keys == 0);
+  CHECK(kvs::head_of(store.rows).keys == 0);
   CHECK(store.read.rows['v'] == 0);
 }
 
@@ -318,11 +320,11 @@ TEST_CASE("the history's byte limit bounds the store, and a live value outlives 
   store.execute({put("old", value_of_size(4'096, 0))});
   for (std::size_t version = 0; version < 40; ++version) {
     store.fill(50, 4'096, version);
-    const auto h = head_of(store.rows);
+    const auto h = kvs::head_of(store.rows);
     REQUIRE(h.live_bytes == 3 + 50 * 7 + 51 * 4'096);
     REQUIRE(store.stored().bytes < h.live_bytes + history_bytes_min * 11 / 10);
   }
-  CHECK(head_of(store.rows).compacted > 1'000);
+  CHECK(kvs::head_of(store.rows).compacted > 1'000);
   CHECK(value_in(store.machine.query(get("old"), store.rows).body)->value == value_of_size(4'096, 0));
 }
 
@@ -335,7 +337,7 @@ TEST_CASE("in the steady state few batches read or erase history") {
   for (int i = 0; i < 200; ++i) {
     store.execute({put("k", "v")});
     scans += store.read.rows.count('e');
-    const auto h = head_of(store.rows);
+    const auto h = kvs::head_of(store.rows);
     REQUIRE(h.revision - h.compacted >= kept);
     REQUIRE(h.revision - h.compacted <= kept + 20);
   }
@@ -418,7 +420,7 @@ TEST_CASE("rows of level 4 are converted in bounded steps, between writes and on
   std::size_t live_bytes = 0;
   for (const auto& [key, value] : expected)
     live_bytes += key.size() + value.size();
-  CHECK(head_of(store.rows).live_bytes == live_bytes);
+  CHECK(kvs::head_of(store.rows).live_bytes == live_bytes);
   CHECK(store.stored().bytes < live_bytes * 11 / 10);
   CHECK(store.stored().rows['m'] == 0);
 }
