@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What gRPC and its JSON gateway add to HTTP: message boundaries, timeouts and status texts.
-// Source: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
+// Source: the gRPC specification, "gRPC over HTTP2".
 #pragma once
 
 #include <chrono>
