@@ -18,6 +18,8 @@ constexpr duration census_slice = std::chrono::milliseconds{20};
 constexpr duration writer_waits_max = std::chrono::seconds{3};
 constexpr duration futile_pause_min = std::chrono::seconds{1};
 constexpr duration futile_pause_max = std::chrono::seconds{10};
+/// Erasures that free a full disk arrive over some time, and the first of them may already end that state.
+constexpr duration eager_after_full = std::chrono::minutes{1};
 /// Written in one tick. At a higher rate, RocksDB's own compactions drop the garbage soon enough.
 constexpr std::uint64_t quiet_bytes_max = 128u << 10;
 /// Between two looks. Further ranges are left to the census.
@@ -91,6 +93,8 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
   const auto free = free_bytes();
   const auto headroom = delete_headroom(database_.disk_bytes());
   const auto is_full = gauge_.measure(free, reserve_, headroom) >= disk_level::full;
+  if (is_full)
+    eager_until_ = clock::now() + eager_after_full;
   if (const auto began = clock::now(); is_full || writer_waits || began >= next_range_compaction_) {
     compact_erased_ranges(stop);
     next_range_compaction_ = clock::now() + 4 * (clock::now() - began);
@@ -112,7 +116,7 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
   limit_blob_garbage(stop);
   const auto written = written_bytes_.load();
   const auto is_quiet = written - std::exchange(seen_bytes_, written) <= quiet_bytes_max;
-  if (is_quiet && finds_garbage() && !(compact(stop, nullptr, true) && collect_blob_garbage(stop, 0.125))) {
+  if (is_quiet && finds_garbage() && !(compact(stop, nullptr, true) && collect_blob_garbage(stop, 0))) {
     has_erasures_ = true;
     next_census_ = std::max(next_census_, clock::now() + futile_pause_max);
   }
@@ -212,7 +216,7 @@ bool space_reclaimer::finds_garbage() {
                       std::strtod(totals["raw_value_size"].c_str(), nullptr) +
                       static_cast<double>(blob_bytes);
   const auto garbage_share = stored > live ? 1 - live / stored : 0;
-  return garbage_share >= 0.25 &&
+  return garbage_share >= (clock::now() < eager_until_ ? 1.0 / 32 : 0.25) &&
          static_cast<std::uint64_t>(garbage_share * static_cast<double>(disk_bytes)) >= scale_ / 64;
 }
 

@@ -94,6 +94,7 @@ private:
   clock::time_point next_full_compaction_;
   clock::time_point next_range_compaction_;
   clock::time_point next_census_;
+  clock::time_point eager_until_;  ///< a while after the disk was last full
   std::optional<census> census_;
   clock::time_point next_blob_compaction_;
   std::uint64_t blob_bytes_low_ =
