@@ -120,6 +120,16 @@ public:
   void erased(node_id node, disk_id) override {
     durable_.erase(node);
     told_.erase(node);
+    retired_.erase(node);
+  }
+
+  /// The votes of a retired epoch are erased, so its roles must never run again on that disk.
+  void started(const role_start& role) override {
+    const auto known = retired_.find(role.node);
+    if (known != retired_.end() && known->second.disk == role.disk && lives_in_epoch(role.role) &&
+        role.epoch < known->second.below)
+      fail(text(role) + " starts in epoch " + std::to_string(role.epoch.value) +
+           ", which its node has retired");
   }
 
   void taken(const role_start& by, node_id, const box& message) override {
@@ -142,6 +152,7 @@ public:
       told_[from.node] = std::max(told_[from.node], log_index{told->durable()});
     } else if (const auto* retired = message.get<epochs_retired>()) {
       judge_retired(from, retired->below.value);
+      retired_[from.node] = {from.disk, retired->below};
     } else if (lives_in_epoch(from.role) && from.epoch > epoch_id{0}) {
       const auto record = records_.find(from.epoch.value);
       const auto outside = std::ranges::any_of(to, [&](node_id n) { return n != from.node; });
@@ -236,7 +247,13 @@ private:
            std::to_string(passed) + " members of that one have all before it");
   }
 
+  struct retirement {
+    disk_id disk;
+    epoch_id below;
+  };
+
   std::map<std::uint64_t, wire::Epoch> records_;
+  std::map<node_id, retirement> retired_;
   std::map<batch_id, std::uint64_t> batches_;  ///< digests of those that were executed
   std::set<std::uint64_t>
       made_for_;  ///< epochs for which somebody has ordered a change of members or protocol

@@ -65,9 +65,11 @@ private:
     }
     // Those who follow the store have had all of its changes up to the last one that they were told.
     for (const auto& [revision, op] : all) {
-      const auto event = told_.find(revision);
-      if (event != told_.end() ? event->second != op->argument
-                               : !told_.empty() && revision < told_.rbegin()->first)
+      // A forced recovery compacts the history, and a subscriber that was behind continues after it.
+      const auto event = told_.lower_bound(revision);
+      if (event != told_.end() &&
+          (event->first == revision ? event->second != op->argument
+                                    : event->first < revision + kvs::lost_revisions / 2))
         fail("operation " + std::to_string(op->number) + " has made revision " + std::to_string(revision) +
              ", and those who follow the store were told something else");
     }
