@@ -98,7 +98,8 @@ void context::resume_check(const std::shared_ptr<pending_check>& check, const re
   }
   if (guard.next() != request_guard::step::verify_password)
     return check->done({error_of(guard.denied())});
-  auto verify = [this, check, current, password = guard.pending_password(), entry = guard.entry()]() mutable {
+  auto verify = [this, check = check, current, password = guard.pending_password(),
+                 entry = guard.entry()]() mutable {
     auto denied = access_->identities().verify(*password, access_control::now());
     server_.post([this, check = std::move(check), current, entry, denied = std::move(denied)] {
       if (!denied)
