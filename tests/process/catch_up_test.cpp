@@ -5,6 +5,7 @@
 #include "tests/harness/process/healing.hpp"
 
 #include <doctest/doctest.h>
+#include <nlohmann/json.hpp>
 
 #include <thread>
 
@@ -14,6 +15,13 @@ namespace {
 
 using namespace quorate::testing;
 using namespace std::chrono_literals;
+
+template <class Condition>
+bool within_a_minute(const Condition& holds) {
+  for (int i = 0; i < 1'200 && !holds(); ++i)
+    std::this_thread::sleep_for(50ms);
+  return holds();
+}
 
 /// Appends through the first two nodes until `count` are acknowledged.
 void append_without_n3(process_cluster& cluster, std::uint64_t count, client_habits habits,
@@ -44,8 +52,15 @@ TEST_CASE("a node for which the others' logs were cut gets a snapshot") {
   append_history all;
   append_without_n3(cluster, 200, {.per_node = 4, .timeout = 10s, .read_every = 0, .value_bytes = 50'000},
                     all);
+  // A log is cut only after a flush, which may come late on a busy machine.
+  const auto is_cut = [&](std::size_t n) {
+    const auto view = cluster.client(n).get("/cluster");
+    return view && nlohmann::json::parse(view->body).at("log").at("first") > 10;
+  };
+  REQUIRE(within_a_minute([&] { return is_cut(1) && is_cut(2); }));
   REQUIRE(heal_and_check(cluster, all) == "");
-  CHECK_FALSE(cluster.log_lines(3, "snapshot").empty());
+  // The node serves the new state before it reports the end of the transfer.
+  CHECK(within_a_minute([&] { return !cluster.log_lines(3, "snapshot").empty(); }));
 }
 
 }  // namespace

@@ -99,6 +99,7 @@ std::map<std::string, row<msg::Command>> command_rows() {
       {"grant", {write_any, [](auto& c) { c.mutable_grant(); }}},
       {"revoke", {write_any, [](auto& c) { c.mutable_revoke()->set_id(1); }}},
       {"keep_alive", {write_any, [](auto& c) { c.mutable_keep_alive()->add_ids(1); }}},
+      {"import_step", {{"admin"}, [](auto& c) { c.mutable_import_step(); }}},
   };
 }
 
@@ -111,6 +112,8 @@ std::map<std::string, row<msg::Query>> query_rows() {
        {read_shop, [](auto& q) { q.mutable_txn()->add_failure()->mutable_range()->set_key("shop/a"); }}},
       {"again", {read_shop, [put](auto& q) { q.mutable_again()->set_command(put.SerializeAsString()); }}},
       {"lease", {read_all, [](auto& q) { q.mutable_lease(); }}},
+      {"hash", {read_all, [](auto& q) { q.mutable_hash(); }}},
+      {"import_query", {{"admin"}, [](auto& q) { q.mutable_import_query(); }}},
       {"status",
        {{"admin", "writer", "reader", "shop", "laptop", "hr", "observer", "n1"},
         [](auto& q) { q.set_status(true); }}},
@@ -172,7 +175,8 @@ void check_audit(const secured_node& node) {
   CHECK(written.front()["via"] == "certificate");
   CHECK(written.front()["keys"][0]["key"] == "shop/a");
   CHECK(written.back()["via"] == "token");
-  CHECK(node.audit("user/writer", "forbidden").empty());
+  // The two requests of an import.
+  CHECK(node.audit("user/writer", "forbidden").size() == 2);
   // Reads are not audited here, but their denial is.
   node.add_user("spy", "{}");
   client spy{node.options("spy")};

@@ -118,6 +118,10 @@ class ReleasedData(unittest.TestCase):
                     break
                 self.assertEqual(node.returncode, code, f"step {step}: {cluster.log('n1')}")
                 phases.add(committed)
+                # A new segment is filled with zeros in a thousand writes that are all alike.
+                if any(0 < file.stat().st_size < 14 << 20 for file in data.glob("journal/**/*.new")
+                       if file.stat().st_size % (16 << 10) == 0):
+                    step += 15 if FULL else 105
                 cluster.start()
                 self.assert_contents(cluster)
                 # A snapshot needs the epoch record, which the migration adds.

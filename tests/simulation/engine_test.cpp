@@ -3,6 +3,7 @@
 #include "tests/harness/core/event_queue.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/core/network_model.hpp"
+#include "tests/harness/core/wide_scenario.hpp"
 #include "tests/harness/sim/sim_node.hpp"
 
 #include "actors/bytes.hpp"
@@ -302,8 +303,13 @@ TEST_CASE("every kind of fault is drawn") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     auto s = scenario::from_seed(seed, 3);
     auto sharded = s;
+    auto wide = s;
     draw_changes(s, 2);
     draw_shard_changes(sharded);
+    draw_wide(wide);
+    for (const auto& f : wide.faults)
+      if (f.kind >= fault_kind::reroute)
+        ++drawn[f.kind];
     for (const auto& f : s.faults)
       ++drawn[f.kind];
     for (const auto& f : sharded.faults)

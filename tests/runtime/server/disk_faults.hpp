@@ -36,12 +36,13 @@ inline int break_writes_below(const std::filesystem::path& directory) {
 }
 
 inline int break_reads_below(const std::filesystem::path& directory) {
-  return reopen_files_below(directory, O_WRONLY, ".sst");
+  return reopen_files_below(directory, O_WRONLY, ".sst") + reopen_files_below(directory, O_WRONLY, ".blob");
 }
 
-/// Reads of the open tables return zeros, while the files stay intact.
+/// Reads of the open table and blob files return zeros, while the files stay intact.
 inline int garble_reads_below(const std::filesystem::path& directory) {
-  return reopen_files_below(directory, O_RDONLY, ".sst", "/dev/zero");
+  return reopen_files_below(directory, O_RDONLY, ".sst", "/dev/zero") +
+         reopen_files_below(directory, O_RDONLY, ".blob", "/dev/zero");
 }
 
 /// Polls for up to a minute.
