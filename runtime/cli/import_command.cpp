@@ -60,14 +60,18 @@ public:
       throw std::runtime_error{"the cluster holds an unfinished import from another etcd; check --from, or "
                                "discard that import with --abandon"};
     if (finishes_ && is_same_source && state().phase() == import_state::FINISHED)
-      return note("this import was finished earlier; nothing was copied or verified now");
+      return note("this import was finished earlier; nothing was copied or verified now" +
+                  (source.revision > state().revision()
+                       ? ". The source has changed since revision " + std::to_string(state().revision()) +
+                             ", and this cluster lacks those changes"
+                       : ""));
     auto must_begin = !is_unfinished(state());
     if (!must_begin)
       note("resuming the import at revision " + std::to_string(state().revision()));
     for (auto overtaken = 0;;) {
       try {
         if (std::exchange(must_begin, false))
-          target_.begin(source.cluster, source_.current().revision);
+          begin(source.cluster);
         return advance();
       } catch (const import_overtaken&) {
         // Such as a process with --finish beside one with --follow.
@@ -91,6 +95,21 @@ public:
 
 private:
   [[nodiscard]] const import_state& state() const { return target_.state(); }
+
+  /// Closes the store, and opens it again if the source's keys then cannot be read.
+  void begin(std::uint64_t source_cluster) {
+    const auto is_first_attempt = !is_unfinished(state());
+    target_.begin(source_cluster, source_.current().revision);
+    if (!is_first_attempt)
+      return;
+    try {
+      static_cast<void>(source_.current());
+    } catch (const std::runtime_error& e) {
+      target_.abandon();
+      throw std::runtime_error{"nothing was imported; check that --from is not this cluster itself (" +
+                               std::string{e.what()} + ")"};
+    }
+  }
 
   bool restart_after(const std::exception& cause) {
     if (++restarts_ > import_restarts_max)

@@ -283,7 +283,8 @@ status spec_reader::read_endpoint(const std::string& path, std::string& to_host,
                                   std::uint16_t& to_port) const {
   const auto& text = caf::get<std::string>(*value_at(path));
   const auto wrong_form = [&] {
-    return fail(path, quoted(text) + " is not \"host:port\" (or \"[IPv6 address]:port\")");
+    return fail(path, quoted(text) + " is not \"host:port\" (or \"[IPv6 address]:port\")" +
+                          (text.find("://") != std::string::npos ? "; remove the scheme" : ""));
   };
   const auto [host, digits, bracketed] = split_host_port(text).value_or(host_port{});
   if (host.empty() || bracketed != (host.find(':') != std::string_view::npos))

@@ -55,6 +55,8 @@ class Import(CommandLine, unittest.TestCase):
         self.run_cli(*self.command)
         self.assertEqual(self.status(), {"phase": "following", "revision": 5, "keys": 32})
         self.fails(1, "import", "put", "key", "too early")
+        for path in ("/health", "/readyz"):
+            self.assertEqual(self.node.request("GET", path, etcd=True).status, 503)
 
         self.put(b"skipped")
         gateway(self.source, "kv/compaction", revision=self.put(b"skipped"))
@@ -80,6 +82,8 @@ class Import(CommandLine, unittest.TestCase):
         self.assertEqual(self.number("put", "key", "moved"), last + 1)
 
         self.assertIn(b"finished earlier", self.run_cli(*self.command, "--finish").stderr)
+        self.put(b"late")
+        self.assertIn(b"lacks those changes", self.run_cli(*self.command, "--finish").stderr)
         self.fails(1, "not empty", *self.command)
         self.fails(1, "No import is in progress", "import-etcd", "--abandon")
 
@@ -121,6 +125,11 @@ class Import(CommandLine, unittest.TestCase):
             self.fails(1, "JSON gateway", "import-etcd", f"--from={address}")
         self.assertEqual(self.status(), {"phase": "none", "revision": 1, "keys": 0})
 
+    def test_importing_a_cluster_into_itself_leaves_it_open(self):
+        self.fails(1, "this cluster itself", "import-etcd", f"--from=https://{self.node.etcd_address}",
+                   "--from-cacert=certs/ca.pem", "--from-cert=certs/admin.pem", "--from-key=certs/admin.key")
+        self.assertEqual(self.number("put", "key", "value"), 2)
+
     @full_run_only
     def test_a_busy_source_prevents_finishing(self):
         def answer(revision, **fields):
@@ -129,7 +138,7 @@ class Import(CommandLine, unittest.TestCase):
         put = {"kv": {"key": base64_text(b"busy"), "create_revision": 2, "mod_revision": 2, "version": 1}}
         watch = response(200, json.dumps({"result": {"events": [put]}}).encode() + b"\n")
         # The source changes after its keys and leases have been read.
-        with scripted_server(*[answer(1)] * 6, answer(2), watch) as (address, _):
+        with scripted_server(*[answer(1)] * 7, answer(2), watch) as (address, _):
             result = self.run_cli("import-etcd", f"--from={address}", "--finish", code=1)
         self.assertIn(b"still being written (key 'busy')", result.stderr)
         self.assertEqual(self.status()["phase"], "following")

@@ -114,16 +114,20 @@ void context::tick() {
       fail(*call, errors::no_leader);
 }
 
-std::optional<event_window> context::local_window() const {
+std::optional<kvs::head> context::local_head() const {
   const auto state = has_store_ ? data_.local_state(service()) : nullptr;
   if (!state)
     return std::nullopt;
   try {
-    const auto head = kvs::head_of(*state);
-    return event_window{head.compacted, head.revision + 1};
+    return kvs::head_of(*state);
   } catch (const kvs::damaged&) {
     return std::nullopt;
   }
+}
+
+std::optional<event_window> context::local_window() const {
+  const auto head = local_head();
+  return head ? std::optional{event_window{head->compacted, head->revision + 1}} : std::nullopt;
 }
 
 // --- responses -----------------------------------------------------------------------------------

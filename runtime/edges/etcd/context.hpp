@@ -12,6 +12,7 @@
 #include "runtime/edges/grpc/grpc_server.hpp"
 #include "runtime/edges/http/side_worker.hpp"
 #include "runtime/edges/monitor_backend.hpp"
+#include "runtime/machines/kv/rows.hpp"
 
 #include <unordered_map>
 
@@ -79,7 +80,9 @@ public:
   void end_without_leader(const grpc_call_ptr& call);
   /// Calls `handler` when the server begins to stop, unless the result has been destroyed by then.
   [[nodiscard]] std::shared_ptr<void> on_drain(std::function<void()> handler);
-  /// The compacted and the next revision of the local state. Empty if there is no cluster or readable state.
+  /// The head of the local store. Empty if there is no cluster or readable state.
+  [[nodiscard]] std::optional<kvs::head> local_head() const;
+  /// Its compacted and its next revision.
   [[nodiscard]] std::optional<event_window> local_window() const;
 
   // --- responses ---

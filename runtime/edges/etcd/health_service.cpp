@@ -22,10 +22,17 @@ bool all_pass(const std::vector<health_check>& checks) {
   return std::ranges::all_of(checks, [](const health_check& check) { return check.fault.empty(); });
 }
 
+/// Why the store takes no requests even with a majority; empty if it does.
+std::string store_fault_of(context& node) {
+  if (const auto why = node.unsupported())
+    return why->text;
+  const auto head = node.local_head();
+  return head && head->closed ? "an import is in progress; see quorate import-etcd --status" : "";
+}
+
 std::vector<health_check> readiness_of(context& node) {
   auto checks = node.monitor().checks(false);
-  const auto why = node.unsupported();
-  checks.push_back({"etcd", why ? why->text : std::string{}, errc::not_spoken});
+  checks.push_back({"etcd", store_fault_of(node), errc::not_spoken});
   return checks;
 }
 
@@ -57,7 +64,7 @@ void get_health(context& node, const grpc_call_ptr& call) {
     return respond_with_health(*call, all_pass(node.monitor().checks(true)) ? "" : "RANGE ERROR");
   if (!node.cluster().has_majority)
     return respond_with_health(*call, "RAFT NO LEADER");
-  if (node.unsupported())
+  if (!store_fault_of(node).empty())
     return respond_with_health(*call, "RANGE ERROR");
   node.catch_up(node.options().request_timeout, [call](const client_reply& reply) {
     respond_with_health(*call, reply.code == errc::ok ? "" : "RANGE ERROR");

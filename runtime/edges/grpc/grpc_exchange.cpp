@@ -252,7 +252,8 @@ void grpc_exchange::deliver_message(std::string_view message) {
 void grpc_exchange::deliver_end() {
   if (!input_.empty())
     return cancel(is_grpc_ ? grpc_code::internal : grpc_code::invalid_argument,
-                  "the request ends in the middle of a message");
+                  is_grpc_ ? "the request ends in the middle of a message"
+                           : "the request ends in the middle of a JSON object");
   if (!route_.method->on_open)
     return is_grpc_ ? cancel(grpc_code::internal, "the request has no message") : deliver_message("{}");
   input_done_ = true;
