@@ -189,8 +189,6 @@ class Comparison:
                          f"{max(gaps):,.0f}", f"{stalls[gaps.index(max(gaps))]:,.0f}", sum(errors)])
         self.report.table("gaps", ["fault", "system", "runs", "median gap ms", "worst gap ms",
                                    "the machine's stall in that run, ms", "failed"], rows)
-        self.report.table("gaps in brief", ["fault", "system", "median ms", "worst ms"],
-                          [[*row[:2], *row[3:5]] for row in rows[1:]])
 
     def keys(self):
         rows, first = [], None
