@@ -50,7 +50,7 @@ struct protocol_context {
 ///   learner:  emits delivered (same order everywhere, no gaps, no no-ops) and fell_behind;
 ///             takes barrier -> reached, fast_forward; one barrier is open at a time: a newer one takes the
 ///             place of one that is not reached yet, the same one again changes nothing, and the one of token
-///             0 says that nobody waits any more; see `barriers_max` for several at a time
+///             0 cancels all open barriers; see `barriers_max` for several at a time
 ///   acceptor: takes forget; its floor is saved before anything is erased
 ///
 /// and whatever they exchange with one another. All of it survives the crash of any or all members at any

@@ -29,7 +29,7 @@ public:
     std::erase_if(waiting_, [&](const question& other) { return other.from == q.from; });
     waiting_.push_back(q);
   }
-  /// \returns false where `open_max` rounds go on already, or nobody asks
+  /// \returns false if `open_max` rounds are already open, or no read is waiting
   [[nodiscard]] bool begin(std::size_t open_max = 1, std::uint64_t commit = 0) {
     if (open_.size() >= open_max || waiting_.empty())
       return false;

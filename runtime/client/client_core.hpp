@@ -125,7 +125,7 @@ private:
   /// Asks those who hold what is about to miss its deadline to take it back.
   void withdraw_late(time_point now);
   void complete(entry& e, errc code, payload body);
-  /// The next node to ask, rather one that answers, not `but`, and near; nobody where none is connected.
+  /// Prefers a responsive and near node other than `but`. Returns `nobody` if no node is connected.
   [[nodiscard]] std::size_t choose(std::size_t but = nobody);
   [[nodiscard]] duration patience(std::size_t node, std::uint32_t attempts) const;
 

@@ -75,7 +75,7 @@ machine_answer answered(const google::protobuf::MessageLite& answer) {
   return {errc::ok, answer.SerializeAsString()};
 }
 
-/// What queries leave for later ones.
+/// Results that later queries can reuse.
 struct query_cache {
   std::uint32_t generation = 0;
   deleted_ranges deleted;
