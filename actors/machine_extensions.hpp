@@ -5,15 +5,9 @@
 #include "actors/event_window.hpp"
 #include "actors/state_machine.hpp"
 
-#include <functional>
 #include <optional>
 
 namespace quorate {
-
-/// How much of an event its subscribers need. The key and the metadata are always delivered.
-enum class event_detail : std::uint8_t { metadata, value, value_and_previous };
-/// The detail that is needed for the events of a key. An empty function asks for everything.
-using event_filter = std::function<event_detail(std::string_view key)>;
 
 /// A second base class for a state machine. Its functions are called from any thread.
 class machine_extensions {
@@ -30,17 +24,6 @@ public:
   /// The retained events of a service. Without a window, streams detect gaps from the rows alone.
   [[nodiscard]] virtual std::optional<event_window> retained_events(service_id /*service*/,
                                                                     const store_view& /*state*/) const {
-    return std::nullopt;
-  }
-
-  /// An event row as subscribers receive it, or nothing if it is stored in that form. A stored row may refer
-  /// to other rows, so `state` must be a view that contains `row`. Values that `wanted` does not ask for may
-  /// be left empty.
-  /// May be called from within a scan of `state`. Throws if the state is damaged.
-  [[nodiscard]] virtual std::optional<std::string> expand_event_row(service_id /*service*/,
-                                                                    std::string_view /*row*/,
-                                                                    const store_view& /*state*/,
-                                                                    const event_filter& /*wanted*/) const {
     return std::nullopt;
   }
 

@@ -7,6 +7,8 @@
 #include "actors/store.hpp"
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -54,12 +56,26 @@ struct machine_clock {
   bool unfinished = false;  ///< something is left to be done, whatever the time is
 };
 
+/// How much of an event its subscribers need. The key and the metadata are always delivered.
+enum class event_detail : std::uint8_t { metadata, value, value_and_previous };
+/// The detail that is needed for the events of a key. An empty function asks for everything.
+using event_filter = std::function<event_detail(std::string_view key)>;
+
+/// Returns an event row as subscribers receive it, or nothing if it is stored in that form. A stored row may
+/// refer to other rows, so `state` is a view that contains `row` under `prefix`. Values that `wanted` does not
+/// ask for may be left empty. Called from any thread, also within a scan. Throws if the state is damaged.
+using event_expander = std::optional<std::string> (*)(std::string_view prefix, std::string_view row,
+                                                      const store_view& state, const event_filter& wanted);
+
 /// Rows of a machine that tell what has happened, for event streams.
 struct event_rows {
   service_id service = 0;  ///< of several machines in one cluster, the one that writes them
   /// Their keys begin with it. Behind it such a key has eight bytes that ascend in the order in which rows are written
   /// (ordered_key), and perhaps some more, that ascend among equal ones.
   std::string prefix;
+  /// Null if subscribers receive the rows as they are stored. It travels with the rows, so that a machine that
+  /// forwards another's `events()` forwards this too, also under a longer prefix.
+  event_expander expand = nullptr;
 };
 
 /// Replicated by applying the same commands in the same order everywhere.

@@ -147,7 +147,7 @@ std::vector<event_rows> services::events() const {
   std::vector<event_rows> out;
   for (const auto& [id, machine] : machines_)
     for (const auto& rows : machine->events())
-      out.push_back({id, std::string(1, static_cast<char>(id)) + rows.prefix});
+      out.push_back({id, std::string(1, static_cast<char>(id)) + rows.prefix, rows.expand});
   return out;
 }
 
@@ -277,13 +277,6 @@ machine_answer services::query(std::string_view request, const store_view& view)
 
 std::optional<event_window> services::retained_events(service_id service, const store_view& state) const {
   return of(*machines_.at(service)).retained_events(service, part_of<store_view>{service, state});
-}
-
-std::optional<std::string> services::expand_event_row(service_id service, std::string_view row,
-                                                      const store_view& state,
-                                                      const event_filter& wanted) const {
-  return of(*machines_.at(service))
-      .expand_event_row(service, row, part_of<store_view>{service, state}, wanted);
 }
 
 bool services::awaits_conversion(service_id service, const store_view& state, std::uint32_t level) const {

@@ -50,9 +50,6 @@ public:
   /// These take only services that `events` or `clocks` have named.
   [[nodiscard]] std::optional<event_window> retained_events(service_id service,
                                                             const store_view& state) const override;
-  [[nodiscard]] std::optional<std::string> expand_event_row(service_id service, std::string_view row,
-                                                            const store_view& state,
-                                                            const event_filter& wanted) const override;
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override;
   [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,

@@ -11,12 +11,11 @@
 
 namespace quorate {
 
-event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max, const machine_extensions* machine)
-    : rows_(rows), machine_(machine), prefix_(std::string{store_keys::machine} + rows.prefix),
-      kept_bytes_max_(kept_bytes_max) {}
+event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max)
+    : rows_(rows), prefix_(std::string{store_keys::machine} + rows.prefix), kept_bytes_max_(kept_bytes_max) {}
 
 event_log event_log::filtered(const store_view& view, event_filter filter) const {
-  event_log log{rows_, kept_bytes_max_, machine_};
+  event_log log{rows_, kept_bytes_max_};
   log.filter_ = std::move(filter);
   log.begin_at_end(view);
   return log;
@@ -33,9 +32,8 @@ feed_row event_log::row_of(const store_view& view, std::string_view key, std::st
   if (const auto known = in_use_.find(position); known != in_use_.end())
     if (auto bytes = known->second.lock())
       return {std::move(position), payload{std::move(bytes)}};
-  auto expanded = machine_ != nullptr
-                      ? machine_->expand_event_row(rows_.service, stored, machine_view{view}, filter_)
-                      : std::nullopt;
+  auto expanded = rows_.expand != nullptr ? rows_.expand(rows_.prefix, stored, machine_view{view}, filter_)
+                                          : std::nullopt;
   auto bytes = std::make_shared<const std::string>(expanded ? std::move(*expanded) : std::string{stored});
   constexpr std::size_t shared_bytes_min = 1'024;
   if (bytes->size() >= shared_bytes_min && !filter_) {

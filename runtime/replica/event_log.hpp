@@ -2,7 +2,6 @@
 // The rows in which a machine tells what has happened, as its feed reads them.
 #pragma once
 
-#include "actors/machine_extensions.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/messages/feed_messages.hpp"
 
@@ -24,9 +23,8 @@ public:
     std::optional<std::string> last;  ///< key of the last row that was taken, behind the prefix
   };
 
-  /// `kept_bytes_max`: of the rows that are kept, after expansion. `machine` expands stored rows; it may be null,
-  /// and must outlive the object.
-  event_log(const event_rows& rows, std::size_t kept_bytes_max, const machine_extensions* machine = nullptr);
+  /// `kept_bytes_max`: of the rows that are kept, after expansion.
+  event_log(const event_rows& rows, std::size_t kept_bytes_max);
 
   /// Returns a log of the same rows that begins at the end of `view`, and expands only what `filter` asks for.
   [[nodiscard]] event_log filtered(const store_view& view, event_filter filter) const;
@@ -54,7 +52,6 @@ private:
   [[nodiscard]] feed_row row_of(const store_view& view, std::string_view key, std::string_view stored) const;
 
   event_rows rows_;
-  const machine_extensions* machine_;
   event_filter filter_;
   std::string prefix_;
   std::size_t kept_bytes_max_;

@@ -29,9 +29,8 @@ feed::feed(node_id self, std::string machine, const std::vector<event_rows>& eve
            const role_limits& memory, bool users, std::shared_ptr<const state_machine> source)
     : self_(self), machine_(std::move(machine)), page_bytes_(memory.of("feed.page_bytes", page_bytes)),
       source_(std::move(source)), rules_(users) {
-  const auto* extensions = source_ ? &machine_extensions::of(*source_) : nullptr;
   for (const auto& rows : events)
-    events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes), extensions});
+    events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes)});
 }
 
 // --- subscribers ---------------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 // Serves event streams on one node.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
 #include "actors/outbox.hpp"
 #include "actors/role.hpp"
 #include "actors/role_limits.hpp"

@@ -122,11 +122,6 @@ public:
                                                             const store_view& state) const override {
     return extensions_.retained_events(service, state);
   }
-  [[nodiscard]] std::optional<std::string> expand_event_row(service_id service, std::string_view row,
-                                                            const store_view& state,
-                                                            const event_filter& wanted) const override {
-    return extensions_.expand_event_row(service, row, state, wanted);
-  }
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override {
     return extensions_.awaits_conversion(service, state, level);

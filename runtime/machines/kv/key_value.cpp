@@ -422,7 +422,7 @@ void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
 }
 
 std::vector<event_rows> key_value::events() const {
-  return {{0, std::string{change_prefix}}};
+  return {{0, std::string{change_prefix}, expand_changes}};
 }
 
 std::vector<machine_clock> key_value::clocks(const store_view& state) const {
@@ -450,12 +450,6 @@ std::optional<event_window> key_value::retained_events(service_id /*service*/,
   if (const auto newest = skipped ? state.last(change_prefix, change_key({h.revision, 0})) : std::nullopt)
     skipped = !change_row{newest->second}.find({h.revision, 0});
   return event_window{h.compacted, h.revision + 1, skipped};
-}
-
-std::optional<std::string> key_value::expand_event_row(service_id /*service*/, std::string_view row,
-                                                       const store_view& state,
-                                                       const event_filter& wanted) const {
-  return expand_changes(row, state, wanted);
 }
 
 bool key_value::awaits_conversion(service_id /*service*/, const store_view& state,

@@ -44,9 +44,6 @@ public:
 
   [[nodiscard]] std::optional<event_window> retained_events(service_id service,
                                                             const store_view& state) const override;
-  [[nodiscard]] std::optional<std::string> expand_event_row(service_id service, std::string_view row,
-                                                            const store_view& state,
-                                                            const event_filter& wanted) const override;
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override;
   [[nodiscard]] bool may_interrupt_query(std::string_view /*request*/) const override { return true; }

@@ -51,7 +51,7 @@ entry with_value(const store_view& rows, entry e, std::string& buffer) {
 }
 
 void value_loader::add(const entry& e, std::string* to) {
-  keys_.push_back(value_key(e.mod));
+  keys_.push_back(value_key(e.mod).insert(0, base_));
   targets_.push_back({to, e.referenced_bytes});
 }
 
@@ -66,11 +66,11 @@ void value_loader::load() {
   targets_.clear();
 }
 
-std::optional<std::string> expand_changes(std::string_view row, const store_view& rows,
-                                          const event_filter& wanted) {
+std::optional<std::string> expand_changes(std::string_view prefix, std::string_view row,
+                                          const store_view& rows, const event_filter& wanted) {
   const change_row changes{row};
   std::vector<std::string> values;  // two for each change: its new value and its previous one
-  value_loader loader{rows};
+  value_loader loader{rows, prefix.substr(0, prefix.rfind(change_prefix))};
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto c = changes.at(i);
     // Subscribers report a damaged row themselves.

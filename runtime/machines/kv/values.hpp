@@ -2,7 +2,7 @@
 // Reads the long values that entries refer to.
 #pragma once
 
-#include "actors/machine_extensions.hpp"
+#include "actors/state_machine.hpp"
 #include "runtime/machines/kv/rows.hpp"
 
 #include <vector>
@@ -23,8 +23,8 @@ namespace quorate::kvs {
 /// Loads many values with few lookups.
 class value_loader {
 public:
-  /// `rows` outlives this object.
-  explicit value_loader(const store_view& rows) : rows_(rows) {}
+  /// The store's keys begin with `base` in `rows`. Both outlive this object.
+  explicit value_loader(const store_view& rows, std::string_view base = {}) : rows_(rows), base_(base) {}
 
   /// Makes `load` store the value that `e` refers to in `*to`, which must not move until then.
   /// \pre e.referenced_bytes != 0
@@ -38,13 +38,14 @@ private:
   };
 
   const store_view& rows_;
+  std::string_view base_;
   std::vector<std::string> keys_;
   std::vector<target> targets_;
 };
 
 /// A stored row of changes with its references replaced by values, or nothing if it has no references.
-/// See machine_extensions::expand_event_row.
-[[nodiscard]] std::optional<std::string> expand_changes(std::string_view row, const store_view& rows,
-                                                        const event_filter& wanted = {});
+/// This is the store's event_expander.
+[[nodiscard]] std::optional<std::string> expand_changes(std::string_view prefix, std::string_view row,
+                                                        const store_view& rows, const event_filter& wanted);
 
 }  // namespace quorate::kvs

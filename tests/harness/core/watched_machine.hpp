@@ -38,11 +38,6 @@ public:
                                        node_id by) const override {
     return whole_->move_clock(from, ms, by);
   }
-  [[nodiscard]] std::optional<std::string> expand_event_row(service_id service, std::string_view row,
-                                                            const store_view& state,
-                                                            const event_filter& wanted) const override {
-    return of(*whole_).expand_event_row(service, row, state, wanted);
-  }
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override {
     return of(*whole_).awaits_conversion(service, state, level);

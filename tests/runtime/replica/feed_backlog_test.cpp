@@ -15,16 +15,16 @@ namespace quorate::testing::feed_backlog_test {
 namespace {
 
 /// A stored event is the key of a row with its value.
+std::optional<std::string> follow_reference(std::string_view /*prefix*/, std::string_view row,
+                                            const store_view& state, const event_filter& wanted) {
+  if (wanted && wanted(row) == event_detail::metadata)
+    return "-";
+  return state.get(row).value_or("missing");
+}
+
 struct referring_machine : tally, machine_extensions {
   [[nodiscard]] std::optional<event_window> retained_events(service_id, const store_view&) const override {
     return window;
-  }
-  [[nodiscard]] std::optional<std::string> expand_event_row(service_id, std::string_view row,
-                                                            const store_view& state,
-                                                            const event_filter& wanted) const override {
-    if (wanted && wanted(row) == event_detail::metadata)
-      return "-";
-    return state.get(row).value_or("missing");
   }
 
   event_window window{0, 1};
@@ -68,7 +68,8 @@ struct referring_feed {
   memory_store state;
   std::uint64_t index = 0;
   std::shared_ptr<referring_machine> machine = std::make_shared<referring_machine>();
-  lone_role<feed> role{node_id{1}, "toy", std::vector<event_rows>{{0, "e"}}, role_limits{}, false, machine};
+  lone_role<feed> role{node_id{1},    "toy", std::vector<event_rows>{{0, "e", follow_reference}},
+                       role_limits{}, false, machine};
 };
 
 }  // namespace

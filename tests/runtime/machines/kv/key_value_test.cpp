@@ -196,7 +196,8 @@ std::string fault_of(const store_on_disk& s, const dumb_store& model, bool quiet
         values.insert(value_key(replaced->mod));
         bytes += replaced->referenced_bytes;
       }
-    const auto delivered = s.machine.expand_event_row(0, value, s.rows, {}).value_or(std::string{value});
+    const auto delivered =
+        s.machine.events().at(0).expand(change_prefix, value, s.rows, {}).value_or(std::string{value});
     const change_row row{delivered};
     for (std::size_t i = 0; i < row.size(); ++i) {
       const auto c = *row.at(i);

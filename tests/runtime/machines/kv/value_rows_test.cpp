@@ -10,8 +10,11 @@
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 #include "runtime/machines/kv/requests.hpp"
+#include "runtime/machines/kv/values.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/replica/event_log.hpp"
 #include "runtime/replica/machine_view.hpp"
+#include "runtime/replica/store_keys.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -351,7 +354,7 @@ TEST_CASE("an event filter spares the lookups of values that no subscriber needs
   const auto row = store.rows.last(change_prefix, change_key(now))->second;
   traffic read;
   const auto expanded =
-      store.machine.expand_event_row(0, row, metered_rows{store.rows, read}, [](std::string_view key) {
+      expand_changes(change_prefix, row, metered_rows{store.rows, read}, [](std::string_view key) {
         return key == key_number(0)   ? event_detail::metadata
                : key == key_number(1) ? event_detail::value
                                       : event_detail::value_and_previous;
@@ -366,6 +369,31 @@ TEST_CASE("an event filter spares the lookups of values that no subscriber needs
     CHECK(after.referenced_bytes + before.referenced_bytes == 0);
     CHECK(after.value == (i >= 1 ? value_of_size(1'000, 3 + i) : ""));
     CHECK(before.value == (i == 2 ? value_of_size(1'000, i) : ""));
+  }
+}
+
+TEST_CASE("a machine that only forwards the store's events() delivers long values") {
+  metered_store store;
+  store.fill(1, 1'000);
+  // A wrapper may keep the store's rows under a prefix of its own.
+  for (const std::string base : {"", "inner/e"}) {
+    CAPTURE(base);
+    store_batch moved;
+    store.rows.scan("", "", [&](std::string_view key, std::string_view value) {
+      moved.put(std::string{store_keys::machine} + base + std::string{key}, std::string{value});
+      return true;
+    });
+    memory_store state;
+    REQUIRE(!state.write(moved, log_index{1}));
+    auto forwarded = store.machine.events().at(0);
+    forwarded.prefix.insert(0, base);
+
+    event_log::place at;
+    std::vector<feed_row> delivered;
+    event_log{forwarded, 0}.take(state, at, delivered, [] { return false; });
+    REQUIRE(delivered.size() == 1);
+    const auto first = change_row{delivered[0].bytes.view()}.at(0).value_or(change{});
+    CHECK(stored_entry(first.now).value == value_of_size(1'000, 0));
   }
 }
 
