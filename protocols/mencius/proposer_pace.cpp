@@ -58,7 +58,8 @@ void proposer::beat(out& o) {
     return yield(o);
   // A member that beats less often skips further, which delays its own next write and not those of others.
   const auto every = timers_.beat_every(idle_for, round_ - quorum_trip_);
-  keep_pace(every - timer_policy::beat, o);
+  // A distant member also claims the time until its next beat, so that near members do not wait for that beat.
+  keep_pace(every - timer_policy::beat + std::min<duration>(timer_policy::beat, quorum_trip_ / 16), o);
   move_on(o);
   o.set_timer(yield_timer, every);
 }

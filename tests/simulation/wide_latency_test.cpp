@@ -173,7 +173,7 @@ struct topology_goal {
 
 const std::vector<topology_goal>& goals() {
   static const std::vector<topology_goal> all{{"equal", {66, 66, 66}, 300},
-                                              {"far", {8, 8, 86}, 350},
+                                              {"far", {3, 3, 86}, 350},
                                               {"unequal", {26, 26, 76}, 380},
                                               {"five", {142, 142, 182, 85, 179}, 800}};
   return all;
