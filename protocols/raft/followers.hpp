@@ -15,6 +15,7 @@ struct follower {
   place match = 0;       ///< the same up to here, and durable there
   place next = 1;        ///< to be sent next
   place told = 0;        ///< the commit index that it has been told
+  place announced = 0;   ///< the same for entries that it has not acknowledged, which it may have ignored
   bool probing = true;   ///< where the logs meet is not known: one small message at a time
   bool reading = false;  ///< its next entry's bytes are being read
   time_point heard{};

@@ -175,6 +175,7 @@ private:
   void repeat(follower& f, out& o);
   void heartbeat(out& o);
   void count(out& o);
+  [[nodiscard]] bool announce_commit(follower& f, out& o);
   void tell_commit(out& o);
   void take_office(out& o);
   void hand_over(out& o);

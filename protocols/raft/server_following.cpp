@@ -93,6 +93,9 @@ void server::take(const with_payload<Append>& msg, out& o) {
 }
 
 void server::keep_early(const with_payload<Append>& msg, out& o) {
+  // It would take the place of the entry that follows.
+  if (msg.head.entry_term() == 0)
+    return;
   if (!early_.empty() && (early_.size() >= limits_.ahead_max || early_bytes_ >= limits_.ahead_bytes_max)) {
     rare(o, "raft: no room for an entry that has overtaken others");
     return;

@@ -187,8 +187,21 @@ void server::count(out& o) {
     take_office(o);
 }
 
+/// A heartbeat commits only acknowledged entries, which costs a distant follower a second round trip. An empty
+/// Append can follow the entries at once, because the follower checks that it has them.
+bool server::announce_commit(follower& f, out& o) {
+  const auto upto = std::min(commit_, f.next - 1);
+  if (f.probing || f.next <= log_.floor().at || upto <= std::max({f.match, f.told, f.announced}))
+    return false;
+  f.announced = upto;
+  detours_.send_now(f.node, with_payload<Append>{next_for(f, false), {}}, o);  // as in a heartbeat
+  return true;
+}
+
 void server::tell_commit(out& o) {
   for (auto& f : followers_) {
+    if (overlaps_ && announce_commit(f, o))
+      continue;
     const auto upto = std::min(commit_, f.match);
     if (upto <= f.told)
       continue;

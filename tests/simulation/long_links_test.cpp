@@ -147,6 +147,18 @@ TEST_CASE("a read of Raft takes no longer than a write, and a healthy leader sta
   }
 }
 
+TEST_CASE("a write at a distant Raft follower takes one round trip to the leader, plus the leader's limit") {
+  // So few writes that a later entry seldom brings the commit index.
+  const auto s = calm_wide_scenario(delay_matrix::of_round_trips({20, 200, 210}), 1, 12s);
+  const auto result = play(s, *find_protocol("raft"));
+  CHECK(latencies_at(result, n3, request_kind::write, warm, 12s).p50 <= 200 + 20 + 5);
+  const auto unannounced = play(s, *find_protocol("raft"), [](std::vector<effect>& list) {
+    drop<with_payload<raft::Append>>(
+        list, [](const auto& m) { return m.head.entry_term() == 0 && !m.head.urgent(); });
+  });
+  CHECK(latencies_at(unannounced, n3, request_kind::write, warm, 12s).p50 > 200 + 20 + 50);
+}
+
 TEST_CASE("with Paxos and Raft, no request at another site fails when a member is killed or frozen") {
   for (const auto* name : {"paxos", "raft"})
     for (const auto& topology : full_run() ? topologies() : std::vector<std::string>{"unequal"})
