@@ -103,7 +103,7 @@ private:
     if (!is_first_attempt)
       return;
     try {
-      static_cast<void>(source_.current());
+      source_.require_available();
     } catch (const std::runtime_error& e) {
       target_.abandon();
       throw std::runtime_error{"nothing was imported; check that --from is not this cluster itself (" +

@@ -22,6 +22,7 @@ constexpr std::size_t source_page_keys_max = 2'000;
 /// etcd is silent while it reads a large range or an old part of its history.
 constexpr std::chrono::milliseconds source_silence_min = std::chrono::seconds{30};
 constexpr std::chrono::milliseconds source_retry_pause{100};
+constexpr std::chrono::milliseconds source_probe_timeout = std::chrono::seconds{5};
 /// A zero byte, which is both the first key and the end of all keys.
 constexpr const char* all_keys_bound = "AA==";
 
@@ -88,6 +89,12 @@ import_source::import_source(options settings)
     if (address.scheme == url_scheme::https && !tls_)
       tls_ = std::make_shared<const http_client::client_tls>(options_.tls);
   }
+}
+
+void import_source::require_available() const {
+  auto impatient = options_;
+  impatient.timeout = std::min(options_.timeout, source_probe_timeout * static_cast<int>(addresses_.size()));
+  static_cast<void>(import_source{std::move(impatient)}.current());
 }
 
 std::string import_source::name() const {

@@ -49,6 +49,8 @@ public:
 
   /// The current revision, read linearizably.
   [[nodiscard]] position current();
+  /// Throws unless the source responds within a few seconds, whatever the timeout is.
+  void require_available() const;
   /// The keys that follow `after` at `revision`. Throws history_lost.
   [[nodiscard]] page read(const std::string& after, std::int64_t revision);
   /// Passes on the changes of all keys from a revision that exists. Returns early if the connection is lost

@@ -2,6 +2,7 @@
 """`quorate import-etcd`, with the etcd port of a second cluster as its source."""
 import base64
 import json
+import time
 import unittest
 
 from cli_support import CommandLine, response, scripted_server
@@ -126,8 +127,10 @@ class Import(CommandLine, unittest.TestCase):
         self.assertEqual(self.status(), {"phase": "none", "revision": 1, "keys": 0})
 
     def test_importing_a_cluster_into_itself_leaves_it_open(self):
+        began = time.monotonic()
         self.fails(1, "this cluster itself", "import-etcd", f"--from=https://{self.node.etcd_address}",
                    "--from-cacert=certs/ca.pem", "--from-cert=certs/admin.pem", "--from-key=certs/admin.key")
+        self.assertLess(time.monotonic() - began, 60, "it must not wait for its whole --timeout")
         self.assertEqual(self.number("put", "key", "value"), 2)
 
     @full_run_only
