@@ -148,7 +148,8 @@ private:
     for (const auto& [node, shards] : with_dead_member)
       fail("shard_replica", node,
            node + " is unreachable, with a replica of " + shards_text(shards, keyspace_),
-           "Start it, or run quorate member remove " + node + " to rebuild its replicas on other nodes.");
+           "Start it or repair its links, or run quorate member remove " + node +
+               " to rebuild its replicas on other nodes.");
     const auto remedy =
         keyspace.replicas < 3
             ? "To tolerate a failure, run quorate keyspace create " + keyspace_ + " --replicas=3."
