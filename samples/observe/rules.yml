@@ -28,17 +28,19 @@ groups:
       runbook: docs/monitoring.md#quorateerrors
   - alert: QuorateFailedCommands
     expr: |
-      sum by (cluster, instance) (rate(quorate_commands_total{edge="client",outcome=~"overloaded|no_quorum|unknown_outcome|disk_full|state_differs"}[5m]))
-        / sum by (cluster, instance) (rate(quorate_commands_total{edge="client"}[5m])) > 0.01
+      sum by (cluster, instance) (rate(quorate_commands_total{edge=~"client|etcd",outcome=~"overloaded|no_quorum|unknown_outcome|disk_full|state_differs"}[5m]))
+        / sum by (cluster, instance) (rate(quorate_commands_total{edge=~"client|etcd"}[5m])) > 0.01
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $value | humanizePercentage }} of the commands of C++ clients at {{ $labels.instance }} fail."
+      summary: "{{ $value | humanizePercentage }} of the commands of C++ and etcd clients at {{ $labels.instance }} fail."
       runbook: docs/monitoring.md#quorateerrors
   - alert: QuorateSlowWrites
     expr: |
       histogram_quantile(0.99, sum by (cluster, instance, le) (
         rate(quorate_http_request_seconds_bucket{page=~"(POST|PUT|DELETE) (/keyspaces/[^/]+)?/(append_log|log|command|txn|kv|leases).*"}[5m]))) > 0.15
+      or histogram_quantile(0.99, sum by (cluster, instance, le) (
+        rate(quorate_etcd_request_seconds_bucket{method=~"etcdserverpb.KV/(Put|DeleteRange|Txn)"}[5m]))) > 0.15
     for: 5m
     labels: {severity: warning}
     annotations:

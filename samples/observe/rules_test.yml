@@ -96,6 +96,11 @@ tests:
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="PUT /kv/{name}",le="0.1024"}', values: '0x300'}
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="PUT /kv/{name}",le="0.2048"}', values: '0+100x300'}
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="PUT /kv/{name}",le="+Inf"}', values: '0+100x300'}
+  - {series: 'quorate_etcd_request_seconds_bucket{cluster="demo",instance="n2",method="etcdserverpb.KV/Txn",le="0.1024"}', values: '0x300'}
+  - {series: 'quorate_etcd_request_seconds_bucket{cluster="demo",instance="n2",method="etcdserverpb.KV/Txn",le="0.2048"}', values: '0+100x300'}
+  - {series: 'quorate_etcd_request_seconds_bucket{cluster="demo",instance="n2",method="etcdserverpb.KV/Txn",le="+Inf"}', values: '0+100x300'}
+  - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="ok"}', values: '0+970x300'}
+  - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="overloaded"}', values: '0+30x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '0x200 1x100'}
   - {series: 'quorate_log_applied_index{cluster="demo",instance="n1"}', values: '90000+100x300'}
   - {series: 'quorate_log_member_applied_index{cluster="demo",instance="n1",peer="n2"}', values: '79000+100x300'}
@@ -167,12 +172,16 @@ tests:
     alertname: QuorateFailedCommands
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "2% of the commands of C++ clients at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
+      exp_annotations: {summary: "2% of the commands of C++ and etcd clients at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
+    - exp_labels: {severity: warning, cluster: demo, instance: n2}
+      exp_annotations: {summary: "3% of the commands of C++ and etcd clients at n2 fail.", runbook: docs/monitoring.md#quorateerrors}
   - eval_time: 1h
     alertname: QuorateSlowWrites
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
       exp_annotations: {summary: "The p99 write latency at n1 is 203.8ms.", runbook: docs/monitoring.md#quorateslowwrites}
+    - exp_labels: {severity: warning, cluster: demo, instance: n2}
+      exp_annotations: {summary: "The p99 write latency at n2 is 203.8ms.", runbook: docs/monitoring.md#quorateslowwrites}
   - eval_time: 1h
     alertname: QuorateNodeDown
     exp_alerts:
