@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+MEMORY = "/dev/shm"
 PATIENCE_SECONDS = 90
 
 
@@ -24,11 +25,14 @@ def archive_names() -> list[str]:
 class ArchivedCluster:
     """A copy of an archive in a temporary directory, with free ports in place of the archive's."""
 
-    def __init__(self, build: Path, name: str) -> None:
+    def __init__(self, build: Path, name: str, in_memory: bool = False) -> None:
+        """`in_memory` is for tests that start so many nodes that they would wait mostly for the disk."""
         self.program = build / "runtime/node_runtime"
         self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
         self.members: list[str] = self.expected["members"]
-        self.path = Path(tempfile.mkdtemp(prefix="quorate-released-")).resolve()
+        has_room = in_memory and os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > 1 << 30
+        parent = MEMORY if has_room else None
+        self.path = Path(tempfile.mkdtemp(prefix="quorate-released-", dir=parent)).resolve()
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.reserved: dict[int, socket.socket] = {}
         subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner"], cwd=self.path, check=True)

@@ -104,7 +104,7 @@ class ReleasedData(unittest.TestCase):
         self.assertEqual(file_states(cluster.path / "n1"), before)
 
     def assert_migration_survives(self, fault: Callable[[int], disk_faults.DiskControl], code: int) -> None:
-        with ArchivedCluster(self.build, SINGLE_NODE) as cluster:
+        with ArchivedCluster(self.build, SINGLE_NODE, in_memory=True) as cluster:
             data = cluster.path / "n1"
             original = data.rename(cluster.path / "original")
             phases = set()
@@ -119,7 +119,7 @@ class ReleasedData(unittest.TestCase):
                 self.assertEqual(node.returncode, code, f"step {step}: {cluster.log('n1')}")
                 phases.add(committed)
                 # A new segment is filled with zeros in a thousand writes that are all alike.
-                if any(0 < file.stat().st_size < 14 << 20 for file in data.glob("journal/**/*.new")
+                if any(0 < file.stat().st_size < 15 << 20 for file in data.glob("journal/**/*.new")
                        if file.stat().st_size % (16 << 10) == 0):
                     step += 15 if FULL else 105
                 cluster.start()
