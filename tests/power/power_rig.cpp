@@ -202,7 +202,22 @@ void power_rig::stop_all() {
     d->release();
 }
 
+/// A node replaces a damaged state from its log, which would hide a missing sync.
+std::string power_rig::damage() const {
+  for (std::size_t n = 1; n <= plan_.nodes; ++n) {
+    std::error_code absent;
+    for (const auto& entry : fs::directory_iterator{disks_[n - 1]->data() / "state", absent})
+      if (entry.path().filename().string().starts_with("damaged-"))
+        return "the state is damaged\nn" + std::to_string(n) + ": " + last_lines(n);
+  }
+  return {};
+}
+
 bool power_rig::collect() {
+  if (const auto wrong = damage(); !wrong.empty()) {
+    fail(wrong);
+    return false;
+  }
   for (std::size_t n = 1; n <= plan_.nodes; ++n)
     if (const auto wrong = disks_[n - 1]->boot_ends(); !wrong.empty()) {
       fail("the record is wrong\nn" + std::to_string(n) + ": " + wrong);
@@ -321,6 +336,8 @@ std::string power_rig::try_one(const loss& l, const std::vector<disk_image>& lef
     wrong = check_started(until(seen_, nanoseconds{static_cast<std::int64_t>(l.at)}));
   for (std::size_t n = 1; n <= plan_.nodes; ++n)
     cluster_->kill9(n);
+  if (wrong.empty())
+    wrong = damage();
   for (auto& d : disks_)
     d->put_back();
   return wrong;

@@ -59,6 +59,7 @@ private:
   void load(std::size_t number);
   void stop_all();
   [[nodiscard]] bool collect();
+  [[nodiscard]] std::string damage() const;
   void try_points(std::size_t count);
   void lose_power();
   [[nodiscard]] loss any_loss();
