@@ -327,7 +327,7 @@ class ChangingCluster(CommandLine, unittest.TestCase):
                 self.assertNotIn(node.name, shown)
                 node.kill()
                 self.wait_for_problems()
-            self.assertEqual(self.plain("--keyspace=users", "get", "a"), [["kept"]])
+            self.assertEqual(self.run_cli("--keyspace=users", "get", "a").stdout, b"kept")
             second.kill()
             third.kill()
             self.wait_for_problems(("shard_majority", ""))
