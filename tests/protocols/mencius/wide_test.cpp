@@ -82,7 +82,8 @@ TEST_CASE("a member becomes wide at a round trip of 10 ms, and stays so until al
 TEST_CASE("a wide owner stays half a round trip ahead of the clock, and yields after ten idle seconds") {
   wide_proposer p;
   p.pass(5ms);
-  CHECK(has(p.tick(2), "OwnClaim{claim { upto: 450 } pace: 50}"));
+  // 5 ms of pace, 10 ms of lead and 1.25 ms towards the next beat, in three lanes.
+  CHECK(has(p.tick(2), "OwnClaim{claim { upto: 486 } pace: 50}"));
   p.pass(10s);
   const auto yielded = p.tick(2);
   CHECK(p.sent<me::OwnClaim>().at(0).claim().upto() > me::slot{1} << 22);
