@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <thread>
 
 namespace edited_spec_test {
 
@@ -169,10 +170,17 @@ TEST_CASE("a node that was added to the spec later says that the cluster was fou
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(2));
   REQUIRE(cluster.wait_log(1, "the cluster was bootstrapped without n1 (its members: n2, n3, n4)"));
-  const auto health = cluster.client(1).get("/healthz");
-  REQUIRE(health);
+  // The health endpoint learns of it shortly after the log.
+  auto health = cluster.client(1).get("/healthz");
+  const auto explains = [&] {
+    return health && health->body.find("bootstrapped without n1") != std::string::npos;
+  };
+  for (auto tries = 0; tries < 1'000 && !explains(); ++tries) {
+    std::this_thread::sleep_for(10ms);
+    health = cluster.client(1).get("/healthz");
+  }
+  REQUIRE(explains());
   CHECK(health->status == 503);
-  CHECK(health->body.find("bootstrapped without n1") != std::string::npos);
   append(cluster, 2, "a");
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Real nodes that speak TLS to one another and to clients, and know who may do what.
+#include "actors/sanitized.hpp"
 #include "runtime/client/kv.hpp"
 #include "runtime/tls/certificates.hpp"
 #include "tests/harness/process/certificates.hpp"
@@ -356,7 +357,8 @@ TEST_CASE("ten thousand who begin to shake hands and say no more take neither me
   CHECK(running.bad() == 0);
   std::printf("10,000 half handshakes: %.0f MiB before, %.0f at most, the longest put %.0f ms\n", before,
               most, running.longest_ms());
-  CHECK(most - before < 200);
+  // AddressSanitizer holds freed memory back.
+  CHECK((quorate::sanitized || most - before < 200));
   CHECK(cluster.trouble() == "");
 }
 
