@@ -65,9 +65,9 @@ void link::expire_held(time_point now) {
   std::vector<held> old;  // destroyed outside of the lock
   std::lock_guard lock{mutex_};
   const auto expired =
-      std::ranges::partition(held_, [&](const held& one) { return now - one.at < kept_for; });
-  old.assign(std::make_move_iterator(expired.begin()), std::make_move_iterator(expired.end()));
-  held_.erase(expired.begin(), expired.end());
+      std::partition(held_.begin(), held_.end(), [&](const held& one) { return now - one.at < kept_for; });
+  old.assign(std::make_move_iterator(expired), std::make_move_iterator(held_.end()));
+  held_.erase(expired, held_.end());
 }
 
 void link::remove(const role_address& role) {
