@@ -72,6 +72,9 @@ TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it s
     const auto before = clients.acknowledged();
     append_clients own{"of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1})};
     std::this_thread::sleep_for(100ms);
+    for (auto tries = 0; tries < 1'000 && (own.acknowledged() == 0 || clients.acknowledged() == before);
+         ++tries)
+      std::this_thread::sleep_for(10ms);
     auto seen = own.stop();
     CHECK(seen.count(append_fate::acknowledged) > 0);
     all.add(std::move(seen));

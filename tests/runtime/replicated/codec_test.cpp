@@ -126,20 +126,27 @@ TEST_CASE("a struct can gain, reorder and widen fields") {
   CHECK(!decode_value<std::uint64_t>(encode_value(-1)));
 }
 
-TEST_CASE("hash tables and Protobuf maps encode the same in any insertion order") {
+TEST_CASE("hash tables encode the same in any insertion order") {
   std::unordered_map<int, int> up;
   std::unordered_map<int, int> down;
-  pb::Struct proto_up;
-  pb::Struct proto_down;
-  for (int i = 0; i < 200; ++i) {
+  for (int i = 0; i < 200; ++i)
     up[i] = down[199 - i] = 1;
-    (*proto_up.mutable_fields())[std::to_string(i)].set_bool_value(true);
-    (*proto_down.mutable_fields())[std::to_string(199 - i)].set_bool_value(true);
-  }
   CHECK(encode_value(up) == encode_value(down));
   CHECK(survives(up));
-  CHECK(encode_value(proto_up) == encode_value(proto_down));
 }
+
+// With ThreadSanitizer, Protobuf's headers give a map another layout than the installed library has.
+#ifndef __SANITIZE_THREAD__
+TEST_CASE("Protobuf maps encode the same in any insertion order") {
+  pb::Struct up;
+  pb::Struct down;
+  for (int i = 0; i < 200; ++i) {
+    (*up.mutable_fields())[std::to_string(i)].set_bool_value(true);
+    (*down.mutable_fields())[std::to_string(199 - i)].set_bool_value(true);
+  }
+  CHECK(encode_value(up) == encode_value(down));
+}
+#endif
 
 TEST_CASE("a Protobuf message keeps the fields that this program does not know") {
   pb::Timestamp newer;
