@@ -92,12 +92,14 @@ void subscriber::on(node_id place, const feed_parts& message) {
 }
 
 void subscriber::take(const feed_part& part) {
+  // A node that is still joining refuses a subscription, which breaks no stream.
+  const auto refused = !answered_ && part.code == errc::moved;
   // A subscription that waited during a drop may be served by a new keyspace of that name.
   if (!std::exchange(answered_, true) && !shard_.keyspace.empty() && !shard_is_live())
     return send(feed_credit{std::exchange(id_, {}), 0, true});
   if (part.code != errc::ok)
     id_ = {};
-  if (part.code != errc::ok && !shard_.keyspace.empty())
+  if (part.code != errc::ok && !refused && !shard_.keyspace.empty())
     ++around_.rare["shards: a stream ends with an error"];
   for (const auto& row : part.rows) {
     taken_ += row.bytes.size() + 16;
