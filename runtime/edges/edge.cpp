@@ -260,7 +260,8 @@ void edge::on(node_id from, const outcomes& msg, out& o) {
   for (const auto& result : msg.list) {
     if (result.id.session == session_id{0}) {
       // After a snapshot nobody may know what became of it: then the timer asks again.
-      if (writes_.numbered().opened_by(result)) {
+      // A late response to an earlier boot or attempt names a session whose sequences are used up.
+      if (writes_.numbered().opened_by(result, edge_nonce(self_, boot_, openings_))) {
         o.cancel_timer(opening);
         o.note(severity::info, "opened session " + std::to_string(writes_.numbered().id().value));
       }

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/limits.hpp"
+#include "runtime/messages/opening_nonce.hpp"
 #include "tests/harness/core/lone_role.hpp"
 
 #include <doctest/doctest.h>
@@ -78,6 +79,15 @@ TEST_CASE("an edge opens a session, again with the same nonce, until it has one"
   CHECK(d.tick(opening) == "");
   d.on(n1, write_of(1));
   CHECK(d.submitted().at(0).id == in_8(0));
+}
+
+TEST_CASE("an edge does not adopt the session of an earlier boot or attempt") {
+  fixture d;
+  d.start();
+  const auto open = d.submitted().at(0);
+  for (const auto stale : {edge_nonce(n1, boot_id{2}, 0), edge_nonce(n1, boot_id{3}, 7)})
+    CHECK(d.on(n1, opened(pending_writes::session::opening(stale), 5)).empty());
+  CHECK(d.on(n1, opened(open, 8)) == "cancel_timer 2\nnote opened session 8");
 }
 
 TEST_CASE("no two edges, boots or attempts have one nonce") {
