@@ -64,6 +64,11 @@ public:
       for (const auto& c : given->commands)
         if (!submitted_.insert(c.id).second)
           copied_.insert(c.id);
+    // A Raft leader recognizes a repeated batch only while its log has the entry.
+    if (message.get<forget>() != nullptr)
+      truncated_.insert(by.node);
+    else if (const auto name = message.type().name; name == "Forward" || name == "Relayed")
+      forwarded_late_ = forwarded_late_ || truncated_.contains(by.node);
     if (by.epoch < ordered_.epoch())
       return;
     if (by.role == role_kind::learner) {
@@ -150,13 +155,16 @@ private:
       if (!asked_.contains(c.sum))
         fail(who + "command " + text(c.what.id) + ", which nobody asked for");
       const auto [place, fresh] = places_.emplace(c.what.id, index);
-      if (!fresh && !doubtful_.contains(c.what.id) && !copied_.contains(c.what.id))
+      const auto same_batch = forwarded_late_ && ordered_.list()[place->second].value.id == e.value.id;
+      if (!fresh && !same_batch && !doubtful_.contains(c.what.id) && !copied_.contains(c.what.id))
         fail(who + "command " + text(c.what.id) + " again at index " + std::to_string(index) +
              ", it stands at " + std::to_string(place->second));
     }
   }
 
   const ledger& ordered_;
+  std::set<node_id> truncated_;
+  bool forwarded_late_ = false;  ///< a node has received a forwarded batch after truncating its log
   epoch_id epoch_;
   std::set<std::uint64_t> asked_;
   std::uint64_t judged_;  ///< entries that were looked at when they were new
