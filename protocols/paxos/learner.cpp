@@ -79,7 +79,9 @@ void learner::on(node_id from, const with_payload<Accepted>& msg, out& o) {
   auto& t = p.tallies.try_emplace(at, tally{id, msg.head.value().noop(), {}}).first->second;
   ENSURE(t.id == id, "paxos learner " + text(self_) + ": slot " + std::to_string(s) + " has votes for " +
                          text(t.id) + " and " + text(id) + ", both at " + text(at));
-  if (t.voters.add(from))
+  // A vote that finds no room is new each time it is repeated, and would put off the takeover forever.
+  const auto has_room = p.tallies.size() <= limits_.ballots_max || p.tallies.begin()->first != at;
+  if (t.voters.add(from) && has_room)
     p.heard = o.now();
   const auto done = quorum_.reached(t.voters.size());
   if (done)

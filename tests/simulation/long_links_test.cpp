@@ -238,6 +238,31 @@ TEST_CASE("a node joins over round trips of 500 ms, with every protocol") {
   }
 }
 
+namespace {
+
+report run_with_faults(const char* protocol_name, std::uint64_t seed, std::size_t members,
+                       bool traced = false) {
+  auto s = scenario::from_seed(seed, members, protocol_name);
+  if (seed % 2 == 0)
+    draw_changes(s, all_protocols().size());
+  draw_wide(s);
+  s.options.erase("pace");
+  // The run does not wait for a copy that an impatient edge proposes after the original was ordered.
+  s.edge.patience += 8 * s.network.distances.longest_round_trip();
+  options how;
+  how.checks = checks_of(protocol_name, members);
+  how.trace = traced ? stdout : nullptr;
+  return run(s, *find_protocol(protocol_name), how);
+}
+
+}  // namespace
+
+TEST_CASE("repeated votes that a Paxos learner has no room for do not prevent a takeover") {
+  const auto result = run_with_faults("paxos", 657, scenario::members_of(657));
+  CHECK_MESSAGE(result.ok, result.failure);
+  CHECK(result.rare.contains("paxos learner: no room for a ballot's votes"));
+}
+
 TEST_CASE("Paxos and Raft keep their invariants over long links, under every fault") {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())
@@ -249,17 +274,7 @@ TEST_CASE("Paxos and Raft keep their invariants over long links, under every fau
     what.seeds = wanted.counted ? wanted.seeds : full_run() && !sanitized ? 1'000 : 6;
     what.members = 0;
     const auto found = explore(what, [&](std::uint64_t seed, std::size_t members) {
-      auto s = scenario::from_seed(seed, members, name);
-      if (seed % 2 == 0)
-        draw_changes(s, all_protocols().size());
-      draw_wide(s);
-      s.options.erase("pace");
-      // The run does not wait for a copy that an impatient edge proposes after the original was ordered.
-      s.edge.patience += 8 * s.network.distances.longest_round_trip();
-      options how;
-      how.checks = checks_of(name, members);
-      how.trace = wanted.counted && wanted.steps ? stdout : nullptr;
-      return run(s, ordering, how);
+      return run_with_faults(name, seed, members, wanted.counted && wanted.steps);
     });
     CHECK_MESSAGE(found.failures.empty(), ordering.name << ", seed " << found.failures.front().seed << ": "
                                                         << found.failures.front().failure);
