@@ -100,6 +100,10 @@ void draw_wide(scenario& s) {
   s.settle = (removes ? s.settle : 1s) + 8 * longest;
   s.answer_within += 2s + 40 * longest;
   s.converge_within += 40 * longest;
+  // A server of a state copy that gives up within a round trip never sees the second request.
+  const auto idle_min = static_cast<std::uint64_t>(4 * (longest + 2 * s.network.delay_max) / 1ms);
+  if (s.memory.of("sync.serving_idle_max_ms", idle_min) < idle_min)
+    s.memory.set("sync.serving_idle_max_ms", idle_min);
   // With tiny limits a state copy takes two round trips for every few rows, and a write adds about one row.
   const auto rows_per_step = s.memory.of("sync.leaf_rows", 1'000) * s.memory.of("sync.leaves_max", 1'000);
   const auto steps = static_cast<std::int64_t>(nodes * s.clients.operations_max / rows_per_step);
