@@ -114,7 +114,7 @@ TEST_CASE("a sync that is left out is noticed") {
   };
   const std::vector<mutant> mutants = {
       {".segment", 0, ""}, {".segment", 8, "the log is wrong"}, {"/", 0, ""},
-      {"NEWEST", 0, ""},   {"identity", 0, "does not start"},   {"MANIFEST", 0, ""},
+      {"NEWEST", 0, ""},   {"identity", 0, "does not start"},   {"MANIFEST", 0, "the state is damaged"},
       {".sst", 0, ""},
   };
   for (const auto& m : std::span{mutants}.first(full_run() ? mutants.size() : 1)) {
