@@ -113,6 +113,9 @@ void event_log::take(const store_view& view, place& at, std::vector<feed_row>& o
       give(row_of(view, *key, value));
     return !full();
   });
+  // The remaining rows were erased after this log saw them. The reader must still reach the end.
+  if (at.last && before_ && *at.last < *before_ && !full())
+    at.last = before_;
 }
 
 void event_log::verify() const {

@@ -256,6 +256,7 @@ bool feed::take_rows(token id, subscriber& s, std::vector<feed_row>& out) {
   }
   std::size_t bytes = 0;
   std::size_t counted = out.size();
+  const auto before = s.at.last;
   rows.take(*view_, s.at, out, [&] {
     for (; counted < out.size(); ++counted)
       bytes += out[counted].bytes.size() + 16;
@@ -268,7 +269,8 @@ bool feed::take_rows(token id, subscriber& s, std::vector<feed_row>& out) {
     s.unacknowledged += bytes;
     connection->unacknowledged += bytes;
   }
-  return s.credits > 0 && !rows.at_end(s.at) && s.at.last.has_value();
+  // Without progress, another turn would only spin.
+  return s.credits > 0 && !rows.at_end(s.at) && s.at.last.has_value() && s.at.last != before;
 }
 
 std::optional<std::string> feed::judge(subscriber& s, const shared_rules& rules) {

@@ -113,6 +113,23 @@ TEST_CASE("the feed finds rows that were erased between two of its views in the 
   CHECK(f.rows(1) == "a b c ");
 }
 
+TEST_CASE("a subscriber whose remaining rows were all erased learns of it, and the feed rests") {
+  referring_feed f;
+  for (int i = 0; i < 3; ++i)
+    f.write(std::string(999, 'x'));
+  f.subscribe({.id = token{1}});
+  f.show();
+  REQUIRE(f.rows(1).size() == 1'000);
+  f.compact(f.machine->window.next);
+  f.show();
+  f.role.on(node_id{1}, feed_credit{token{1}, 2'000});
+  CHECK(f.role.wanted<timer_effect>().empty());
+  const auto sent = f.role.sent<feed_parts>();
+  REQUIRE(sent.size() == 1);
+  const auto window = sent[0].list.at(0).window;
+  CHECK((window && window->first == 4));
+}
+
 TEST_CASE("a backlog keeps no views for a feed that has stopped asking") {
   const memory_store state;
   feed_backlog backlog;
