@@ -11,8 +11,13 @@ push::push(const sync_setup& setup) : exchange(setup) {
 }
 
 void push::on(node_id from, const catch_up& msg, out& o) {
+  if (!waited_ || o.now() - last_call_ > 2 * wait_max)
+    behind_since_ = o.now();
+  last_call_ = o.now();
+  // A member that advances a little between calls is not sent anything, and might never catch up.
+  const auto stuck = (waited_ && waited_at_ == msg.next) || o.now() - behind_since_ >= wait_max;
   // The others hear where this member stands as soon as it does.
-  if (!has_no_vote() && !is_getting() && !msg.whole && !(waited_ && waited_at_ == msg.next)) {
+  if (!has_no_vote() && !is_getting() && !msg.whole && !stuck) {
     waited_ = true;
     waited_at_ = msg.next;
     return;

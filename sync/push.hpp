@@ -19,6 +19,11 @@ public:
   using exchange::on;
 
 private:
+  /// A member that stays behind for this long asks for what it lacks.
+  static constexpr duration wait_max = std::chrono::milliseconds{300};
+
+  time_point behind_since_{};
+  time_point last_call_{};
   log_index waited_at_;  ///< where others were given the time to send by themselves
   bool waited_ = false;
 };

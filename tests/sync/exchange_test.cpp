@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "actors/memory/memory_store.hpp"
+#include "sync/push.hpp"
 #include "tests/sync/exchange_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -21,6 +22,21 @@ TEST_CASE("a replica that is behind asks the best peer, and does not begin twice
   sync_fixture e{n1};
   e.on(n1, catch_up{log_index{0}, {}});
   CHECK(e.sent_to<wire::Pull>() == std::vector{n2});
+}
+
+TEST_CASE("with push, a member that advances but stays behind asks for what it lacks") {
+  lone_role<sync::push> d{
+      sync::sync_setup{{{n1, "n1", disk_id{1}}, {n2, "n2", disk_id{2}}}, n1, boot_id{1}, 300ms}};
+  d.start();
+  const auto asks = [&](duration after, std::uint64_t next) {
+    d.pass(after);
+    d.on(n1, catch_up{log_index{next}, {n2}});
+    return !d.sent<wire::Pull>().empty();
+  };
+  CHECK(!asks(1s, 7));
+  CHECK(!asks(10s, 50));  // it caught up in between
+  CHECK(!asks(200ms, 51));
+  CHECK(asks(200ms, 52));
 }
 
 TEST_CASE("entries go to the replica in order, each chunk gives a credit back, and the last ends it") {
