@@ -20,8 +20,13 @@ using reached_stages = std::array<time_point, batch_stages>;
 waits_of(const reached_stages& reached) {
   const auto at = [&](batch_stage stage) { return reached[static_cast<std::size_t>(stage)]; };
   const auto chosen = at(batch_stage::delivered);
-  const auto saved = at(batch_stage::saved);
-  return {{{"proposer", at(batch_stage::proposed)},
+  const auto proposed = at(batch_stage::proposed);
+  const auto saving = at(batch_stage::saving);
+  auto saved = at(batch_stage::saved);
+  // A follower saves a batch only when it comes back from the leader. That wait is not the disk's.
+  if (proposed != time_point{} && saving - proposed > saved - saving)
+    saved = {};
+  return {{{"proposer", proposed},
            // A majority may have voted before this node's own disk was done: then it was not waited for.
            {"own disk", chosen == time_point{} ? saved : std::min(saved, chosen)},
            {"majority", chosen},

@@ -120,6 +120,17 @@ TEST_CASE("a slow disk and a slow member are told apart, and the latter by name"
   CHECK(!board.find({}));
 }
 
+TEST_CASE("the round trip to a leader does not count as disk time") {
+  request_report r;
+  r.began = 9ms;
+  r.node = {9ms, 10ms, 313ms, {node_id{1}, boot_id{1}, 7}};
+  r.ended = 314ms;
+  const auto stages = stages_of(r, reached_stages{10ms, 310ms, 311ms, 312ms, 312ms});
+  const auto longest = std::ranges::max(stages, {}, [](const auto& stage) { return stage.second; });
+  CHECK(longest.first == "majority");
+  CHECK(longest.second == 302ms);
+}
+
 TEST_CASE("a traceparent counts where it is well-formed") {
   const auto good = "00-" + trace + "-00f067aa0ba902b7-01";
   const auto read = read_traceparent(good);
