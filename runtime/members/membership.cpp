@@ -329,7 +329,7 @@ std::string membership::why_unreachable(node_id node, time_point now) const {
   return others.empty()
              ? " is unreachable"
              : " is unreachable, but " + name_of(others.front(), setup_.members, setup_.newest.observers) +
-                   " receives its messages: inbound one-way partition";
+                   " receives its messages: the link from it to this node is broken";
 }
 
 /// Whether a majority of the members says that it does not hear this one.

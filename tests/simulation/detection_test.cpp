@@ -51,7 +51,7 @@ public:
       ++since_[from.node];
   }
   void noted(const role_start& by, severity, const std::string& line) override {
-    if (line.find("one-way partition") != std::string::npos)
+    if (line.ends_with("one-way partition") || line.ends_with("to this node is broken"))
       ++out_.one_way_seen;
     if (line.find(" is unreachable") == std::string::npos)
       return;
