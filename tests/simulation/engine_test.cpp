@@ -210,6 +210,17 @@ TEST_CASE("a frozen node does nothing, and then what was due") {
   CHECK(b.heard.size() > before);
 }
 
+TEST_CASE("a stopped clock counts as standing still while it is stopped, and not in advance") {
+  bench b;
+  b.node.start();
+  b.node.stop_clock(100ms);
+  b.run_for(30ms);
+  const auto during = b.node.stood_still();
+  CHECK(during <= 30ms);
+  b.run_for(200ms);
+  CHECK(b.node.stood_still() == 100ms);
+}
+
 TEST_CASE("a node whose disk fails says nothing more and stops") {
   bench b;
   b.node.start();

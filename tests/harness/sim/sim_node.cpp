@@ -148,7 +148,10 @@ void sim_node::ask_to_stop() {
 }
 
 duration sim_node::stood_still() const {
-  return stood_still_ + (frozen_ > 0 ? around_.events.now() - frozen_at_ : duration{0});
+  const auto now = around_.events.now();
+  // `stood_still_` includes the whole of a clock stop from its beginning.
+  const auto still_to_come = std::max(clock_stands_until_ - now, duration{0});
+  return stood_still_ - still_to_come + (frozen_ > 0 ? now - frozen_at_ : duration{0});
 }
 
 void sim_node::freeze() {
@@ -162,7 +165,8 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   around_.log.line(around_.events.now(), quorate::text(id()), "crashes");
   alive_ = false;
   ++life_;
-  stood_still_ = stood_still();
+  if (frozen_ > 0)
+    stood_still_ += around_.events.now() - frozen_at_;
   frozen_ = 0;
   frozen_events_.clear();
   roles_.clear();
@@ -244,7 +248,7 @@ void sim_node::thaw() {
   if (frozen_ == 0)
     return;
   if (frozen_ == 1)
-    stood_still_ = stood_still();
+    stood_still_ += around_.events.now() - frozen_at_;
   if (--frozen_ > 0)
     return;
   // Whatever was due meanwhile happens now, in its order, before anything that comes later.
