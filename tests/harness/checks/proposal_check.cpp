@@ -56,6 +56,10 @@ public:
     }
   }
 
+  [[nodiscard]] bool pending() const override {
+    return std::any_of(open_.begin(), open_.end(), [](const auto& node) { return !node.second.empty(); });
+  }
+
   void ended(const run_outcome&) override {
     for (const auto& [node, commands] : open_)
       if (!commands.empty())

@@ -11,6 +11,7 @@
 #include "actors/wording.hpp"
 #include "tests/harness/core/history.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <span>
@@ -116,6 +117,8 @@ public:
   /// A client asked, and got an answer (or gave up: nothing).
   virtual void invoked(const operation&) {}
   virtual void returned(const operation&) {}
+  /// Whether `ended` would fail on work that may still be in progress. The simulator waits for it, up to a deadline.
+  [[nodiscard]] virtual bool pending() const { return false; }
   /// The faults are over, and what had to end has ended.
   virtual void ended(const run_outcome&) {}
 
@@ -138,6 +141,9 @@ public:
   void tell(void (check::*hook)(Ps...), const As&... arguments) {
     for (auto& one : list_)
       (one.get()->*hook)(arguments...);
+  }
+  [[nodiscard]] bool pending() const {
+    return std::any_of(list_.begin(), list_.end(), [](const auto& one) { return one->pending(); });
   }
 
 private:

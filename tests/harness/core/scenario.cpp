@@ -284,6 +284,7 @@ scenario scenario::from_seed(std::uint64_t seed, std::size_t members, std::strin
   if (tight.chance(15))
     s.local_max = microseconds(tight.between(20, 3'000));
   s.answer_within += 50 * s.local_max;
+  allow_for_state_copies(s, 2 * s.network.delay_max);
   draw_low_disks(s);
   draw_stops(s);
   return s;
@@ -294,6 +295,15 @@ void fit_parts(scenario& s) {
   const auto least = s.clients.value_bytes_max / parts_max;
   if (s.memory.of("sync.part_bytes_max", least) < least)
     s.memory.set("sync.part_bytes_max", least);
+}
+
+void allow_for_state_copies(scenario& s, duration round_trip) {
+  // A copy takes two round trips for every step, and a write adds about one row.
+  const auto rows_per_step = s.memory.of("sync.leaf_rows", 1'000) * s.memory.of("sync.leaves_max", 1'000);
+  const auto rows = (s.members + s.spares + s.observers) * s.clients.operations_max;
+  const auto time = static_cast<std::int64_t>(rows / rows_per_step) * 2 * round_trip;
+  s.answer_within += time;
+  s.converge_within += time;
 }
 
 void draw_changes(scenario& s, std::size_t protocols) {

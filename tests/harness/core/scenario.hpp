@@ -162,6 +162,8 @@ void draw_limit(role_limits& out, std::string_view name, std::uint64_t least, st
 [[nodiscard]] role_limits draw_limits(std::string_view protocol, prng& random);
 /// A state of the largest values in tiny parts would take longer than a run: a value has few parts.
 void fit_parts(scenario& s);
+/// Extends the final deadlines by the time that state copies need under tiny limits.
+void allow_for_state_copies(scenario& s, duration round_trip);
 
 /// Adds an operator who changes members and protocol while all else goes on, and spare nodes for it.
 void draw_changes(scenario& s, std::size_t protocols);

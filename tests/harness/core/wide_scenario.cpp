@@ -104,10 +104,7 @@ void draw_wide(scenario& s) {
   const auto idle_min = static_cast<std::uint64_t>(4 * (longest + 2 * s.network.delay_max) / 1ms);
   if (s.memory.of("sync.serving_idle_max_ms", idle_min) < idle_min)
     s.memory.set("sync.serving_idle_max_ms", idle_min);
-  // With tiny limits a state copy takes two round trips for every few rows, and a write adds about one row.
-  const auto rows_per_step = s.memory.of("sync.leaf_rows", 1'000) * s.memory.of("sync.leaves_max", 1'000);
-  const auto steps = static_cast<std::int64_t>(nodes * s.clients.operations_max / rows_per_step);
-  s.answer_within += steps * 2 * (longest + 2 * s.network.delay_max);
+  allow_for_state_copies(s, longest + 2 * s.network.delay_max);
 }
 
 }  // namespace quorate::testing

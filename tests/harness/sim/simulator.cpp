@@ -118,8 +118,9 @@ private:
     if (convergence_ && !result_.failed())
       convergence_->await_sleep();
     // Somebody may have ordered a command meanwhile that nobody waits for any more.
-    run_until(events_.now() + plan.converge_within,
-              [this] { return cluster_->members_equal() && cluster_->unsettled().empty(); });
+    run_until(events_.now() + plan.converge_within, [this] {
+      return !checks_.pending() && cluster_->members_equal() && cluster_->unsettled().empty();
+    });
     if (const auto left = cluster_->unsettled(); !result_.failed() && !left.empty())
       result_.fail("termination", left);
     if (result_.failed())
