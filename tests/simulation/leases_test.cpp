@@ -58,9 +58,9 @@ private:
 /// Its reads see them for as long as they live, and not for long afterwards once a majority is up.
 class lifetimes : public check {
 public:
-  /// `drift`: percent, of any node's clock.
-  lifetimes(verdict& result, time_point calm, double drift)
-      : check(result), calm_(calm), drift_((drift + 1) / 100) {}
+  /// `drift`: percent, of any node's clock. A key may end `late`, plus `late_writes` median write latencies.
+  lifetimes(verdict& result, time_point calm, double drift, duration late = 2s, int late_writes = 0)
+      : check(result), calm_(calm), drift_((drift + 1) / 100), late_(late), late_writes_(late_writes) {}
   [[nodiscard]] std::string_view name() const override { return "lifetimes"; }
   void ended(const run_outcome& outcome) override {
     std::map<std::string, std::pair<const operation*, duration>> puts;
@@ -69,6 +69,11 @@ public:
       if (op.kind == request_kind::write && op.code == errc::ok && c.ParseFromString(op.argument))
         puts[op.key] = {&op, std::chrono::milliseconds{c.put().ttl_ms()}};
     }
+    std::vector<duration> writes;
+    for (const auto& [key, put] : puts)
+      writes.push_back(*put.first->returned - put.first->invoked);
+    std::ranges::sort(writes);
+    const auto late = writes.empty() ? late_ : late_ + late_writes_ * writes[writes.size() / 2];
     for (const auto& op : outcome.operations->list()) {
       const auto put = puts.find(op.key);
       const auto found =
@@ -81,7 +86,7 @@ public:
       };
       if (!found->value && op.invoked > *made->returned && *op.returned < *made->returned + part(1 - drift_))
         fail(op.key + " was to live for " + std::to_string(life / 1ms) + " ms and ended earlier");
-      if (found->value && op.invoked > std::max(*made->returned, calm_) + part(1.05 + 2 * drift_) + 2s)
+      if (found->value && op.invoked > std::max(*made->returned, calm_) + part(1.05 + 2 * drift_) + late)
         fail(op.key + " was to live for " + std::to_string(life / 1ms) + " ms, and is there still");
     }
   }
@@ -89,6 +94,8 @@ public:
 private:
   time_point calm_;
   double drift_;
+  duration late_;
+  int late_writes_;
 };
 
 std::unique_ptr<check> mayflies::make_check(verdict& result) {
@@ -179,7 +186,8 @@ TEST_CASE("over long links, keys neither end early nor live on for long") {
       s.machine = "key_value";
       s.clients.reads = 80;
       options how;
-      how.checks.emplace_back([](verdict& v) { return std::make_unique<lifetimes>(v, 0s, 0); });
+      // The bound of docs/kv.md.
+      how.checks.emplace_back([](verdict& v) { return std::make_unique<lifetimes>(v, 0s, 0, 600ms, 5); });
       how.work = [] { return std::make_unique<mayflies>(); };
       const auto result = run(s, p, how);
       CHECK_MESSAGE(result.ok, p.name << ", " << round_trip << " ms: " << result.failure);
