@@ -211,7 +211,8 @@ TEST_CASE("random regions meet the latency goal too" * doctest::skip(sanitized))
   for (std::uint64_t seed = 1; seed <= seeds_for_tier(40, 40); ++seed) {
     prng random{seed};
     const auto distances = random_regions(3 + seed % 5, random);
-    check_sites("random " + std::to_string(seed), play(calm_wide_scenario(distances, 20, warm + 2s + tail)),
+    // Over 2 s, the median of a site's 40 writes varies by as much as the goal allows.
+    check_sites("random " + std::to_string(seed), play(calm_wide_scenario(distances, 20, warm + 8s + tail)),
                 [](std::size_t, double limit) {
                   return std::pair{1.1 * limit + 10, 1.5 * limit + 10};
                 });
