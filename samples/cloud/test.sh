@@ -13,13 +13,13 @@ trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 fail() { echo "test.sh: $1" >&2; tail -n 5 "$place"/*.log >&2 || true; exit 1; }
 
 pack() { (cd "$build" && cpack -B "$place/$1" -D CPACK_PACKAGE_VERSION="$1") >"$place/cpack.log" 2>&1 || { cat "$place/cpack.log"; exit 1; }; }
-pack 0.2.0
+pack 0.3.0
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   pack 0.2.1
 else
   # The same files under the next version, in a tenth of the time.
   mkdir "$place/0.2.1"
-  dpkg-deb --raw-extract "$place"/0.2.0/quorate_0.2.0_*.deb "$place/unpacked"
+  dpkg-deb --raw-extract "$place"/0.3.0/quorate_0.3.0_*.deb "$place/unpacked"
   sed -i 's/^Version: .*/Version: 0.2.1/' "$place/unpacked/DEBIAN/control"
   dpkg-deb -Znone --build "$place/unpacked" "$place/0.2.1" >/dev/null
 fi
@@ -30,7 +30,7 @@ touch "$root/var/lib/dpkg/status"
 dpkg_in_root() { dpkg --root="$root" --log=/dev/null --force-script-chrootless "$@"; }
 install_version() { dpkg_in_root --force-depends --force-confold --install "$place/$1"/quorate_"$1"_*.deb >"$place/dpkg.log" 2>&1 || { cat "$place/dpkg.log"; exit 1; }; }
 
-install_version 0.2.0
+install_version 0.3.0
 for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,node_runtime}.1.gz usr/share/doc/quorate/copyright \
   usr/lib/systemd/system/quorate@.service etc/quorate/cluster.conf; do
   compgen -G "$root/$file" >/dev/null || fail "the package has no $file"
@@ -42,7 +42,7 @@ for option in $("$root/usr/bin/node_runtime" --help | grep -oE '^  --[a-z-]+'); 
   zgrep -qF -e "${option//-/\\-}" "$root/usr/share/man/man1/node_runtime.1.gz" || fail "the man page lacks $option"
 done
 if command -v lintian >/dev/null; then
-  lintian --allow-root --fail-on error "$place"/0.2.0/quorate_*.deb || fail "lintian reports an error"
+  lintian --allow-root --fail-on error "$place"/0.3.0/quorate_*.deb || fail "lintian reports an error"
 else
   echo "SKIPPED: lintian: it is not installed"
 fi
