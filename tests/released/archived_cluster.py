@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Unpacks an archived cluster and runs its nodes."""
+import hashlib
 import http.client
 import json
 import os
@@ -27,8 +28,10 @@ class ArchivedCluster:
 
     def __init__(self, build: Path, name: str, in_memory: bool = False) -> None:
         """`in_memory` is for tests that start so many nodes that they would wait mostly for the disk."""
-        self.program = build / "runtime/node_runtime"
         self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
+        self.program = build / self.expected.get("program", "runtime/node_runtime")
+        self.cli = build / "runtime/quorate"
+        self.token: str | None = None
         self.members: list[str] = self.expected["members"]
         has_room = in_memory and os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > 1 << 30
         parent = MEMORY if has_room else None
@@ -67,13 +70,27 @@ class ArchivedCluster:
         command = [self.program, "--config-file", self.config, "--node", node, "--data-dir", self.path / node]
         with open(self.path / f"{node}.log", "w") as log:
             self.running[node] = subprocess.Popen(
-                [*command, *options], cwd=self.path, stderr=log, env=os.environ | environment)
+                [*command, *options], cwd=self.path, stderr=log,
+                env=os.environ | self.expected.get("environment", {}) | environment)
         return self.running[node]
 
     def start(self, *options: str) -> None:
         for node in self.members:
             self.launch(node, *options)
         self.wait_until_healthy()
+
+    def open(self) -> None:
+        """Starts the nodes, restores the archive's backups, and logs in if it has users."""
+        self.start(*(["--restore=snapshot"] if (self.path / "snapshot").exists() else []))
+        for backup in sorted(self.path.glob("backups/*")):
+            subprocess.run([self.cli, f"--endpoints=http://{self.http_address(self.members[0])}",
+                            "--timeout=60s", "keyspace", "restore", backup.name, backup, "--wait=60s"],
+                           check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        if "login" in self.expected:
+            status, answer = self.request(self.members[0], "/access/login?timeout_ms=60000", "POST",
+                                          json.dumps(self.expected["login"]))
+            assert status == 200, answer
+            self.token = answer["token"]
 
     def join(self, node: str) -> None:
         entry = (f'{{ name = "{node}", host = "127.0.0.1", port = {self.port(22000 + int(node[1:]))}, '
@@ -95,12 +112,18 @@ class ArchivedCluster:
                               input=answer, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
 
     def request(self, node: str, path: str, method: str = "GET", body: str | None = None,
-                headers: dict[str, str] | None = None, **_: object) -> list[Any]:
-        """Returns the status and the body: parsed if it is JSON, otherwise as Latin-1 text."""
-        connection = http.client.HTTPConnection(self.http_address(node), timeout=PATIENCE_SECONDS)
+                headers: dict[str, str] | None = None, port: str = "http", sha256: str | None = None,
+                **_: object) -> list[Any]:
+        """Returns the status and the body: its digest with `sha256`, parsed if it is JSON, or Latin-1."""
+        is_etcd = port == "etcd"
+        address = f"127.0.0.1:{self.port(22150 + int(node[1:]))}" if is_etcd else self.http_address(node)
+        login = {"Authorization": ("" if is_etcd else "Bearer ") + self.token} if self.token else {}
+        connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
         try:
-            connection.request(method, path, body, headers or {})
+            connection.request(method, path, body, login | (headers or {}))
             response = connection.getresponse()
+            if sha256:
+                return [response.status, hashlib.sha256(response.read()).hexdigest()]
             if "json" in response.getheader("Content-Type", ""):
                 return [response.status, json.load(response)]
             return [response.status, response.read().decode("latin-1")]

@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import sys
+import time
 import unittest
 from collections.abc import Callable
 from pathlib import Path
@@ -69,7 +70,10 @@ class ReleasedData(unittest.TestCase):
 
     def assert_contents(self, cluster: ArchivedCluster) -> None:
         for node, request in itertools.product(cluster.members, cluster.expected["requests"]):
-            expected = [request["status"], request["answer"]]
+            # An archived token expires.
+            if time.time() >= request.get("until", float("inf")):
+                continue
+            expected = [request["status"], request.get("sha256") or request["answer"]]
             self.assert_includes(cluster.request(node, **request), expected, f"{node} {request['path']} ")
 
     def assert_states_agree(self, cluster: ArchivedCluster) -> None:
@@ -91,11 +95,17 @@ class ReleasedData(unittest.TestCase):
             status, answer = cluster.request(node, "/append_log?timeout_ms=60000", "POST", json.dumps(entry))
             self.assertEqual(status, 200, answer)
             entries.append(entry | {"index": answer["index"]})
+        shard_key = None
+        if "keyspace" in cluster.expected:
+            shard_key = f"/keyspaces/{cluster.expected['keyspace']}/kv/later?timeout_ms=60000&wait=true"
+            self.assertEqual(cluster.request(cluster.members[0], shard_key, "PUT", "kept")[0], 200)
         cluster.kill()
         cluster.start()
         for node in cluster.members:
             found = cluster.request(node, f"/log?from={entries[0]['index']}&key=later&timeout_ms=60000")
             self.assert_includes(found, [200, {"entries": entries}], node)
+            if shard_key:
+                self.assertEqual(cluster.request(node, shard_key), [200, "kept"], node)
 
     def assert_refused_untouched(self, cluster: ArchivedCluster, reason: str) -> None:
         before = file_states(cluster.path / "n1")
@@ -139,11 +149,21 @@ class ReleasedData(unittest.TestCase):
             if name.endswith(("paxos-stopped", "raft-stopped")) and not FULL:
                 continue
             with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
-                cluster.start(*(["--restore=snapshot"] if (cluster.path / "snapshot").exists() else []))
+                cluster.open()
                 self.assert_contents(cluster)
                 self.assert_states_agree(cluster)
                 if cluster.expected.get("has_log", True):
                     self.assert_appends_survive_a_crash(cluster)
+
+    def test_actors_and_keyspaces_keep_their_data_at_the_newest_level(self) -> None:
+        with ArchivedCluster(self.build, "9d0d5fa/actors-killed") as cluster:
+            cluster.open()
+            raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 6}')
+            self.assertEqual(raised[0], 200, raised)
+            self.assert_contents(cluster)
+            self.assert_appends_survive_a_crash(cluster)
+            self.assert_contents(cluster)
+            self.assert_states_agree(cluster)
 
     def test_replaying_the_log_gives_the_state_hash_of_the_release(self) -> None:
         # Each node runs alone, because a snapshot from a peer would hide a difference.

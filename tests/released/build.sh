@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Builds a release's CLI and actor node from git, once per machine, and prints their directory, which is laid out like a build.
+# Exits with 77 if the checkout lacks the commit.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+if [[ $# != 1 || $1 == -* ]]; then
+  echo "Usage: tests/released/build.sh COMMIT" >&2
+  exit 2
+fi
+if ! commit=$(git rev-parse --quiet --verify "$1^{commit}" 2>/dev/null); then
+  echo "tests/released/build.sh: this checkout lacks the commit $1; fetch the whole history" >&2
+  exit 77
+fi
+
+# The programs link the system's libraries, which differ between distributions.
+system=$({ cat /etc/os-release; uname -m; } | sha256sum | cut -c1-8)
+programs=$(cmake/setup.sh --cache-dir)/releases/${commit:0:12}-$system
+mkdir -p "$(dirname "$programs")"
+exec 9>"$programs.lock"
+flock 9
+if [[ ! -d $programs ]]; then
+  echo "Building release $1, once for this machine." >&2
+  source=$(mktemp -d)
+  trap 'rm -rf "$source"' EXIT
+  git archive "$commit" | tar -x -C "$source"
+  (
+    cd "$source"
+    # The release may need another CAF.
+    unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
+    . cmake/setup.sh
+    cmake --preset release >/dev/null
+    cmake --build --preset release --target quorate_command actor_node
+    rm -rf "$programs.new"
+    mkdir "$programs.new"
+    cd build/release
+    cp --parents runtime/quorate tests/scenarios/actor_node/actor_node "$programs.new"
+  ) >&2
+  mv "$programs.new" "$programs"
+fi
+echo "$programs"
