@@ -21,6 +21,11 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_fac
           {r.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
     http_->answer(std::move(replies));
   };
+  backend.subscribe = [this](const feed_subscribe& stream) {
+    http_->feed(
+        {{stream.id, {}, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}}});
+  };
+  backend.credit = [](const feed_credit&) {};
   backend.admin = this;
   backend.health = [this] { return health_of(board(), facts_.self); };
   backend.cluster = [this] { return cluster_page(facts_, board()); };

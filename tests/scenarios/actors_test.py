@@ -118,6 +118,21 @@ class MachineTest(unittest.TestCase):
         node.start().wait_until_ready().ok("GET", "/kv/kept")
 
 
+class JoinTest(unittest.TestCase):
+    def test_a_node_that_waits_to_join_sends_clients_elsewhere(self):
+        cluster = self.enterContext(Cluster(2, tls=False))
+        absent, node = cluster.nodes
+        node.start(f"--join={absent.address}", program=PROGRAM)
+        wait_until("the HTTP port", lambda: node.request("GET", "/livez").status == 200)
+        for request in (("GET", "/actors"), ("POST", DEPOSIT), ("POST", "/keyspaces/k" + DEPOSIT),
+                        ("GET", "/kv/a"), ("GET", "/keyspaces/k/kv/a"), ("GET", "/keyspaces"),
+                        ("GET", "/leases"), ("GET", "/log"), ("GET", "/watch?key=a"), ("GET", "/snapshot"),
+                        ("GET", "/access/users")):
+            with self.subTest(request):
+                response = node.request(*request)
+                self.assertEqual(response.status, 503, response.body)
+
+
 def deposit(node, actor="bank"):
     return node.request("POST", f"/actors/{actor}/Deposit?wait=true&timeout_ms=60000",
                         {"account": "a", "amount": 1})

@@ -21,6 +21,15 @@ std::span<const replicated_actor> hosted_actors(const edge_backend& node) {
   return machine == nullptr ? std::span<const replicated_actor>{} : actors_of(*machine);
 }
 
+/// A node that waits to join has no state machine yet. Its clients must try another node, not be told that the
+/// actor does not exist.
+std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
+  if (node.data != nullptr || !node.health)
+    return std::nullopt;
+  const auto health = node.health();
+  return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
+}
+
 bool is_json_callable(const message_handler& handler) {
   return handler.prototype != nullptr && has_json_form(handler.response_name);
 }
@@ -76,6 +85,8 @@ read_actor_request(const replicated_actor& actor, const message_handler& handler
 }  // namespace
 
 page_result get_actors(const page_request&, const edge_backend& node) {
+  if (auto refusal = refusal_before_joining(node))
+    return std::move(*refusal);
   const auto actors = hosted_actors(node);
   const auto rows = actors.empty() ? nullptr : node.data->state(actor_service);
   if (!actors.empty() && !rows)
@@ -99,6 +110,8 @@ page_result get_actors(const page_request&, const edge_backend& node) {
 }
 
 page_result post_actor_message(const page_request& asked, const edge_backend& node) {
+  if (auto refusal = refusal_before_joining(node))
+    return std::move(*refusal);
   const auto slash = asked.name.find('/');
   const auto actor_name = asked.name.substr(0, slash);
   const auto message_name = asked.name.substr(slash + 1);
