@@ -69,7 +69,7 @@ append_history until(const append_history& history, nanoseconds moment) {
 power_rig::power_rig(power_plan plan) : plan_(std::move(plan)), random_(plan_.seed) {
   cluster_plan c;
   c.nodes = plan_.nodes;
-  c.more_spec = small_limits;
+  c.more_spec = small_limits + (plan_.keyspace ? keyspace_log_spec(plan_.nodes) : "");
   c.protocol = plan_.seed % 2 == 0 ? "paxos" : "mencius";
   for (std::size_t n = 1; n <= plan_.nodes; ++n) {
     disks_.push_back(std::make_unique<recorded_disk>(folder_.path(), "n" + std::to_string(n)));
@@ -171,6 +171,12 @@ bool power_rig::boot(std::size_t number) {
 }
 
 void power_rig::load(std::size_t number) {
+  std::vector<std::unique_ptr<append_clients>> keyspace_clients;
+  if (plan_.keyspace && wait_for_keyspace_log(*cluster_, 3s))
+    for (const auto& habits : crowd(plan_.heavy))
+      keyspace_clients.push_back(std::make_unique<append_clients>(
+          keyspace_log_endpoints(*cluster_),
+          "b" + std::to_string(number) + "s" + std::to_string(habits.value_bytes) + "k", habits));
   std::vector<std::unique_ptr<append_clients>> clients;
   for (const auto& habits : crowd(plan_.heavy))
     clients.push_back(std::make_unique<append_clients>("b" + std::to_string(number) + "s" +
@@ -183,6 +189,10 @@ void power_rig::load(std::size_t number) {
   stop_all();
   for (auto& c : clients)
     seen_.add(c->stop());
+  for (auto& c : keyspace_clients) {
+    seen_in_keyspace_.add(c->stop());
+    result_.seen["acknowledged in the keyspace"] += c->acknowledged();
+  }
 }
 
 void power_rig::stop_all() {
@@ -206,7 +216,7 @@ void power_rig::stop_all() {
 std::string power_rig::damage() const {
   for (std::size_t n = 1; n <= plan_.nodes; ++n) {
     std::error_code absent;
-    for (const auto& entry : fs::directory_iterator{disks_[n - 1]->data() / "state", absent})
+    for (const auto& entry : fs::recursive_directory_iterator{disks_[n - 1]->data(), absent})
       if (entry.path().filename().string().starts_with("damaged-"))
         return "the state is damaged\nn" + std::to_string(n) + ": " + last_lines(n);
   }
@@ -318,6 +328,7 @@ void power_rig::lose_power() {
   for (std::size_t i = 0; i < disks_.size(); ++i)
     disks_[i]->lose_power(std::move(images[i]));
   seen_ = until(seen_, nanoseconds{l.at});
+  seen_in_keyspace_ = until(seen_in_keyspace_, nanoseconds{l.at});
   ++result_.seen["went on after a power loss"];
 }
 
@@ -334,6 +345,8 @@ std::string power_rig::try_one(const loss& l, const std::vector<disk_image>& lef
       wrong = "does not start\nn" + std::to_string(n) + ": " + last_lines(n);
   if (wrong.empty())
     wrong = check_started(until(seen_, nanoseconds{static_cast<std::int64_t>(l.at)}));
+  if (wrong.empty() && plan_.keyspace)
+    wrong = check_keyspace_log(*cluster_, until(seen_in_keyspace_, nanoseconds{l.at}));
   for (std::size_t n = 1; n <= plan_.nodes; ++n)
     cluster_->kill9(n);
   if (wrong.empty())
@@ -391,6 +404,8 @@ void power_rig::save(const fs::path& folder, const loss& l) const {
   for (const auto& d : disks_)
     d->save(folder);
   save_history(seen_, folder / "history");
+  if (plan_.keyspace)
+    save_history(seen_in_keyspace_, folder / "keyspace-history");
   std::ofstream out{folder / "loss"};
   out << plan_.nodes << " " << plan_.seed << " " << l.at << " " << l.seed;
   for (const auto how : l.how)
@@ -411,6 +426,7 @@ std::string power_rig::replay(const fs::path& kept) {
   for (auto& d : disks_)
     d->load(kept);
   seen_ = load_history(kept / "history");
+  seen_in_keyspace_ = load_history(kept / "keyspace-history");
   auto all = walks();
   return try_one(l, left(all, l));
 }

@@ -4,6 +4,7 @@
 
 #include "tests/harness/process/append_history.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/power/keyspace_log.hpp"
 #include "tests/power/recorded_disk.hpp"
 #include "tests/power/scratch_folder.hpp"
 
@@ -25,6 +26,7 @@ struct power_plan {
   std::uint32_t lost_syncs_from = 0;
   bool keep = true;         ///< the files of what fails, for a replay
   bool first_only = false;  ///< ends with the first failure
+  bool keyspace = false;    ///< clients also write to a keyspace
 };
 
 struct power_result {
@@ -81,6 +83,7 @@ private:
   std::vector<std::unique_ptr<recorded_disk>> disks_;
   std::unique_ptr<process_cluster> cluster_;
   append_history seen_;
+  append_history seen_in_keyspace_;
   power_result result_;
   moment boot_began_ = 0;
   std::uint64_t probes_ = 0;

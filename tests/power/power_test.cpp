@@ -63,6 +63,7 @@ power_result try_all(power_plan plan, std::size_t wanted) {
     auto one = plan;
     one.points = std::min(plan.points, wanted - all.points);
     one.heavy = plan.seed % 4 == 3;
+    one.keyspace = true;
     add(all, power_rig{one}.run());
   }
   return all;
@@ -91,6 +92,7 @@ std::string text(const power_result& r) {
 TEST_CASE("one node has all that it has acknowledged, after kills and power losses in any order") {
   const auto r = try_all({.nodes = 1, .boots = 6, .points = 24, .faults = false}, points() * 2 / 5);
   print("one node", r);
+  CHECK(r.seen.at("acknowledged in the keyspace") > 0);
   CHECK(text(r) == "");
 }
 
@@ -103,6 +105,7 @@ TEST_CASE("... and after failed syncs, short writes, full disks and kills in the
 TEST_CASE("three nodes that lose power at once have all that they have acknowledged, and serve") {
   const auto r = try_all({.nodes = 3, .boots = 3, .points = 15}, points() / 5);
   print("three nodes", r);
+  CHECK(r.seen.at("acknowledged in the keyspace") > 0);
   CHECK(text(r) == "");
 }
 
@@ -136,6 +139,14 @@ TEST_CASE("a sync that is left out is noticed") {
   }
 }
 
+TEST_CASE("the check of the keyspace notices a missing write") {
+  process_cluster cluster{{.nodes = 1, .more_spec = keyspace_log_spec(1)}};
+  REQUIRE(cluster.start());
+  append_history seen;
+  seen.appends.push_back({.node = 1, .key = "k", .value = "lost", .fate = append_fate::acknowledged});
+  CHECK(check_keyspace_log(cluster, seen).starts_with("the keyspace is wrong"));
+}
+
 TEST_CASE("one power loss, again") {
   const auto* kept = std::getenv("QUORATE_POWER_LOSS_REPLAY");
   if (kept == nullptr)
@@ -144,6 +155,7 @@ TEST_CASE("one power loss, again") {
   power_plan plan;
   in >> plan.nodes >> plan.seed;
   REQUIRE(in.good());
+  plan.keyspace = std::filesystem::exists(std::filesystem::path{kept} / "keyspace-history");
   CHECK(power_rig{plan}.replay(kept) == "");
 }
 

@@ -177,7 +177,14 @@ std::optional<http_reply> http_client::request(std::string_view method, std::str
                                                std::string_view body) {
   std::string text;
   text.reserve(128 + target.size() + body.size());
-  text.append(method).append(" ").append(target).append(" HTTP/1.1\r\nHost: 127.0.0.1\r\n");
+  text.append(method).append(" ");
+  if (node_.keyspace.empty())
+    text.append(target);
+  else
+    text.append("/keyspaces/" + node_.keyspace)
+        .append(target)
+        .append(target.find('?') == target.npos ? "?shard=0" : "&shard=0");
+  text.append(" HTTP/1.1\r\nHost: 127.0.0.1\r\n");
   if (!body.empty() || method == "POST")
     text += "Content-Length: " + std::to_string(body.size()) + "\r\n";
   text.append("\r\n").append(body);

@@ -24,6 +24,7 @@ struct http_reply {
 struct endpoint {
   std::string host;  ///< an IPv4 address
   std::uint16_t port = 0;
+  std::string keyspace = {};  ///< if set, all requests address the first shard of this keyspace
 };
 
 /// Keep-alive HTTP/1.1, on 127.0.0.1 unless told otherwise, one request at a time; connects when it has to.
