@@ -123,6 +123,9 @@ if(TARGET fire_test)
   add_dependencies(fire_test slow_sync node_runtime)
 endif()
 
+# Every event in a cluster's life, with all features on.
+add_test(NAME lifecycle_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}")
+
 # Power losses, on disks that a library which is loaded into the nodes records.
 quorate_test(power quorate::testing quorate::runtime)
 if(TARGET power_test)

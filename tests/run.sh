@@ -210,6 +210,7 @@ timed build all cmake --build --preset "$preset" --target "${targets[@]}"
 if [[ $preset == release ]]; then
   # These fill the caches of package_test, tidy_clang and tidy_format.
   timed build package tests/package/run.sh "$build" Release --build || failed=1
+  timed build release tests/released/build.sh 9d0d5fa >/dev/null || true # lifecycle_test reports a failure.
   timed build lint tests/lint/run.py "$build" || failed=1
   timed build format tests/tidy/format.sh >/dev/null || true # tidy_format reports the findings.
 fi

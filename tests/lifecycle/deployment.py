@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A cluster with every feature on, whose nodes have disks that a test can fill or slow down."""
+import json
+import os
+import shutil
+import subprocess
+
+from cluster import BUILD, FULL_RUN, Cluster, Node, wait_until
+
+KEYSPACE = "shop"
+IN_KEYSPACE = f"/keyspaces/{KEYSPACE}"
+SHARDS = 3
+RESERVE_BYTES = 32 << 20
+DISK_BYTES = 2 << 30
+ACTOR_NODE = "tests/scenarios/actor_node/actor_node"
+# The log is short, so that a node that was away needs a snapshot. Moves are slow, so that a command that
+# returns before they end is noticed.
+SETTINGS = f"""limits {{ log-entries = 1000, log-bytes = 2MiB, store-memory = 24MiB,
+                        disk-reserve = {RESERVE_BYTES}, move-bytes = {16 if FULL_RUN else 1}MiB }}
+timeouts {{ request = 30s }}
+audit {{ writes = true }}"""
+
+
+class Machine(Node):
+    """A node on a file system of its own. Requires a private mount namespace."""
+
+    def __init__(self, cluster, name, **settings):
+        super().__init__(cluster, name, **settings)
+        self.build = BUILD
+        self.disk = self.directory
+        self.directory = self.disk / "data"
+        self.sync_delay = cluster.path / f"{name}.sync-delay"
+        self.disk.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", name, self.disk], check=True)
+        cluster.callback(subprocess.run, ["umount", "--lazy", self.disk])
+
+    @property
+    def votes(self):
+        return self.settings.get("votes", True)
+
+    @property
+    def running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def start(self, *options):
+        return super().start(
+            *options, program=self.build / ACTOR_NODE, BANK_UPGRADED="1",
+            LD_PRELOAD=str(BUILD / "tests/libslow_sync.so"), QUORATE_SLOW_SYNC=str(self.sync_delay),
+            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+
+    def leave_free(self, free_bytes):
+        """Resizes the disk. None restores its usual size."""
+        size = DISK_BYTES if free_bytes is None else shutil.disk_usage(self.disk).used + free_bytes
+        subprocess.run(["mount", "-o", f"remount,size={size}", self.disk], check=True)
+
+    def delay_syncs(self, milliseconds):
+        self.sync_delay.write_text(str(milliseconds))
+
+    def wait_until_serving(self):
+        """Waits for the signal on which an operator goes on to the next node."""
+        def ready():
+            assert self.running, f"{self.name} has exited"
+            response = self.request("GET", "/readyz?shards")
+            assert response.status in (200, 503), response.body
+            return response.status == 200
+
+        if self.build == BUILD:
+            wait_until(f"{self.name} and its shards to be ready", ready)
+        else:
+            self.wait_until_ready().wait_until_stable(KEYSPACE)
+        return self
+
+
+class Deployment(Cluster):
+    """Has TLS, users, the etcd port, a keyspace, the plain actor `bank` and the sharded actor `savings`."""
+
+    def __init__(self, protocol, build):
+        super().__init__(size=0, protocol=protocol, settings=SETTINGS, tls=False, etcd=True)
+        self.tls = True
+        self.current_protocol = protocol
+        self.names_used = 0
+        self.token = None
+        self.run_cert("init", "demo", "n1")
+        for _ in range(3):
+            self.add_node().build = build
+
+    def add_node(self, **settings):
+        self.names_used += 1
+        node = Machine(self, f"n{self.names_used}", **settings)
+        if self.names_used > 1:
+            self.run_cert("node", "demo", node.name)
+        # The load's threads read the list, so it is replaced and never changed.
+        self.nodes = [*self.nodes, node]
+        return node
+
+    def forget(self, node):
+        self.nodes = [other for other in self.nodes if other is not node]
+
+    def voters(self):
+        return [node for node in self.nodes if node.votes]
+
+    def bootstrap(self):
+        first = self.start()[0]
+        self.admin("keyspace", "create", KEYSPACE, f"--shards={SHARDS}", "--machine=services", "--wait=80s")
+        grants = [{"verbs": ["read", "write"], "prefix": "app/", **where}
+                  for where in ({}, {"keyspace": KEYSPACE})]
+        first.ok("PUT", "/access/roles/app", {"grants": grants})
+        first.ok("PUT", "/access/users/app", {"roles": ["app"]})
+        self.token = first.ok("POST", "/access/tokens", {"user": "app"}).json()["token"]
+        for path in ("/actors/bank", f"{IN_KEYSPACE}/actors/savings"):
+            for number in range(4 * SHARDS):
+                wait_until("the actors to be enabled", lambda: first.request(
+                    "POST", f"{path}/Deposit", {"account": f"probe{number}"}).status == 200)
+
+    def admin(self, *arguments, through=None):
+        """Runs a `quorate` command that must succeed, and returns its JSON output."""
+        nodes = [through] if through else [node for node in self.nodes if node.running]
+        endpoints = ",".join(node.address for node in nodes)
+        result = self.cli("--timeout=60s", "--json", *arguments, QUORATE_ENDPOINTS=endpoints)
+        assert result.returncode == 0, f"quorate {arguments}: {result.returncode} {result.stderr.decode()}"
+        return json.loads(result.stdout)

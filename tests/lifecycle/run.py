@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Takes a cluster with every feature on through the events of its life, under load.
+
+After each event, every node must return all acknowledged data, and the health reports must agree with what
+serves. By default each event happens once. With QUORATE_FULL=1, seeds choose their order, and the state is
+large.
+"""
+import argparse
+import os
+import random
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+EARLIER_RELEASE = "9d0d5fa"
+PROTOCOLS = ("mencius", "paxos", "raft")
+SKIPPED = 77
+
+
+def earlier_build():
+    """Returns None if the checkout lacks the release's commit."""
+    result = subprocess.run([HERE.parent / "released/build.sh", EARLIER_RELEASE], stdout=subprocess.PIPE,
+                            text=True)
+    if result.returncode == SKIPPED:
+        print(f"SKIPPED: rolling upgrade: this checkout lacks the git history of {EARLIER_RELEASE}")
+        return None
+    result.check_returncode()
+    return Path(result.stdout.strip())
+
+
+def live(seed, names):
+    """Runs one cluster through the named events. An upgrade comes first: it needs the earlier release."""
+    from cluster import BUILD
+    from deployment import Deployment
+    from events import EVENTS, Life
+    from reports import check_healthy
+    from workload import Workload
+
+    earlier = earlier_build() if "upgrade" in names else None
+    names = ["upgrade"] * bool(earlier) + [name for name in names if name != "upgrade"]
+    protocol = PROTOCOLS[seed % len(PROTOCOLS)]
+    print(f"seed {seed}, {protocol}: {' '.join(names)}", flush=True)
+    with Deployment(protocol, earlier or BUILD) as cluster:
+        cluster.bootstrap()
+        life = Life(cluster, Workload(cluster), random.Random(seed))
+        life.load.fill()
+        for name in names:
+            start = time.monotonic()
+            print(f"  {name}: ", end="", flush=True)
+            EVENTS[name](life)
+            check_healthy(cluster)
+            life.load.check()
+            life.load.check_expiry()
+            writes = sum(life.load.marks().values())
+            print(f"{writes} writes intact, {time.monotonic() - start:.1f} s", flush=True)
+
+
+def enter_private_mounts():
+    """Restarts this script in a mount namespace, where each node gets a file system of its own."""
+    from full_disk_test import PRIVATE_MOUNTS
+
+    if os.environ.get("QUORATE_PRIVATE_MOUNTS"):
+        return
+    if subprocess.run([*PRIVATE_MOUNTS, "true"], capture_output=True).returncode != 0:
+        print("SKIPPED: life cycle: this user cannot create a mount namespace")
+        sys.exit(SKIPPED)
+    os.execvpe(PRIVATE_MOUNTS[0], [*PRIVATE_MOUNTS, sys.executable, *sys.argv],
+               os.environ | {"QUORATE_PRIVATE_MOUNTS": "1"})
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", metavar="BUILD_DIR", type=Path)
+    parser.add_argument("events", metavar="EVENT", nargs="*", help="run only these, in this order")
+    parser.add_argument("--seed", type=int, help="repeat the run of this seed")
+    arguments = parser.parse_intermixed_args()
+    # The modules of the scenarios read the build directory when they are imported.
+    os.environ["QUORATE_BUILD"] = str(arguments.build.resolve())
+    sys.path.insert(1, str(HERE.parent / "scenarios"))
+    sys.dont_write_bytecode = True
+    from cluster import FULL_RUN
+    from events import EVENTS
+
+    if unknown := set(arguments.events) - set(EVENTS):
+        parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
+    enter_private_mounts()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
+    seeds = range(int(os.environ.get("QUORATE_SEEDS", len(PROTOCOLS))) if FULL_RUN else 1)
+    for seed in seeds if arguments.seed is None else [arguments.seed]:
+        names = list(EVENTS)
+        if FULL_RUN:
+            order = random.Random(seed)
+            names += order.sample(names, 3)
+            order.shuffle(names)
+        live(seed, arguments.events or names)
+
+
+if __name__ == "__main__":
+    main()
