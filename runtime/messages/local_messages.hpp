@@ -72,6 +72,8 @@ QUORATE_LOCAL_MESSAGE(replica_load, membership)
 struct disk_room {
   static constexpr std::string_view name = "disk_room";
   disk_level level = disk_level::roomy;
+  std::optional<std::uint64_t> free_bytes = std::nullopt;  ///< see node_room
+  std::optional<std::uint32_t> replicas_max = std::nullopt;
 };
 QUORATE_LOCAL_MESSAGE(disk_room, membership)
 

@@ -251,7 +251,8 @@ void reconciler::publish_view(out& o) const {
   if (!cluster_.map)
     return;
   const auto view = std::make_shared<const shard_view>(shard_view{
-      cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority, cluster_.moved});
+      cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority, cluster_.moved,
+      health_.reports});
   // send_now: group 0 has executed all of this, so a majority has it on disk.
   o.send_now(setup_.self, node_view{view});
   o.send_now(setup_.self, service_view{view});

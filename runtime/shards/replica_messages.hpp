@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/traffic.hpp"
+#include "runtime/shards/replica_report.hpp"
 #include "runtime/shards/shard_map.hpp"
 
 #include <set>
@@ -51,6 +52,9 @@ struct shard_progress {
   bool closed = false;   ///< all earlier epochs are
   bool ended = false;    ///< the end mark is executed
   bool copying = false;  ///< it is no member and has not caught up
+  replica_state state = replica_state::starting;
+  std::vector<node_id> members = {};  ///< of the newest epoch
+  shard_load load = {};
   friend bool operator==(const shard_progress&, const shard_progress&) = default;
 };
 QUORATE_LOCAL_MESSAGE(shard_progress, reconciler)

@@ -6,6 +6,7 @@
 #include "actors/traffic.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/messages/admission.hpp"
+#include "runtime/shards/replica_report.hpp"
 #include "runtime/shards/shard_map.hpp"
 
 #include <map>
@@ -37,6 +38,8 @@ struct shard_view {
   /// Empty while this node is a member or an observer of group 0. Otherwise the text of its `moved`
   /// responses.
   std::string moved = {};
+  /// The last report of this node and of each other one that has sent any; see shard_health.hpp.
+  reports_by_node reports = {};
 };
 using shared_view = std::shared_ptr<const shard_view>;
 
@@ -55,6 +58,7 @@ struct health_changed {
   static constexpr std::string_view name = "health_changed";
   health_by_node nodes;
   bool majority = true;
+  reports_by_node reports = {};
 };
 QUORATE_LOCAL_MESSAGE(health_changed, reconciler)
 

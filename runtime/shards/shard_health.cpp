@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/shards/shard_health.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace quorate {
+
+namespace {
+
+bool can_vote(replica_state state) {
+  return state == replica_state::serving || state == replica_state::catching_up ||
+         state == replica_state::starting;
+}
+
+void raise_load(std::optional<shard_load>& largest, const shard_load& load) {
+  const auto before = largest.value_or(shard_load{});
+  largest = {std::max(before.bytes, load.bytes), std::max(before.keys, load.keys),
+             std::max(before.writes_per_second, load.writes_per_second)};
+}
+
+}  // namespace
+
+std::string_view to_string(replica_state state) {
+  constexpr std::array<std::string_view, 8> names{"starting",    "serving", "catching_up", "copying",
+                                                  "quarantined", "stopped", "unreachable", "gone"};
+  return names.at(static_cast<std::size_t>(state));
+}
+
+std::size_t shard_health::members() const {
+  return static_cast<std::size_t>(std::ranges::count(replicas, true, &replica_health::member));
+}
+
+std::size_t shard_health::serving() const {
+  return static_cast<std::size_t>(std::ranges::count(replicas, replica_state::serving, &replica_health::state));
+}
+
+int shard_health::spare() const {
+  return static_cast<int>(serving()) - static_cast<int>(members() / 2 + 1);
+}
+
+const replica_health* shard_health::find(node_id node) const {
+  const auto found = std::ranges::find(replicas, node, &replica_health::node);
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+const replica_report* shard_judge::report_of(node_id node, const shards::Shard& row) const {
+  const auto report = view_.reports.find(node);
+  if (report == view_.reports.end())
+    return nullptr;
+  const auto found = report->second->replicas.find(group_id{row.group()});
+  return found == report->second->replicas.end() ? nullptr : &found->second;
+}
+
+shard_judge::newest_epoch shard_judge::newest_epoch_of(const shards::Shard& row) const {
+  newest_epoch newest{epoch_id{row.stable_epoch()}, {}};
+  for (const auto id : row.stable_members())
+    newest.members.emplace_back(id);
+  // The map learns of an epoch only after a majority of its members has begun it, which may never happen.
+  for (const auto& holder : row.holders()) {
+    const auto* report = report_of(node_id{holder.id()}, row);
+    if (report != nullptr && report->epoch > newest.number && !report->members.empty())
+      newest = {report->epoch, report->members};
+  }
+  return newest;
+}
+
+bool shard_judge::is_reachable(node_id node) const {
+  const auto known = view_.health.find(node);
+  return known != view_.health.end() ? known->second.reachable : !view_.map->is_unheard(node);
+}
+
+bool shard_judge::is_down(node_id node) const {
+  // Without a majority, group 0 cannot record that a node is unheard.
+  return !is_reachable(node) && (view_.map->is_unheard(node) || !view_.majority);
+}
+
+replica_state shard_judge::state_of(node_id node, bool member, const shards::Shard& row,
+                                    epoch_id newest) const {
+  if (!nodes_.contains(node))
+    return replica_state::gone;
+  if (!is_reachable(node))
+    return replica_state::unreachable;
+  const auto* report = report_of(node, row);
+  if (report == nullptr) {
+    const auto all = view_.reports.find(node);
+    if (all != view_.reports.end() && !all->second->partial)
+      return replica_state::starting;
+    return member ? replica_state::serving : replica_state::copying;
+  }
+  if (report->state == replica_state::starting || report->state >= replica_state::quarantined)
+    return report->state;
+  if (!member)
+    return replica_state::copying;
+  if (report->epoch < newest)
+    return replica_state::catching_up;
+  // The epoch lists it, and it still does not vote: it lacks the state that the epoch begins with.
+  return report->state == replica_state::copying && report->epoch == newest ? replica_state::stopped
+                                                                            : report->state;
+}
+
+shard_health shard_judge::health_of(const shards::Shard& row) const {
+  const auto newest = newest_epoch_of(row);
+  shard_health out;
+  std::size_t voting = 0;
+  std::size_t quarantined = 0;
+  const auto add = [&](const wire::Member& holder) {
+    const node_id node{holder.id()};
+    if (out.find(node) != nullptr)
+      return;
+    const auto member = std::ranges::find(newest.members, node) != newest.members.end();
+    auto& one = out.replicas.emplace_back(
+        replica_health{node, holder.name(), member, state_of(node, member, row, newest.number)});
+    const auto* report = report_of(node, row);
+    if (report != nullptr && one.state < replica_state::unreachable && one.state != replica_state::starting)
+      one.load = report->load;
+    if (one.load && one.state == replica_state::serving)
+      raise_load(out.load, *one.load);
+    if (!member)
+      return;
+    // A node that only this one cannot reach still votes, unless it has last reported otherwise.
+    const auto cut_off = one.state == replica_state::unreachable && !is_down(node) &&
+                         (report == nullptr || report->state < replica_state::quarantined);
+    voting += can_vote(one.state) || cut_off ? 1U : 0U;
+    quarantined += one.state == replica_state::quarantined ? 1U : 0U;
+  };
+  std::ranges::for_each(row.target(), add);
+  std::ranges::for_each(row.holders(), add);
+  const auto members = newest.members.size();
+  const auto being_restored = row.upload() != 0;
+  out.available = 2 * voting > members && !being_restored;
+  // One sound replica is enough to repair the quarantined ones.
+  const auto repairs_itself = voting > 0 && 2 * (voting + quarantined) > members;
+  out.restorable = being_restored || !repairs_itself;
+  return out;
+}
+
+}  // namespace quorate
