@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 
@@ -32,13 +33,13 @@ std::string differing(const std::string& key, const std::string& founded, const 
   return key + " is " + founded + " (the config file says " + spec + ")";
 }
 
-std::string protocol_differences(const cluster_spec& spec, const wire::Founding& list) {
-  if (spec.protocol != list.protocol())
+std::string protocol_differences(const cluster_spec& spec, const wire::Epoch& record) {
+  if (spec.protocol != record.protocol())
     return spec.named.contains("protocol")
-               ? differing("cluster.protocol", quoted(list.protocol()), quoted(spec.protocol))
+               ? differing("cluster.protocol", quoted(record.protocol()), quoted(spec.protocol))
                : std::string{};
   std::string out;
-  const auto founded = options_of(list);
+  const auto founded = quorate::options_of(record);
   for (const auto& [name, value] : spec.protocol_options) {
     const auto found = founded.find(name);
     if (found == founded.end() || found->second != value)
@@ -48,22 +49,54 @@ std::string protocol_differences(const cluster_spec& spec, const wire::Founding&
   return out;
 }
 
-std::string node_differences(const std::vector<node_spec>& nodes) {
+std::string node_differences(const cluster_spec& spec, const wire::Founding& list,
+                             const wire::Epoch& record) {
   std::vector<std::string> unfounded;
-  std::vector<std::string> silent;
-  for (const auto& n : nodes) {
-    if (n.founded_without && n.votes)
+  for (const auto& n : spec.nodes)
+    if (n.votes && member_named(record, n.name) == nullptr && observer_named(record, n.name) == nullptr)
       unfounded.push_back(n.name);
-    else if (!n.founded_without && n.host.empty())
-      silent.push_back(n.name);
-  }
+  std::ranges::sort(unfounded);
+  // Members that have joined later need not be in the file.
+  std::vector<std::string> silent;
+  for (const auto& m : list.members())
+    if (const auto* known = spec.find(m.name());
+        member_named(record, m.name()) != nullptr && (known == nullptr || known->host.empty()))
+      silent.push_back(m.name());
   std::string out;
   if (!unfounded.empty())
-    add(out, "cluster.nodes lists " + listed(unfounded) + ", not among the bootstrapped members");
+    add(out, "cluster.nodes lists " + listed(unfounded) + ", not among the " +
+                 (record.number() == 0 ? "bootstrapped" : "current") + " members");
   if (!silent.empty())
     add(out, "cluster.nodes omits " + listed(silent) +
                  ", still a member, so this node cannot initiate a connection to it");
   return out;
+}
+
+/// One line on how the config file differs from the cluster in the epoch of `record`; empty if it does not.
+std::string config_warning(const cluster_spec& spec, const wire::Founding& list, const wire::Epoch& record,
+                           bool joined) {
+  std::string line;
+  add(line, protocol_differences(spec, record));
+  if (spec.named.contains("machine") && spec.machine != list.machine())
+    add(line, differing("cluster.machine", quoted(list.machine()), quoted(spec.machine)));
+  if (spec.named.contains("access") && spec.users != list.users())
+    add(line, differing("cluster.access", list.users() ? "users" : "open", spec.users ? "users" : "open"));
+  // Who has joined later need not be in anybody's spec, and spec and founding differ from then on.
+  if (!joined)
+    add(line, node_differences(spec, list, record));
+  if (line.empty())
+    return line;
+  return std::string{"the config file differs from the "} +
+         (record.number() == 0 ? "settings fixed at bootstrap" : "cluster's current settings") +
+         ", which remain in effect: " + line;
+}
+
+wire::Epoch first_record_of(const wire::Founding& list) {
+  wire::Epoch record;
+  *record.mutable_members() = list.members();
+  record.set_protocol(list.protocol());
+  *record.mutable_options() = list.options();
+  return record;
 }
 
 std::vector<node_spec> nodes_of(const cluster_spec& spec, const wire::Founding& list) {
@@ -124,24 +157,15 @@ founded_spec_result spec_as_founded(cluster_spec spec, const std::string& node, 
     return failure{errc::corrupt, "the bootstrap record in this data directory does not list " +
                                       quoted(node) + ": the directory belongs to another node"};
   founded_spec result;
-  add(result.warning, protocol_differences(spec, list));
-  if (spec.named.contains("machine") && spec.machine != list.machine())
-    add(result.warning, differing("cluster.machine", quoted(list.machine()), quoted(spec.machine)));
-  if (spec.named.contains("access") && spec.users != list.users())
-    add(result.warning,
-        differing("cluster.access", list.users() ? "users" : "open", spec.users ? "users" : "open"));
+  result.warning_in = [spec, list, joined](const wire::Epoch& record) {
+    return config_warning(spec, list, record, joined);
+  };
+  result.warning = result.warning_in(first_record_of(list));
   spec.nodes = nodes_of(spec, list);
-  // Who has joined later need not be in anybody's spec, and spec and founding differ from then on.
-  if (!joined)
-    add(result.warning, node_differences(spec.nodes));
   spec.protocol = list.protocol();
   spec.protocol_options = options_of(list);
   spec.machine = list.machine();
   spec.users = list.users();
-  if (!result.warning.empty())
-    result.warning =
-        "the config file differs from the settings fixed at bootstrap, which remain in effect: " +
-        result.warning;
   result.spec = std::move(spec);
   return result;
 }

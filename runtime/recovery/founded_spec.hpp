@@ -6,6 +6,7 @@
 #include "actors/messages.pb.h"
 #include "runtime/spec/cluster_spec.hpp"
 
+#include <functional>
 #include <optional>
 
 namespace quorate {
@@ -17,6 +18,9 @@ struct founded_spec {
   node_id self = {};    ///< this node's number; 0: the spec's
   wire::Epoch told =
       {};  ///< who the members were when this node joined, and where; empty where it was founded
+  /// Returns `warning` for the members and the protocol of the given epoch, which is known only once the log has been
+  /// replayed. Null on a blank disk.
+  std::function<std::string(const wire::Epoch&)> warning_in = {};
 };
 
 using founded_spec_result = std::variant<founded_spec, failure>;

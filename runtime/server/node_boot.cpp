@@ -103,15 +103,14 @@ status restore_if_requested(const booted_node& node, const running_node_setup& s
 }
 
 /// Replaces the settings of the config file with those that were fixed at bootstrap.
-status apply_bootstrap_settings(booted_node& node, const known_names& known, node_logger& log) {
+status apply_bootstrap_settings(booted_node& node, const known_names& known) {
   founded_spec founded;
   if (auto failed =
           take_value(spec_as_founded(node.spec, node.self.name, *node.storage.journal, known), founded)) {
     failed->message = node.storage.disk->path().string() + ": " + failed->message;
     return failed;
   }
-  if (!founded.warning.empty())
-    log.write(severity::warning, "founding", founded.warning);
+  node.config_warning = std::move(founded.warning_in);
   node.spec = std::move(founded.spec);
   node.members_at_join = std::move(founded.told);
   node.self = *node.spec.find(node.self.name);
@@ -183,7 +182,7 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   if (!failed)
     failed = restore_if_requested(node, setup, known, log);
   if (!failed)
-    failed = apply_bootstrap_settings(node, known, log);
+    failed = apply_bootstrap_settings(node, known);
   if (!failed)
     failed = check_epoch_supported(node.storage);
   if (failed)

@@ -21,6 +21,8 @@ struct booted_node {
   listening_socket peer_port;
   listening_socket http_port;
   listening_socket etcd_port;  ///< not open unless the node serves the etcd API
+  /// See founded_spec::warning_in. Null once the warning has been logged.
+  std::function<std::string(const wire::Epoch&)> config_warning = {};
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.

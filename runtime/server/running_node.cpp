@@ -379,6 +379,12 @@ void running_node::assembly::set_members(const wire::Epoch& record) {
   // The level can be raised past an observer or a joiner, which would then execute the log differently.
   if (record.level() > level_newest)
     return failure_.fail(level_unsupported(record.level(), level_newest));
+  // A node that has just joined has not executed the epoch in which it was admitted.
+  if (const auto differences = std::exchange(boot_.config_warning, nullptr))
+    if (const auto line =
+            differences(boot_.members_at_join.number() > record.number() ? boot_.members_at_join : record);
+        !line.empty())
+      log_.write(severity::warning, "founding", line);
   const auto nodes = known_nodes(record, boot_.members_at_join);
   std::map<node_id, std::string> names;
   for (const auto& node : nodes)

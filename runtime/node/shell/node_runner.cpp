@@ -175,7 +175,7 @@ void node_runner::on(const founded& msg) {
   parts_.board->set([&](auto& board) {
     board.founded = true;
     board.members = node_.members();
-    board.protocol = msg.protocol;
+    board.protocol = node_.record().protocol();
   });
 }
 

@@ -106,6 +106,25 @@ TEST_CASE("a spec with nodes more or less is one line, and members and numbers s
   CHECK(!has(both.warning, "\n"));
 }
 
+TEST_CASE("after a reconfiguration, the config file is compared with the current epoch") {
+  const auto list = founded_with({"n1", "n2", "n3"});
+  wire::Epoch record;
+  record.set_number(2);
+  record.set_protocol("raft");
+  for (const auto* name : {"n1", "n2", "n4"})
+    record.add_members()->set_name(name);
+  auto current = spec_of({"n1", "n2", "n4"});
+  current.named = {"protocol"};
+  current.protocol = "raft";
+  CHECK(settled(current, list).warning_in(record) == "");
+  auto outdated = spec_of({"n1", "n2", "n3"});
+  outdated.named = {"protocol"};
+  CHECK(settled(outdated, list).warning_in(record) ==
+        "the config file differs from the cluster's current settings, which remain in effect: "
+        "cluster.protocol is "
+        "\"raft\" (the config file says \"mencius\"); cluster.nodes lists n3, not among the current members");
+}
+
 TEST_CASE("founded protocol, options and machine are used, and what the spec says otherwise is named") {
   auto list = founded_with({"n1", "n2", "n3"});
   set_option(list, "window", "4");
