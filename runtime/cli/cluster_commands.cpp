@@ -76,13 +76,15 @@ int list_members(const invocation& args, bool detailed) {
                           : quarantined                                    ? "quarantined"
                           : role == "member" || node.contains("reachable") ? "up"
                                                                            : "-";
+      const auto* draining = node.value("draining", false) ? ", draining" : "";
       if (detailed)
-        rows.push_back({text_of(node, "name"), role == "permanent" ? "non-voting" : role, state,
-                        known(text_of(node, "applied")), known(text_of(node, "room")),
-                        known(text_of(node, "http")), known(text_of(node, "zone"))});
+        rows.push_back({text_of(node, "name"), role == "permanent" ? "non-voting" : role,
+                        std::string{state} + draining, known(text_of(node, "applied")),
+                        known(text_of(node, "room")), known(text_of(node, "http")),
+                        known(text_of(node, "zone"))});
       else
-        rows.push_back(
-            {text_of(node, "name"), role + (is_down ? ", unreachable" : ""), text_of(node, "applied")});
+        rows.push_back({text_of(node, "name"), role + (is_down ? ", unreachable" : "") + draining,
+                        text_of(node, "applied")});
     }
   print_listing(args.as_json(), response.body, rows);
   return done;
@@ -133,6 +135,14 @@ int run_member_add(const invocation& args) {
 
 int run_member_remove(const invocation& args) {
   return change_members(args, {"DELETE", "/cluster/nodes/" + args.segment("name")});
+}
+
+int run_member_cancel_removal(const invocation& args) {
+  const request cancel{"POST", "/cluster/nodes/" + args.segment("name") + "/cancel_removal"};
+  auto cluster = args.settings().cluster();
+  print_listing(args.as_json(), ask(cluster, resumable_change(args, cancel)).body,
+                {{"KEPT"}, {args.text("name")}});
+  return done;
 }
 
 int run_member_replace(const invocation& args) {
@@ -284,8 +294,16 @@ void add_cluster_commands(command& root) {
              {name, wait, expect,
               flag("--force", "Proceed even if too few members respond, or its replicas cannot move")},
              run_member_remove);
-  member.add("replace", "Accept a member that was started on an empty data directory",
-             "quorate member replace n3 --wait=5m", {name, wait, expect, force}, run_member_replace);
+  member.add("cancel-removal", "Keep a node whose shard replicas are being moved away",
+             "quorate member cancel-removal n4", {name}, run_member_cancel_removal);
+  member.add(
+      "replace",
+      "Accept a member that was started on an empty data directory, and wait for its shard replicas",
+      "quorate member replace n3 --wait=5m",
+      {name, wait, expect,
+       flag("--force",
+            "Proceed even if too few members respond, the old node still does, or a shard needs its disk")},
+      run_member_replace);
   member.add("set", "Set all voting members in one change", "quorate member set n1 n4 n5",
              {text_value("names", "Names of the nodes").required().repeated(), wait, expect, force},
              run_member_set);

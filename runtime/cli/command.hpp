@@ -113,6 +113,7 @@ void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);
 void add_doctor_command(command& root);
+void add_health_command(command& root);
 void add_snapshot_commands(command& root);
 void add_import_command(command& root);
 void add_user_commands(command& root);

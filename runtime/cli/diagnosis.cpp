@@ -86,10 +86,12 @@ private:
         add({"fenced", name, name + " is fenced: " + reason.substr(0, end),
              reason.substr(std::min(end + 2, reason.size())) + "."});
       } else if (reference_ == nullptr || !report.view.value("founded", false)) {
-        const auto is_member = reference_ != nullptr && entry_for(reference_->view, "name", name) != nullptr;
+        const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
-             is_member ? "If its data directory is new, run quorate member replace " + name + "."
-                       : "Start all configured members to bootstrap, or start it with --join."});
+             entry == nullptr ? "Start all configured members to bootstrap, or start it with --join."
+             : entry->contains("purpose")
+                 ? "A node without a vote joins by itself with --join, once no shard needs its old disk."
+                 : "If its data directory is new, run quorate member replace " + name + "."});
       } else if (entry_for(reference_->view, "disk", text_of(report.view, "disk")) != nullptr &&
                  may_share_lineage(reference_->view, report.view)) {
         nodes_.push_back(&report);

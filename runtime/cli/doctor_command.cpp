@@ -53,6 +53,9 @@ void check_own_certificates(const credentials& who, const diagnosis_limits& limi
 std::set<std::string> stuck_changes(const common& settings, std::vector<node_report>& reports,
                                     milliseconds patience, progress_line& progress) {
   auto unchanged = pending_changes(reports);
+  // The checks of the shards say whether their replicas make progress.
+  std::erase_if(unchanged,
+                [](const std::string& change) { return change.find(": copying,") != std::string::npos; });
   const auto until = std::chrono::steady_clock::now() + patience;
   while (!unchanged.empty() && std::chrono::steady_clock::now() < until) {
     progress.show("watching a reconfiguration: " + *unchanged.begin());
@@ -68,6 +71,19 @@ const std::vector<keyspace_info>& keyspaces_in(const std::vector<node_report>& r
   static const std::vector<keyspace_info> none;
   const auto* reference = reference_report(reports);
   return reference == nullptr ? none : reference->keyspaces;
+}
+
+/// After a move or a new keyspace, replicas need a moment to start and to report it.
+void await_starting_replicas(const common& settings, std::vector<node_report>& reports) {
+  constexpr int surveys_max = 4;
+  const auto is_settling = [](const keyspace_info& keyspace) {
+    return std::ranges::any_of(
+        keyspace.shards, [](const shard_info& shard) { return shard.available && shard.is_settling(); });
+  };
+  for (int i = 0; i < surveys_max && std::ranges::any_of(keyspaces_in(reports), is_settling); ++i) {
+    std::this_thread::sleep_for(milliseconds{500});
+    reports = survey_cluster(settings);
+  }
 }
 
 void print_findings_as_json(const std::vector<node_report>& reports, const std::vector<finding>& findings,
@@ -122,6 +138,7 @@ int run_doctor(const invocation& args) {
   progress_line progress;
   progress.show("checking the nodes");
   auto reports = survey_cluster(settings);
+  await_starting_replicas(settings, reports);
   const auto stuck = stuck_changes(settings, reports, milliseconds{args.number("--stuck-after")}, progress);
   auto findings = diagnose(reports, limits);
   for (const auto& change : pending_changes(reports))

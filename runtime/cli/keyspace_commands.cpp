@@ -42,7 +42,8 @@ private:
 const shard_info* slowest_shard(const keyspace_info& keyspace) {
   auto found = std::ranges::find(keyspace.shards, false, &shard_info::available);
   if (found == keyspace.shards.end())
-    found = std::ranges::find_if(keyspace.shards, [](const shard_info& s) { return !s.why.empty(); });
+    found = std::ranges::find_if(keyspace.shards,
+                                 [](const shard_info& s) { return !s.why.empty() || s.is_settling(); });
   return found == keyspace.shards.end() ? nullptr : &*found;
 }
 
@@ -59,7 +60,7 @@ reply wait_until_stable(const invocation& args, endpoints& cluster, const std::s
   for (keyspace_poll poll{args};;) {
     auto response = ask(cluster, {"GET", path});
     const auto keyspace = parse_keyspace(parse_object(response.body));
-    if (keyspace.state() == "stable")
+    if (keyspace.is_settled())
       return response;
     auto status = keyspace_progress(keyspace);
     if (status.find("a node that can take one") != std::string::npos)
@@ -123,11 +124,16 @@ int run_keyspace_show(const invocation& args) {
     print(escaped(keyspace.name + " (" + keyspace.machine + ", " + keyspace.protocol +
                   "): " + keyspace.summary()) +
           "\n\n");
-  table rows{{"SHARD", "STATE", "MEMBERS", "TARGET", "DETAIL"}};
+  table rows{{"SHARD", "STATE", "MEMBERS", "TARGET", "DETAIL", "BYTES", "KEYS", "WRITES/S"}};
+  const auto figure = [](const std::optional<std::uint64_t>& value) {
+    return value ? std::to_string(*value) : "-";
+  };
   for (const auto& shard : keyspace.shards)
     rows.push_back({std::to_string(shard.shard), shard.state(), comma_separated(shard.members),
                     shard.is_moving() ? comma_separated(shard.target) : "-",
-                    shard.why.empty() ? "-" : shard.why});
+                    shard.detail().empty() ? "-" : shard.detail(),
+                    shard.bytes && on_terminal() ? size_text(*shard.bytes) : figure(shard.bytes),
+                    figure(shard.keys), figure(shard.writes_per_second)});
   print_listing(args.as_json(), response.body, rows);
   return done;
 }
@@ -208,7 +214,7 @@ void add_keyspace_commands(command& root) {
        until_stable},
       run_keyspace_create);
   keyspace.add("list", "List the keyspaces", "quorate keyspace list", {}, run_keyspace_list);
-  keyspace.add("show", "Show the nodes of each shard, and what its move waits for",
+  keyspace.add("show", "Show the state, nodes, size and write rate of each shard",
                "quorate keyspace show users --key='{alice}/cart'",
                {name, text_value("--key", "Show only the shard of this key"), until_stable},
                run_keyspace_show);

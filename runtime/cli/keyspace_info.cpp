@@ -19,10 +19,44 @@ std::vector<std::string> node_names_in(const nlohmann::json& shard, const std::s
   return names;
 }
 
+std::optional<std::uint64_t> figure_in(const nlohmann::json& shard, const std::string& field) {
+  return shard.contains(field) ? std::optional{shard.at(field).get<std::uint64_t>()} : std::nullopt;
+}
+
+std::vector<replica_info> replicas_in(const nlohmann::json& shard) {
+  std::vector<replica_info> replicas;
+  for (const auto& one : list_of(shard, "replicas"))
+    replicas.push_back({text_of(one, "node"), one.value("member", false), text_of(one, "state")});
+  return replicas;
+}
+
+bool is_impaired(const replica_info& replica) {
+  return replica.member && replica.state != "serving" && replica.state != "starting";
+}
+
 }  // namespace
 
+bool shard_info::is_settling() const {
+  return std::ranges::any_of(replicas, [](const replica_info& one) {
+    return one.member && (one.state == "starting" || one.state == "catching_up");
+  });
+}
+
+std::string shard_info::detail() const {
+  if (!why.empty())
+    return why;
+  std::vector<std::string> parts;
+  for (const auto& one : replicas)
+    if (is_impaired(one))
+      parts.push_back(one.node + " is " + (one.state == "catching_up" ? "catching up" : one.state));
+  return listed(parts);
+}
+
 bool shard_info::is_moving() const {
-  return !std::ranges::is_permutation(members, target);
+  // A replaced node has the name of its predecessor.
+  const auto is_leaving_or_joining = [](const replica_info& one) { return !one.member; };
+  return !std::ranges::is_permutation(members, target) ||
+         std::ranges::any_of(replicas, is_leaving_or_joining);
 }
 
 std::string shard_info::state() const {
@@ -30,12 +64,21 @@ std::string shard_info::state() const {
     return "unavailable";
   if (is_moving())
     return "moving";
+  if (std::ranges::any_of(replicas, is_impaired))
+    return "degraded";
   return why.empty() ? "stable" : "pending";
 }
 
 std::string shard_info::description() const {
   return "shard " + std::to_string(shard) + " (" + comma_separated(members) +
-         (is_moving() ? " -> " + comma_separated(target) : "") + "): " + (why.empty() ? state() : why);
+         (is_moving() ? " -> " + comma_separated(target) : "") +
+         "): " + (detail().empty() ? state() : detail());
+}
+
+bool keyspace_info::is_settled() const {
+  return stable && !dropping && std::ranges::all_of(shards, [](const shard_info& one) {
+           return one.available && !one.is_moving() && one.why.empty() && !one.is_settling();
+         });
 }
 
 std::string keyspace_info::state() const {
@@ -88,7 +131,11 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                           .members = node_names_in(shard, "members"),
                           .target = node_names_in(shard, "target"),
                           .why = text_of(shard, "why"),
-                          .available = shard.value("available", true)});
+                          .available = shard.value("available", true),
+                          .replicas = replicas_in(shard),
+                          .bytes = figure_in(shard, "bytes"),
+                          .keys = figure_in(shard, "keys"),
+                          .writes_per_second = figure_in(shard, "writes_per_second")});
   return out;
 }
 

@@ -5,10 +5,17 @@
 #include "runtime/cli/asking.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace quorate::cli {
+
+struct replica_info {
+  std::string node;
+  bool member = false;
+  std::string state;  ///< see replica_state
+};
 
 struct shard_info {
   std::uint32_t shard = 0;
@@ -16,10 +23,19 @@ struct shard_info {
   std::vector<std::string> target;
   std::string why;  ///< what the shard waits for; empty if nothing
   bool available = true;
+  std::vector<replica_info> replicas = {};  ///< empty from a node before version 0.3.0
+  std::optional<std::uint64_t> bytes = std::nullopt;
+  std::optional<std::uint64_t> keys = std::nullopt;
+  std::optional<std::uint64_t> writes_per_second = std::nullopt;
 
+  /// Whether a member is starting or catching up.
+  [[nodiscard]] bool is_settling() const;
+  /// `why`, or else the members that neither serve nor are starting.
+  [[nodiscard]] std::string detail() const;
   /// Whether a replica is being added or removed.
   [[nodiscard]] bool is_moving() const;
-  /// "stable", "moving", "pending" (any other unfinished change) or "unavailable".
+  /// "stable", "moving", "degraded" (a member does not serve), "pending" (any other unfinished change) or
+  /// "unavailable".
   [[nodiscard]] std::string state() const;
   /// "shard 3 (n1,n2 -> n1,n4): copying to n4".
   [[nodiscard]] std::string description() const;
@@ -34,6 +50,8 @@ struct keyspace_info {
   bool dropping = false;
   std::vector<shard_info> shards;
 
+  /// Whether all shards are available and placed, and all members on reachable nodes serve.
+  [[nodiscard]] bool is_settled() const;
   /// "stable", "dropping", or counts such as "2 moving, 1 unavailable".
   [[nodiscard]] std::string state() const;
   /// "12 shards, 3 replicas each, stable; replicas by node: n1 12, n2 12, n3 12".

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <thread>
+#include <utility>
 
 namespace quorate::cli {
 
@@ -86,6 +87,7 @@ std::string reconfigure(const invocation& args, request change) {
   progress_line progress;
   std::string step;
   std::string id;
+  auto resuming = false;
   std::optional<endpoints> coordinator;
   for (;; std::this_thread::sleep_for(change_poll_interval)) {
     const auto report = coordinator ? report_on_change(*coordinator, id) : std::nullopt;
@@ -112,10 +114,13 @@ std::string reconfigure(const invocation& args, request change) {
         step = text_of(accepted, "state") == "draining"
                    ? drain_step_text(cluster, accepted, args.text("name"))
                    : step_text(accepted);
+        // Otherwise a repetition would begin the drain again after it has been cancelled.
+        if (accepted.value("resumable", false) && !std::exchange(resuming, true))
+          change.target += "&resume=true";
         id = text_of(accepted, "change");
         if (!id.empty())
           coordinator.emplace(cluster.current(), milliseconds{settings.timeout_ms}, settings.who);
-      } else if (!step.empty()) {
+      } else if (!step.empty() && error_code_of(response) != "precondition_failed") {
         // This rejects the repetition; the original request may still be in progress.
         throw unanswered{"the change was accepted, but its result is unknown: " +
                          std::string{refused{response}.what()} + "; check quorate member list"};

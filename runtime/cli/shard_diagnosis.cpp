@@ -5,6 +5,7 @@
 #include "runtime/cli/keyspace_info.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 
 namespace quorate::cli {
@@ -37,6 +38,9 @@ public:
         if (node.value("reachable", found || std::ranges::none_of(all, is_named)))
           up_.insert(name);
         zones_[name] = text_of(node, "zone");
+        if (node.value("draining", false))
+          warn("draining", name, name + " is being removed, once its shard replicas have moved",
+               "Wait for it, or keep the node with quorate member cancel-removal " + name + ".");
       }
   }
 
@@ -94,25 +98,40 @@ private:
     findings_.push_back({check, node, std::move(message), std::move(remedy), true, keyspace_});
   }
 
-  /// Whether a majority of the shard's members is left after so many more failures.
+  /// The members with their states. A node before version 0.3.0 reports none, so only reachability counts.
+  [[nodiscard]] std::vector<replica_info> members_of(const shard_info& shard) const {
+    std::vector<replica_info> members;
+    std::ranges::copy_if(shard.replicas, std::back_inserter(members), &replica_info::member);
+    if (shard.replicas.empty())
+      for (const auto& node : shard.members)
+        members.push_back({node, true, up_.contains(node) ? "serving" : "unreachable"});
+    return members;
+  }
+
+  /// Whether a majority of the shard's members serves after so many more failures.
   [[nodiscard]] bool survives(const shard_info& shard, std::ptrdiff_t failures) const {
-    const auto up =
-        std::ranges::count_if(shard.members, [&](const std::string& n) { return up_.contains(n); });
-    return shard.available && 2 * (up - failures) > std::ssize(shard.members);
+    const auto members = members_of(shard);
+    const auto serving = std::ranges::count(members, "serving", &replica_info::state);
+    if (failures == 0 && !shard.replicas.empty())
+      return shard.available;
+    return shard.available && 2 * (serving - failures) > std::ssize(members);
   }
 
   void check_majorities(const keyspace_info& keyspace) {
     shard_numbers stopped;
     std::set<std::string> missing;
     std::string why;
+    std::string faulty;  // of a shard that lacks more than reachable nodes
     for (const auto& shard : keyspace.shards) {
       if (survives(shard, 0))
         continue;
       stopped.push_back(shard.shard);
       why = shard.why;
-      for (const auto& node : shard.members)
-        if (!up_.contains(node))
-          missing.insert(node);
+      for (const auto& one : members_of(shard))
+        if (one.state == "unreachable")
+          missing.insert(one.node);
+        else if (one.state == "quarantined" || one.state == "stopped" || one.state == "gone")
+          faulty = shard.why;
     }
     if (stopped.empty())
       return;
@@ -124,36 +143,57 @@ private:
                keyspace_ + " --replicas=N.";
     else if (missing.empty() && why.find("backup") != std::string::npos)
       remedy = "Run quorate keyspace restore " + keyspace_ + " DIR.";
+    else if (missing.empty())
+      remedy = "Read the logs of these nodes. Quarantined replicas repair themselves while one replica is "
+               "sound. If none "
+               "is, run quorate keyspace restore " +
+               keyspace_ + " DIR.";
     fail("shard_majority", "",
          "there is no majority in " + shards_text(stopped, keyspace_) +
              ", so requests for those keys fail: " +
-             (missing.empty() ? why
-                              : listed(std::vector<std::string>(missing.begin(), missing.end())) +
-                                    (missing.size() == 1 ? " is" : " are") + " unreachable"),
+             (!faulty.empty()   ? faulty
+              : missing.empty() ? why
+                                : listed(std::vector<std::string>(missing.begin(), missing.end())) +
+                                      (missing.size() == 1 ? " is" : " are") + " unreachable"),
          remedy);
   }
 
-  void check_tolerance(const keyspace_info& keyspace) {
-    std::map<std::string, shard_numbers> with_dead_member;
-    std::map<std::string, shard_numbers> dependent;
-    for (const auto& shard : keyspace.shards)
-      for (const auto& node : shard.members) {
-        if (!survives(shard, 0))
-          break;
-        if (!up_.contains(node))
-          with_dead_member[node].push_back(shard.shard);
-        else if (!survives(shard, 1))
-          dependent[node].push_back(shard.shard);
-      }
-    for (const auto& [node, shards] : with_dead_member)
-      fail("shard_replica", node,
-           node + " is unreachable, with a replica of " + shards_text(shards, keyspace_),
+  void report_replicas(const std::string& node, const std::string& state, const std::string& shards) {
+    const auto wait = "Stop no other node until quorate keyspace show " + keyspace_ + " --wait=10m returns.";
+    if (state == "unreachable")
+      fail("shard_replica", node, node + " is unreachable, with a replica of " + shards,
            "Start it or repair its links, or run quorate member remove " + node +
                " to rebuild its replicas on other nodes.");
+    else if (state == "gone")
+      fail("shard_replica", node, "the former disk of " + node + " still counts as a replica of " + shards,
+           wait);
+    else if (state == "quarantined" || state == "stopped")
+      fail("shard_replica", node, "the replica of " + shards + " on " + node + " is " + state,
+           "The log of " + node + " has the cause. If it stays so, run quorate member remove " + node +
+               " to rebuild its replicas on other nodes.");
+    else
+      fail("shard_replica", node, node + " has not caught up on " + shards, wait);
+  }
+
+  void check_tolerance(const keyspace_info& keyspace) {
+    std::map<std::pair<std::string, std::string>, shard_numbers> not_serving;  // by node and state
+    std::map<std::string, shard_numbers> dependent;
+    for (const auto& shard : keyspace.shards) {
+      if (!survives(shard, 0))
+        continue;
+      for (const auto& one : members_of(shard))
+        if (one.state != "serving")
+          not_serving[{one.node, one.state}].push_back(shard.shard);
+        else if (!survives(shard, 1))
+          dependent[one.node].push_back(shard.shard);
+    }
+    for (const auto& [replica, shards] : not_serving)
+      report_replicas(replica.first, replica.second, shards_text(shards, keyspace_));
     const auto remedy =
         keyspace.replicas < 3
             ? "To tolerate a failure, run quorate keyspace create " + keyspace_ + " --replicas=3."
-            : std::string{"Bring back or remove the unreachable nodes before any restart or upgrade."};
+            : std::string{"Wait until all replicas serve, or remove the unreachable nodes, before any "
+                          "restart or upgrade."};
     for (const auto& [node, shards] : dependent)
       warn("safe_to_stop", node,
            node + " is not safe to stop: " + shards_text(shards, keyspace_) + " would have no majority",
@@ -163,7 +203,8 @@ private:
   void check_moves(const keyspace_info& keyspace) {
     std::map<std::string, shard_numbers> by_cause;
     for (const auto& shard : keyspace.shards)
-      if (survives(shard, 0) && shard.state() != "stable")
+      if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
+          !shard.why.starts_with("the replica on"))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
     for (const auto& [why, shards] : by_cause)
       // Only these causes need an operator: they name a node or disk space that is missing.

@@ -49,7 +49,7 @@ command all_commands() {
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        flag("--json", "Print JSON, one document per line")}};
   for (const auto add : {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands,
-                         add_keyspace_commands, add_cluster_commands, add_doctor_command,
+                         add_keyspace_commands, add_cluster_commands, add_doctor_command, add_health_command,
                          add_snapshot_commands, add_import_command, add_user_commands, add_role_commands,
                          add_cert_commands, add_dev_command, add_bench_command, add_completion_command})
     add(root);

@@ -4,7 +4,7 @@
 import {html, useState} from "./preact-htm.js";
 import {Quiet, Table} from "./controls.js";
 import {bytes, number, plural} from "./format.js";
-import {placementOf} from "./placement.js";
+import {impairedOf, placementOf} from "./placement.js";
 
 /** @typedef {import("./placement.js").Cluster} Cluster */
 /** @typedef {import("./placement.js").Keyspace} Keyspace */
@@ -31,6 +31,7 @@ const shapes = {
   asleep: [3, 4],
   leaving: [0, 5],
   joining: [5, 5],
+  impaired: [2, 6],
   down: [1, 8],
   moving: [2, 6],
   degraded: [1, 8],
@@ -129,8 +130,10 @@ function Matrix({placement: {states, nodes}, self, chosen, choose}) {
 function detailOf(shard, {nodes, local}, self) {
   const down = nodes.filter(node => node.cells.get(shard.shard) === "down").map(node => node.name);
   const own = local.get(shard.shard);
+  const late = impairedOf(shard).filter(one => one.state === "catching_up");
   return [
     shard.why || (down.length > 0 && `unreachable: ${down.join(", ")}`),
+    late.length > 0 && `catching up: ${late.map(one => one.node).join(", ")}`,
     own?.copying_from && `${self} has received ${bytes(own.received_bytes)} from ${own.copying_from}`,
     own?.asleep && "asleep",
   ]
@@ -159,12 +162,15 @@ function ShardList({keyspace: {name, shards}, placement, self, chosen, choose}) 
     <td class="left"><b class=${levels[stateOf(shard)]}>${stateOf(shard)}</b></td>
     <td class="left">${shard.members.join(", ")}${shard.moving && ` → ${shard.target.join(", ")}`}</td>
     <td class="left detail">${detailOf(shard, placement, self)}</td>
+    <td>${shard.bytes === undefined ? "–" : bytes(shard.bytes)}</td>
+    <td>${shard.keys === undefined ? "–" : number(shard.keys)}</td>
+    <td>${shard.writes_per_second === undefined ? "–" : number(shard.writes_per_second)}</td>
   </tr>`;
   const toggle = chosen >= 0 ? "Clear selection" : all ? "Hide stable shards" : "List all shards";
   const switchList = () => (chosen >= 0 ? choose(chosen) : setList({all: !all, page: 0}));
   return html`${
     listed.length > 0 &&
-    html`<${Table} look="shards numbered" head=${["#Shard", "State", "Members", "Detail"]} none="">
+    html`<${Table} look="shards numbered" head=${["#Shard", "State", "Members", "Detail", "#Size", "#Keys", "#Writes/s"]} none="">
       ${listed.slice(at * rowsPerPage, (at + 1) * rowsPerPage).map(row)}
     <//>`
   }
@@ -217,6 +223,7 @@ function Legend({self}) {
     ["asleep", `asleep (known only for ${self})`],
     ["joining", "being copied"],
     ["leaving", "moving away"],
+    ["impaired", "not serving"],
     ["down", "on an unreachable node"],
   ];
   return html`<ul class="legend" aria-label="Legend">${entries.map(item)}</ul>`;

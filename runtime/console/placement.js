@@ -4,11 +4,15 @@
 /**
  * @typedef {object} Shard
  * @property {number} shard
- * @property {string[]} members of the last finished move
+ * @property {string[]} members of its newest epoch
  * @property {string[]} target
  * @property {boolean} moving
  * @property {boolean} available
  * @property {string} why what it waits for
+ * @property {{node: string, member: boolean, state: string}[]} [replicas]
+ * @property {number} [bytes]
+ * @property {number} [keys]
+ * @property {number} [writes_per_second]
  */
 
 /**
@@ -25,7 +29,7 @@
 /** @typedef {{keyspace: string, shard: number, asleep: boolean, copying_from: string, received_bytes: number}} Replica */
 /** @typedef {{node: string, members?: ClusterNode[], observers?: ClusterNode[], shards?: Replica[]}} Cluster */
 /** @typedef {"stable" | "moving" | "degraded" | "unavailable"} ShardState */
-/** @typedef {"member" | "asleep" | "joining" | "leaving" | "down"} ReplicaState */
+/** @typedef {"member" | "asleep" | "joining" | "leaving" | "down" | "impaired"} ReplicaState */
 
 /**
  * @typedef {object} NodeRow
@@ -43,6 +47,13 @@
  */
 
 /**
+ * Returns the members that do not serve, except those that are only starting.
+ * @param {Shard} shard
+ */
+export const impairedOf = shard =>
+  (shard.replicas ?? []).filter(one => one.member && one.state !== "serving" && one.state !== "starting");
+
+/**
  * @param {Shard} shard
  * @param {boolean} hasDeadMember
  * @returns {ShardState}
@@ -50,7 +61,7 @@
 function shardState(shard, hasDeadMember) {
   if (!shard.available) return "unavailable";
   if (shard.moving) return "moving";
-  return hasDeadMember || shard.why ? "degraded" : "stable";
+  return hasDeadMember || shard.why || impairedOf(shard).length > 0 ? "degraded" : "stable";
 }
 
 /**
@@ -62,6 +73,7 @@ function shardState(shard, hasDeadMember) {
 function replicaState(shard, node, asleep) {
   if (!shard.members.includes(node.name)) return "joining";
   if (node.down) return "down";
+  if (impairedOf(shard).some(one => one.node === node.name)) return "impaired";
   if (!shard.target.includes(node.name)) return "leaving";
   return asleep ? "asleep" : "member";
 }

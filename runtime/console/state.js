@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What this page has heard from its node, and what follows from it. Knows neither the document nor the network.
 import {clock, duration, listed, number, plural} from "./format.js";
-import {outagesOf} from "./placement.js";
+import {impairedOf, outagesOf} from "./placement.js";
 
 /** The most that is kept, whatever a node sends. */
 export const limits = {samples: 900, events: 600, log: 400};
@@ -140,6 +140,13 @@ export function verdict(view, members) {
     return warn(`Healthy, but ${are(strange)} quarantined`, `Its state differs from the majority's. ${margin}`);
   const late = by("catching up");
   if (late.length) return warn(`Healthy, ${are(late)} catching up`, `Writes continue. ${margin}`);
+  const shards = view.keyspaces.flatMap(k => k.shards);
+  const impaired = shards.filter(shard => impairedOf(shard).length > 0).length;
+  if (impaired > 0)
+    return warn(
+      `${plural(impaired, "shard lacks", "shards lack")} a replica`,
+      "Writes continue. Stop no node until the tab Keyspaces shows that all replicas serve.",
+    );
   const old = members.find(m => isLow(m.figures?.certificate_days));
   if (old)
     return warn(
@@ -147,6 +154,13 @@ export function verdict(view, members) {
       `It expires in ${plural(old.figures.certificate_days, "day")}.`,
     );
   const all = voters.length > 1 ? `All ${voters.length} members are up.` : "The only member is up.";
+  const fragile = view.keyspaces.filter(k => k.shards.some(shard => shard.members.length < 2 * spare + 1));
+  if (spare > 0 && fragile.length)
+    return {
+      level: "ok",
+      title: "Healthy",
+      text: `${all} If ${spare === 1 ? "one fails" : `${number(spare)} fail`}, some keys of ${listed(fragile.map(k => k.name))} become unavailable.`,
+    };
   return {
     level: "ok",
     title: "Healthy",

@@ -26,6 +26,8 @@ public:
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
   /// Returns the liveness checks if `alive` is set, and otherwise the readiness checks.
   [[nodiscard]] virtual std::vector<health_check> checks(bool alive) const = 0;
+  /// Returns the check that GET /readyz?shards adds to the readiness checks.
+  [[nodiscard]] virtual health_check shard_check() const { return {"shards"}; }
   /// Returns the metrics in Prometheus' text format.
   [[nodiscard]] virtual std::string metrics() const = 0;
   /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`.

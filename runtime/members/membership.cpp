@@ -30,7 +30,8 @@ void add_traced(const std::vector<traced_batch>& batches, wire::Heartbeat& msg) 
 }  // namespace
 
 membership::membership(membership_setup setup)
-    : setup_(std::move(setup)), round_trips_(setup_.self, setup_.account), slow_(setup_.heartbeat_every) {
+    : setup_(std::move(setup)), round_trips_(setup_.self, setup_.account), slow_(setup_.heartbeat_every),
+      reports_(setup_.self) {
   for (const auto& m : setup_.members)
     if (m.id != setup_.self)
       meters_.emplace(m.id, silence_meter{setup_.heartbeat_every});
@@ -80,6 +81,10 @@ void membership::on(node_id, const shard_peers& msg, out& o) {
   choose_peers(o);
 }
 
+void membership::on(node_id, const own_replicas& msg, out& o) {
+  reports_.set_own(msg, o.now());
+}
+
 void membership::choose_peers(out& o) {
   std::map<node_id, silence_meter> meters;
   const auto keep = [&](node_id id) {
@@ -101,6 +106,7 @@ void membership::choose_peers(out& o) {
   std::erase_if(reachable_, [&](const auto& one) { return !meters_.contains(one.first); });
   slow_.forget_if([&](node_id node) { return !meters_.contains(node) || !is_slow(node); });
   round_trips_.forget_if([&](node_id node) { return !meters_.contains(node); });
+  reports_.forget_if([&](node_id node) { return !meters_.contains(node); });
   std::erase_if(claims_,
                 [&](const auto& one) { return one.first != setup_.self && !meters_.contains(one.first); });
   tell(o);
@@ -128,6 +134,8 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
   if (returns)
     slow_.returned(from);
   meter->second.heard(o.now());
+  if (setup_.reports_health)
+    reports_.heard(from, msg);
   // There may be a thousand of these: they get no histogram each, and their changes wait for the next turn.
   const auto one_of_many = setup_.newest.large && !is_member(from);
   if (const auto took = round_trips_.heard(from, msg, o.now());
@@ -177,6 +185,7 @@ void membership::on(node_id, const replica_load& msg, out&) {
 }
 
 void membership::on(node_id, const disk_room& msg, out& o) {
+  reports_.set_room({msg.free_bytes, msg.replicas_max});
   if (std::exchange(claims_[setup_.self].disk, msg.level) != msg.level)
     tell(o);
 }
@@ -202,6 +211,10 @@ void membership::on(timer_tag, out& o) {
   look(o);
   ++none_ticks_;
   ++number_;
+  if (setup_.reports_health)
+    reports_.prepare(is_member(setup_.self) ? std::span<const member>{setup_.newest.observers}
+                                            : std::span<const member>{},
+                     setup_.newest.large, o.now());
   if (setup_.newest.large)
     send_slow_heartbeats(o);
   send_heartbeats(o);
@@ -248,6 +261,7 @@ void membership::send_heartbeats(out& o) {
     if (!heard && msg.partial() && !(slow && is_new(node, o.now())))
       msg.add_unheard(node.value);
   }
+  reports_.add_to(msg, others);
   if (!others.empty())
     o.send_now(others, std::move(msg));  // reveals nothing but how this node is
 }
@@ -262,6 +276,7 @@ void membership::send_slow_heartbeats(out& o) {
       continue;
     auto msg = own_heartbeat(o.now());
     slow_.mark(msg);
+    reports_.add_to(msg, std::span{&node, 1});
     if (figures)
       *msg.mutable_figures() = *figures;
     if (traces)
@@ -415,9 +430,12 @@ void membership::report_health(out& o) {
     now.nodes[node] = {in_sight(node) || awaited, votes && !awaited && is_absent(node, o.now()),
                        claims_[node].disk};
   }
-  if (now.nodes == reported_.nodes && now.majority == reported_.majority)
+  auto reports = reports_.take_news(
+      now.nodes, now.nodes != reported_.nodes || now.majority != reported_.majority, o.now());
+  if (!reports)
     return;
   reported_ = now;
+  now.reports = std::move(*reports);
   o.send_now(setup_.self, std::move(now));
 }
 

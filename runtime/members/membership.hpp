@@ -8,6 +8,7 @@
 #include "actors/role.hpp"
 #include "actors/traffic.hpp"
 #include "balancers/messages.hpp"
+#include "runtime/members/report_exchange.hpp"
 #include "runtime/members/round_trip_meter.hpp"
 #include "runtime/members/silence_meter.hpp"
 #include "runtime/members/slow_heartbeats.hpp"
@@ -54,8 +55,8 @@ class membership {
 public:
   using out = outbox<wire::Heartbeat, connectivity, nodes_seen, admission, client_admission, change_requests,
                      health_changed>;
-  using handles =
-      messages<wire::Heartbeat, replica_load, disk_room, own_figures, traced_batches, shard_peers>;
+  using handles = messages<wire::Heartbeat, replica_load, disk_room, own_figures, traced_batches, shard_peers,
+                           own_replicas>;
   static constexpr role_kind kind = role_kind::membership;
 
   explicit membership(membership_setup setup);
@@ -68,6 +69,7 @@ public:
   void on(node_id from, const own_figures& msg, out& o);
   void on(node_id from, const traced_batches& msg, out& o);
   void on(node_id from, const shard_peers& msg, out& o);
+  void on(node_id from, const own_replicas& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -130,6 +132,7 @@ private:
   membership_setup setup_;
   round_trip_meter round_trips_;
   slow_heartbeats slow_;
+  report_exchange reports_;
   std::map<node_id, silence_meter> meters_;
   std::map<node_id, bool> reachable_;
   std::map<node_id, claims> claims_;      ///< this node's own too

@@ -173,6 +173,7 @@ struct cluster_wish {
   std::uint32_t level = 0;
   std::optional<epoch_id> expect = std::nullopt;  ///< refuse it where the cluster is in another epoch
   bool force = false;                             ///< also where too few of the new members answer
+  bool drained = false;  ///< of a removal: it only completes a drain, and fails if that was cancelled
   friend bool operator==(const cluster_wish&, const cluster_wish&) = default;
 };
 

@@ -32,6 +32,11 @@ void add_round_trips(nlohmann::ordered_json& entry, node_id node, node_id self,
     entry["quorum_round_trip_ms"] = in_ms(*row->quorum);
 }
 
+void add_draining(nlohmann::ordered_json& entry, node_id node, const page_facts& facts) {
+  if (facts.shards.view && facts.shards.view->map->is_draining(node))
+    entry["draining"] = true;
+}
+
 nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
                                     const status_board::contents& board, std::uint64_t all_taken) {
   nlohmann::ordered_json entry;
@@ -58,6 +63,7 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
     commands["failing"] = a.failures;
     commands["pickable"] = a.pickable;
   }
+  add_draining(entry, m.id, facts);
   add_round_trips(entry, m.id, facts.self, board);
   if (m.id == facts.self) {
     entry["self"] = true;
@@ -104,6 +110,7 @@ nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page
        std::array{"joining", "permanent", "standby"}[static_cast<std::size_t>(observer.purpose()) % 3]}};
   if (!node.etcd().empty())
     entry["etcd"] = node.etcd();
+  add_draining(entry, node_id{node.id()}, facts);
   if (const auto& view = facts.shards.view)
     if (const auto known = view->health.find(node_id{node.id()}); known != view->health.end())
       entry["reachable"] = known->second.reachable;

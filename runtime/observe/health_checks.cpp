@@ -2,6 +2,7 @@
 #include "runtime/observe/health_checks.hpp"
 
 #include "runtime/observe/cluster_page.hpp"
+#include "runtime/shards/membership_guard.hpp"
 
 #include <algorithm>
 
@@ -56,6 +57,25 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
                   "The journal has waited for the disk for " + whole_seconds(facts.journal_syncing_for) + ".",
                   errc::not_caught_up};
   return out;
+}
+
+health_check shard_readiness(const shard_view* view, node_id self) {
+  const auto not_yet = [](std::string why) {
+    return health_check{"shards", std::move(why), errc::not_caught_up};
+  };
+  const auto nodes = view != nullptr ? nodes_in(*view->record) : cluster_nodes{};
+  // A new node replays the log from before its admission, and perhaps from before the first keyspace.
+  if (view == nullptr || !nodes.contains(self))
+    return not_yet("This node has not caught up with the shard map.");
+  if (view->map->keyspaces().empty())
+    return {"shards"};
+  if (nodes.at(self)->zone().empty() || !view->reports.contains(self))
+    return not_yet("This node does not know yet which shard replicas it should hold.");
+  const auto count = replicas_awaited(*view, self, awaited_by::readiness).count;
+  if (count == 0)
+    return {"shards"};
+  return not_yet("This node has not caught up on " + std::to_string(count) +
+                 (count == 1 ? " shard replica" : " shard replicas") + "; see quorate keyspace show.");
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 
 #include "runtime/messages/health_check.hpp"
 #include "runtime/observe/status_board.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 #include <optional>
 #include <vector>
@@ -26,5 +27,9 @@ struct readiness_facts {
 /// A failure means that clients should use another node.
 [[nodiscard]] std::vector<health_check> readiness_checks(const status_board::contents& board,
                                                          const readiness_facts& facts);
+
+/// Fails until `self` has caught up on the shard replicas that it should hold, so that no other node is stopped
+/// before. `view` is null until the node has one. The message names no keyspace, since anybody may read it.
+[[nodiscard]] health_check shard_readiness(const shard_view* view, node_id self);
 
 }  // namespace quorate

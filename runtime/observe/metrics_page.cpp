@@ -246,6 +246,23 @@ void put_peers(page_writer& out, const metric_facts& f) {
   given("balancer_latency_seconds", [](const auto& one) { return seconds(one.latency); });
 }
 
+void put_shard_loads(page_writer& out, const metric_facts& f) {
+  const auto& view = f.page.shards.view;
+  if (!view || !view->reports.contains(f.page.self))
+    return;
+  const auto each = [&](std::string_view name, auto value_of) {
+    for (const auto& [group, replica] : view->reports.at(f.page.self)->replicas) {
+      const auto row = view->map->find(group);
+      const std::optional<std::uint64_t> value = value_of(replica.load);
+      if (row && value)
+        out.put(name, static_cast<double>(*value), {row->keyspace(), std::to_string(row->shard())});
+    }
+  };
+  each("shard_bytes", [](const shard_load& load) { return load.bytes; });
+  each("shard_keys", [](const shard_load& load) { return load.keys; });
+  each("shard_writes_per_second", [](const shard_load& load) { return load.writes_per_second; });
+}
+
 void put_keyspaces(page_writer& out, const metric_facts& f) {
   const auto keyspaces = figures_by_keyspace(f.page.shards);
   const auto each = [&](std::string_view name, std::uint64_t keyspace_figures::*value) {
@@ -256,6 +273,8 @@ void put_keyspaces(page_writer& out, const metric_facts& f) {
   each("shard_awake", &keyspace_figures::awake);
   each("shard_moving", &keyspace_figures::moving);
   each("shard_unavailable", &keyspace_figures::unavailable);
+  each("shard_degraded", &keyspace_figures::degraded);
+  put_shard_loads(out, f);
   each("shard_commands_total", &keyspace_figures::commands);
   each("shard_batches_total", &keyspace_figures::batches);
   each("shard_forwarded_total", &keyspace_figures::forwarded);

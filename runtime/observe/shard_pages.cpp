@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/shard_pages.hpp"
 
-#include "runtime/shards/keyspace_status.hpp"
-
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -12,14 +10,13 @@ namespace quorate {
 
 namespace {
 
-std::vector<node_id> last_stable_members(const shards::Shard& row) {
-  std::vector<node_id> ids;
-  for (const auto id : row.stable_members())
-    ids.emplace_back(id);
-  if (ids.empty())
-    for (const auto& first : row.first().members())
-      ids.emplace_back(first.id());
-  return ids;
+void add_load(nlohmann::ordered_json& entry, const std::optional<shard_load>& load) {
+  if (!load)
+    return;
+  entry["bytes"] = load->bytes;
+  if (load->keys)
+    entry["keys"] = *load->keys;
+  entry["writes_per_second"] = load->writes_per_second;
 }
 
 std::string holder_name(const shards::Shard* row, node_id node) {
@@ -33,12 +30,24 @@ std::string holder_name(const shards::Shard* row, node_id node) {
 }  // namespace
 
 bool shard_available(const shards::Shard& row, const shard_view& view) {
-  const auto members = last_stable_members(row);
-  const auto reachable = std::ranges::count_if(members, [&](node_id id) {
-    const auto known = view.health.find(id);
-    return known != view.health.end() ? known->second.reachable : !view.map->is_unheard(id);
-  });
-  return 2 * reachable > std::ssize(members);
+  return shard_judge{view}.health_of(row).available;
+}
+
+nlohmann::ordered_json shard_json(const shard_placement& shard) {
+  nlohmann::ordered_json out{
+      {"shard", shard.shard}, {"members", shard.members}, {"target", shard.target}, {"why", shard.why}};
+  if (!shard.available) {
+    out["available"] = false;
+    out["restorable"] = shard.health.restorable;
+  }
+  add_load(out, shard.health.load);
+  auto replicas = nlohmann::ordered_json::array();
+  for (const auto& one : shard.health.replicas) {
+    replicas.push_back({{"node", one.name}, {"member", one.member}, {"state", to_string(one.state)}});
+    add_load(replicas.back(), one.load);
+  }
+  out["replicas"] = std::move(replicas);
+  return out;
 }
 
 nlohmann::ordered_json local_shards_json(const shard_board::contents& shards) {
@@ -70,16 +79,12 @@ nlohmann::ordered_json placement_json(const shard_board::contents& shards) {
   if (!shards.view)
     return out;
   for (const auto& [name, keyspace] : shards.view->map->keyspaces()) {
-    const auto status = status_of(keyspace, *shards.view->map, *shards.view->record);
+    const auto status = status_of(keyspace, *shards.view);
     auto rows = nlohmann::ordered_json::array();
     for (const auto& shard : status.shards) {
-      const auto& row = *keyspace.shards[shard.shard];
-      rows.push_back({{"shard", shard.shard},
-                      {"members", shard.members},
-                      {"target", shard.target},
-                      {"moving", !is_stable(row)},
-                      {"available", shard_available(row, *shards.view)},
-                      {"why", shard.why}});
+      rows.push_back(shard_json(shard));
+      rows.back()["moving"] = !is_stable(*keyspace.shards[shard.shard]);
+      rows.back()["available"] = shard.available;
     }
     out.push_back({{"name", name},
                    {"machine", status.machine},
@@ -97,9 +102,14 @@ std::map<std::string, keyspace_figures> figures_by_keyspace(const shard_board::c
   if (shards.view)
     for (const auto& [name, keyspace] : shards.view->map->keyspaces()) {
       auto& figures = out[name];
+      const shard_judge judge{*shards.view};
       for (const auto& row : keyspace.shards) {
+        const auto health = judge.health_of(*row);
+        const auto is_short =
+            health.serving() < std::max<std::size_t>(keyspace.settings.replicas(), health.members());
+        figures.degraded += health.available && is_short && !row->dropping() ? 1U : 0U;
         figures.moving += is_stable(*row) ? 0U : 1U;
-        figures.unavailable += shard_available(*row, *shards.view) ? 0U : 1U;
+        figures.unavailable += health.available ? 0U : 1U;
       }
     }
   for (const auto& [group, local] : shards.replicas) {

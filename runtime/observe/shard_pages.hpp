@@ -3,13 +3,17 @@
 #pragma once
 
 #include "runtime/observe/shard_board.hpp"
+#include "runtime/shards/keyspace_status.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
 namespace quorate {
 
-/// Whether a majority of the shard's last stable members is reachable. For nodes that this one does not watch, the map decides.
+/// See shard_health::available.
 [[nodiscard]] bool shard_available(const shards::Shard& row, const shard_view& view);
+
+/// One entry of `shards` in GET /keyspaces/K. \pre `shard` was made from a view
+[[nodiscard]] nlohmann::ordered_json shard_json(const shard_placement& shard);
 
 /// This node's replicas, ordered by keyspace and shard: `shards` in GET /cluster.
 [[nodiscard]] nlohmann::ordered_json local_shards_json(const shard_board::contents& shards);
@@ -24,6 +28,7 @@ struct keyspace_figures {
   std::uint64_t commands = 0;
   std::uint64_t batches = 0;
   std::uint64_t forwarded = 0;
+  std::uint64_t degraded = 0;  ///< available shards that lack a replica that serves
 };
 /// For each keyspace that is in the map or has a replica here.
 [[nodiscard]] std::map<std::string, keyspace_figures>

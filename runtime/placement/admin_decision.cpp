@@ -6,6 +6,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 
 #include <algorithm>
@@ -103,7 +104,28 @@ public:
     return {std::move(command)};
   }
 
-  [[nodiscard]] admin_decision drain(const std::string& name, bool force) {
+  [[nodiscard]] admin_decision cancel_drain(const std::string& name) const {
+    shards::Command command;
+    auto known = false;
+    for (const auto& node : nodes_) {
+      known = known || node.described->name() == name;
+      if (node.described->name() == name && map_.is_draining(node.id))
+        command.mutable_undrain()->add_nodes(node.id.value);
+    }
+    if (!known)
+      return {failure{errc::no_such_node, "the cluster has no node " + quoted(name) +
+                                              "; if it has been removed already, start it with --join"}};
+    if (!command.has_undrain())
+      return {};
+    if (view_.record->level() < drain_cancellation_level)
+      return {failure{errc::not_spoken,
+                      level_required("Cancelling the removal of " + name, drain_cancellation_level)},
+              record_arrives_within};
+    return {std::move(command)};
+  }
+
+  /// `resume`: the drain must have begun already.
+  [[nodiscard]] admin_decision drain(const std::string& name, bool force, bool resume) {
     shards::Command command;
     auto& drain = *command.mutable_drain();
     drain.set_expect(map_.version());
@@ -119,6 +141,8 @@ public:
         begun = begun && map_.is_draining(node.id);
         node.standing = node_standing::leaving;
       }
+    if (resume && !begun)
+      return {removal_cancelled(name)};
     if (!may_hold)
       return {};
     if (view_.record->members_size() == 1 && view_.record->members(0).name() == name)
@@ -320,7 +344,9 @@ admin_decision decide_admin(const keyspace_admin& request, bool configured, cons
   case keyspace_admin::action::drop:
     return judge.drop(request.keyspace.name(), request.force);
   case keyspace_admin::action::drain:
-    return judge.drain(request.node, request.force);
+    return judge.drain(request.node, request.force, request.resume);
+  case keyspace_admin::action::cancel_drain:
+    return judge.cancel_drain(request.node);
   case keyspace_admin::action::await_removal:
     break;
   }

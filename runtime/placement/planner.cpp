@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/shards/drain_cancellation.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -45,6 +46,13 @@ bool has_finished(const shards::Command& command, const shard_map& map) {
   return !command.has_drain() || command.drain().force() ||
          std::ranges::all_of(command.drain().nodes(),
                              [&](auto id) { return map.held_by(node_id{id}).empty(); });
+}
+
+/// Whether an executed command began a drain that has been cancelled since.
+bool was_cancelled(const shards::Command& command, const shard_view& view) {
+  return std::ranges::any_of(command.drain().nodes(), [&](auto id) {
+    return !view.map->is_draining(node_id{id}) && nodes_in(*view.record).contains(node_id{id});
+  });
 }
 
 /// The number of members before `self` that could propose a plan.
@@ -191,8 +199,13 @@ void planner::advance(job& one, out& o) {
   if (!view_ || view_->map->version() < one.version)
     return;
   if (one.at == job::stage::writing) {
-    if (has_finished(one.command, *view_->map))
-      finish(one, errc::ok, {}, o);
+    if (was_cancelled(one.command, *view_)) {
+      auto cancelled = removal_cancelled(one.request.node);
+      one.in_doubt = false;
+      finish(one, cancelled.code, std::move(cancelled.message), o);
+    } else if (has_finished(one.command, *view_->map)) {
+      finish(one, errc::ok, std::string{one.command.has_drain() ? node_is_drained : ""}, o);
+    }
   } else if (!one.surveyed || !view_->map->head().surveying()) {
     decide(one, o);
   }
@@ -410,6 +423,7 @@ time_point planner::remove_drained(std::span<const node_state> nodes, duration d
       change_request request;
       request.what.what = cluster_wish::kind::remove;
       request.what.node.name = node.described->name();
+      request.what.drained = true;
       o.note(severity::info, "removing " + request.what.node.name + ", which has been drained");
       o.send_now(setup_.self, change_requests{{std::move(request)}});
     }

@@ -52,6 +52,7 @@ void reconciler::start(out& o) {
     else if (held.saved.phase() == shards::Assignment::ERASING)
       o.send(setup_.self, erase_shard{group, held.saved.set_aside()});
   update_peers(o);
+  publish_replicas(o);
 }
 
 void reconciler::on(node_id, const cluster_changed& msg, out& o) {
@@ -232,6 +233,27 @@ void reconciler::update_replicas(out& o) {
     held.told = now;
     o.send(aim{group}, setup_.self, std::move(now));
   }
+  publish_replicas(o);
+}
+
+void reconciler::publish_replicas(out& o) {
+  own_replicas now;
+  for (const auto& [group, held] : holdings_) {
+    if (!held.row)
+      continue;
+    auto& report = now.replicas[group];
+    if (!held.progress) {
+      now.opening.insert(group);
+      continue;
+    }
+    report = {held.progress->state, held.progress->epoch, {}, held.progress->load};
+    if (report.epoch.value > held.row->stable_epoch())
+      report.members = held.progress->members;
+  }
+  if (now == published_)
+    return;
+  published_ = now;
+  o.send_now(setup_.self, std::move(now));  // it only informs beliefs
 }
 
 void reconciler::update_peers(out& o) {
@@ -250,14 +272,15 @@ void reconciler::update_peers(out& o) {
 void reconciler::publish_view(out& o) const {
   if (!cluster_.map)
     return;
-  const auto view = std::make_shared<const shard_view>(shard_view{
-      cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority, cluster_.moved,
-      health_.reports});
+  const auto view = std::make_shared<const shard_view>(
+      shard_view{cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority,
+                 cluster_.moved, health_.reports});
   // send_now: group 0 has executed all of this, so a majority has it on disk.
   o.send_now(setup_.self, node_view{view});
   o.send_now(setup_.self, service_view{view});
   o.send_now(setup_.self, router_view{view});
   o.send_now(setup_.self, planner_view{view});
+  o.send_now(setup_.self, coordinator_view{view});
 }
 
 // --- reports -------------------------------------------------------------------------------------

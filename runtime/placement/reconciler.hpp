@@ -30,7 +30,7 @@ struct reconciler_setup {
 class reconciler {
 public:
   using out = outbox<start_shard, erase_shard, shard_assignment, shard_reports, shard_peers, router_view,
-                     service_view, planner_view, node_view>;
+                     service_view, planner_view, node_view, coordinator_view, own_replicas>;
   using handles = messages<cluster_changed, health_changed, shard_progress, shard_erased>;
   static constexpr role_kind kind = role_kind::reconciler;
   static constexpr std::size_t copies_max = 2;
@@ -69,6 +69,7 @@ private:
   std::size_t grant_copies();
   void update_replicas(out& o);
   void update_peers(out& o);
+  void publish_replicas(out& o);
   void publish_view(out& o) const;
   [[nodiscard]] std::optional<shards::Report> report_of(const holding& held) const;
   /// Sends the reports of `only`, or of all groups, and keeps the timer running while there are any.
@@ -80,6 +81,7 @@ private:
   cluster_changed cluster_;  ///< its map is null until group 0's replica has started
   health_changed health_;
   std::set<node_id> peers_;
+  own_replicas published_;
   bool reporting_ = false;  ///< the timer is set
 };
 

@@ -45,7 +45,8 @@ std::string request_text(const cluster_wish& what) {
 }  // namespace
 
 std::string_view to_string(change_desk::stage stage) {
-  constexpr std::string_view names[] = {"admitting", "catching_up", "asking", "proposed", "sealed", "closed"};
+  constexpr std::string_view names[] = {"admitting", "catching_up", "asking",  "proposed",
+                                        "sealed",    "closed",      "waiting", "copying"};
   return names[static_cast<std::size_t>(stage)];
 }
 
@@ -86,6 +87,7 @@ void change_desk::ask(const change_request& request, time_point now) {
       w.asked = request;
       w.deadline = now + request.timeout;
       w.replied = false;
+      w.repeated = true;
       return;
     }
   wish w;
@@ -202,10 +204,11 @@ void change_desk::renew_seat(bool votes, time_point now, steps& out) {
   out.commands.push_back(order(sequence{change_nonce(self_, boot_, ++proposals_)}, change, {}));
 }
 
-void change_desk::propose(wish& w, const wire::Change& change, const surroundings& around, steps& out) {
+void change_desk::propose(wish& w, wire::Change change, const surroundings& around, steps& out) {
   if (w.proposal && around.now - w.since < (w.result ? answer_within : executed_within))
     return;
   w.proposal = sequence{change_nonce(self_, boot_, ++proposals_)};
+  change.set_drained(w.asked.what.drained);
   w.result.reset();
   w.since = around.now;
   out.commands.push_back(order(*w.proposal, change, w.begun ? principal{} : w.asked.who));
@@ -334,10 +337,27 @@ bool change_desk::holder_is_gone(wish& w, const plan& p, const surroundings& aro
   return answers && !*answers;
 }
 
+bool change_desk::complete(wish& w, const surroundings& around, steps& out) {
+  if (around.closed < epoch_id{around.record.number()}) {
+    enter(w, stage::sealed, around.now);
+    return false;
+  }
+  if (auto left = shard_conditions{around.map, around.record, around.beliefs}.unfinished(w.asked.what);
+      !left.empty()) {
+    enter(w, stage::copying, around.now, std::move(left));
+    w.since = around.now;  // a large shard may take hours
+    return false;
+  }
+  enter(w, stage::closed, around.now);
+  reply_stage(w, around.record, out);
+  return true;
+}
+
 bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   const auto& record = around.record;
   const epoch_id current{record.number()};
-  if (!std::exchange(w.known, true))
+  const auto is_new = !std::exchange(w.known, true);
+  if (is_new)
     w.from = current;
   w.begun = w.begun || (w.result && w.result->code == errc::ok);
   if (w.result && w.result->code != errc::ok) {
@@ -354,11 +374,29 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     }
   }
   auto decided = planner_.plan(w.asked.what, record, around.now);
+  // While the replicas are copied, that disk may be lost too. Only a further request accepts the next one.
+  if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying) {
+    const auto* again = std::get_if<plan>(&decided);
+    if (!repeated || again == nullptr || !again->newcomer)
+      return complete(w, around, out);
+    wish fresh;
+    fresh.asked = w.asked;
+    fresh.deadline = w.deadline;
+    fresh.began = fresh.since = around.now;
+    fresh.id = w.id;
+    w = std::move(fresh);
+    return false;
+  }
   if (const auto* why = std::get_if<failure>(&decided)) {
     reply(w, why->code, why->message, out);
     return true;
   }
   const auto& p = std::get<plan>(decided);
+  const shard_conditions shards{around.map, record, around.beliefs};
+  if (const auto draining = is_new ? shards.check_not_draining(w.asked.what, p) : status{}) {
+    reply(w, draining->code, draining->message, out);
+    return true;
+  }
   const auto is_so = p.is_reached(record);
   // A disk that took the place of another may be lost in its turn: then the next one is meant, and has not come yet.
   if (is_so && p.presumed && !w.seated) {
@@ -370,13 +408,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return w.failed.has_value();
     }
   }
-  if (is_so) {
-    const auto closed = around.closed >= current;
-    enter(w, closed ? stage::closed : stage::sealed, around.now);
-    if (closed)
-      reply_stage(w, record, out);
-    return closed;
-  }
+  if (is_so)
+    return complete(w, around, out);
   if (!is_member(record, self_)) {
     reply(w, errc::moved, "this node is not a member; members are " + names_of(record), out);
     return true;
@@ -397,6 +430,18 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   if (p.newcomer && w.asked.what.what == cluster_wish::kind::replace && !w.asked.what.force &&
       !holder_is_gone(w, p, around, out))
     return w.failed.has_value();
+  // A command that is on its way can no longer be held back.
+  if (auto obstacle = w.proposal && !w.result ? std::nullopt : shards.obstacle_to(w.asked.what, p)) {
+    // Nodes repeat their own requests, and must not queue them.
+    if (obstacle->lasting || w.asked.what.what != cluster_wish::kind::replace) {
+      reply(w, errc::no_majority, obstacle->why, out);
+      return true;
+    }
+    enter(w, stage::waiting, around.now, std::move(obstacle->why));
+    // The old disk may return meanwhile, so it is asked again.
+    w.doubted.reset();
+    return false;
+  }
   w.seated = w.seated || !p.newcomer;
   if (p.dismissed)
     planner_.dismissing(w.asked.what.node.name);

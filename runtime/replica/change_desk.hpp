@@ -10,6 +10,7 @@
 #include "runtime/replica/catch_up_rounds.hpp"
 #include "runtime/replica/peer_progress.hpp"
 #include "runtime/replica/reconfiguration_planner.hpp"
+#include "runtime/replica/shard_conditions.hpp"
 
 #include <deque>
 #include <list>
@@ -37,6 +38,8 @@ public:
     proposed,     ///< the command is on its way through the log
     sealed,       ///< executed: the new epoch goes on, the old one is not closed yet
     closed,       ///< whoever was removed may be switched off
+    waiting,      ///< before `proposed`: a shard still needs the disk that the change gives up
+    copying,      ///< after `sealed`: the replicas of a replaced member are being rebuilt
   };
 
   /// `seat`: what the record is to say of this node; without a disk: nothing.
@@ -50,7 +53,9 @@ public:
     log_index next;
     const peer_progress& peers;
     time_point now;
-    duration round_trip{};  ///< the longest to a member or observer
+    duration round_trip{};                ///< the longest to a member or observer
+    shared_map map = {};                  ///< as executed; null in a group that has none
+    const shard_view* beliefs = nullptr;  ///< about nodes and replicas; null until the first ones arrive
   };
   struct question {
     token id;
@@ -92,7 +97,8 @@ private:
     time_point began{};
     bool known = false;  ///< `from` is set
     bool replied = false;
-    bool seated = false;  ///< all that it needs had numbers once
+    bool repeated = false;  ///< it has been requested again since the last turn
+    bool seated = false;    ///< all that it needs had numbers once
     bool begun =
         false;  ///< a part of it has been executed: whoever has asked was allowed the whole of it then
     stage at = stage::admitting;
@@ -111,11 +117,13 @@ private:
 
   /// \returns whether the wish has come to its end
   [[nodiscard]] bool move(wish& w, const surroundings& around, steps& out);
+  /// Follows a change that has been executed. Returns whether it is complete.
+  [[nodiscard]] bool complete(wish& w, const surroundings& around, steps& out);
   [[nodiscard]] bool ask_members(wish& w, const plan& p, const surroundings& around, steps& out);
   [[nodiscard]] std::optional<bool> holder_answers(wish& w, const plan& p, const surroundings& around,
                                                    steps& out);
   [[nodiscard]] bool holder_is_gone(wish& w, const plan& p, const surroundings& around, steps& out);
-  void propose(wish& w, const wire::Change& change, const surroundings& around, steps& out);
+  void propose(wish& w, wire::Change change, const surroundings& around, steps& out);
   [[nodiscard]] command order(sequence number, const wire::Change& change, principal who) const;
   void renew_seat(bool votes, time_point now, steps& out);
   void adopt_left_behind(const surroundings& around);

@@ -11,6 +11,7 @@
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/store_keys.hpp"
+#include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_keys.hpp"
 
@@ -141,6 +142,8 @@ outcome executor::change_cluster(const command_view& c, log_index index, store_b
     return {c.id, errc::forbidden, payload{std::move(*why)}};
   auto result = execute_change(record_, c.body, index);
   if (result.record) {
+    if (auto wrong = check_drain_stands(*shards_, c.body, record_, *result.record))
+      return {c.id, wrong->code, payload{std::move(wrong->message)}};
     if (auto wrong = check_holders_stay(*shards_, record_, *result.record))
       return {c.id, wrong->code, payload{std::move(wrong->message)}};
     if (auto map = forget_departed_nodes(*shards_, *result.record, index, writes))

@@ -66,7 +66,7 @@ replica::replica(replica_setup setup)
       desk_(setup_.self, setup_.boot, setup_.seat) {
   if (!setup_.shard)
     return;
-  shard_.emplace(setup_.self, *setup_.shard);
+  shard_.emplace(setup_.self, *setup_.shard, setup_.boot);
   executor_.run_as_shard();
   epochs_.bar_below(setup_.shard->retired_below);
 }

@@ -97,7 +97,7 @@ public:
       messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries, delivered,
                reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log, apply_entries, begin_other,
                other_whole, state_hashed, watch_state, watch_clock, node_command, client_submission, newcomer,
-               change_requests, node_stops, stepped_aside, shard_assignment>;
+               change_requests, node_stops, stepped_aside, shard_assignment, coordinator_view>;
   static constexpr role_kind kind = role_kind::replica;
 
   explicit replica(replica_setup setup);
@@ -147,6 +147,7 @@ public:
   void on(node_id from, const node_stops& msg, out& o);
   void on(node_id from, const stepped_aside& msg, out& o);
   void on(node_id from, const shard_assignment& msg, out& o);
+  void on(node_id from, const coordinator_view& msg, out& o);
   void on(journal_rows rows, out& o);
   void on(timer_tag tag, out& o);
 
@@ -295,6 +296,7 @@ private:
   shared_rules told_rules_;
   change_desk desk_;
   cluster_changed announced_;
+  shared_view beliefs_;  ///< in group 0: the reconciler's newest view, for `desk_`
   std::optional<shard_duties> shard_;
   std::uint64_t shard_changes_ = 0;  ///< proposed since the start
 };

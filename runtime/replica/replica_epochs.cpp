@@ -191,7 +191,7 @@ void replica::serve_desk(out& o) {
   if (desk_.idle())
     return;
   auto steps = desk_.turn({executor_.record(), epochs_.closed_below(), next(), peers_, o.now(),
-                           setup_.account->longest_round_trip(others())});
+                           setup_.account->longest_round_trip(others()), executor_.shards(), beliefs_.get()});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
   for (const auto& line : steps.warnings)

@@ -55,6 +55,10 @@ void replica::on(node_id, const shard_assignment& msg, out& o) {
   serve_shard(o);
 }
 
+void replica::on(node_id, const coordinator_view& msg, out&) {
+  beliefs_ = msg.view;
+}
+
 void replica::keep_awake(shard_sleep::work kind, out& o) {
   if (!shard_ || !shard_->sleep.busy(kind, o.now()))
     return;
@@ -78,8 +82,16 @@ void replica::serve_shard(out& o) {
   const auto& record = executor_.record();
   const auto member = is_member();
   shard_->track_copy(member, next(), peers_);
-  if (const auto news = shard_->changed({record.plan(), epoch(), member, epochs_.closed_below() >= epoch(),
-                                         record.ended(), shard_->copying()}))
+  shard_progress now{record.plan(),  epoch(),          member, epochs_.closed_below() >= epoch(),
+                     record.ended(), shard_->copying()};
+  for (const auto& one : record.members())
+    now.members.emplace_back(one.id());
+  now.state = shard_->lag.update(record, next(), peers_, shard_->assigned().unreachable, o.now());
+  if (quarantine_.active())
+    now.state = quarantine_.may_leave() ? replica_state::quarantined : replica_state::stopped;
+  else if (!member)
+    now.state = replica_state::copying;
+  if (const auto news = shard_->changed(now))
     o.send_now(setup_.self, shard_progress{*news});  // of executed batches, which a majority has on disk
 
   // A watch on a replica that is cut off must see time pass, so that it ends.
@@ -96,6 +108,12 @@ void replica::serve_shard(out& o) {
     c.id = {session_id{0}, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
     c.body = payload{change->SerializeAsString()};
     propose_now(propose{{std::move(c)}}, o);
+  }
+  if (auto probe = shard_->mover.take_probe()) {
+    auto question = progress();
+    question.set_question(probe->id);
+    question.set_protocol(record.protocol());
+    tell_progress(std::move(probe->to), std::move(question), o);
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "actors/origin.hpp"
 #include "actors/state_machine.hpp"
+#include "runtime/replica/replica_lag.hpp"
 #include "runtime/replica/shard_mover.hpp"
 #include "runtime/replica/shard_sleep.hpp"
 
@@ -21,8 +22,8 @@ struct shard_replica_setup {
 /// Holds the replica's assignment, and derives from it whom the replica talks to, whether it may copy, and whether it has work.
 class shard_duties {
 public:
-  shard_duties(node_id self, const shard_replica_setup& setup)
-      : mover(self), sleep(setup.sleep_after), self_(self), assigned_{setup.row, {}, 0} {}
+  shard_duties(node_id self, const shard_replica_setup& setup, boot_id boot = {})
+      : mover(self, boot), lag(self), sleep(setup.sleep_after), self_(self), assigned_{setup.row, {}, 0} {}
 
   void assign(const shard_assignment& assigned) { assigned_ = assigned; }
   [[nodiscard]] const shard_assignment& assigned() const { return assigned_; }
@@ -43,6 +44,7 @@ public:
   [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
 
   shard_mover mover;
+  replica_lag lag;
   shard_sleep sleep;
 
 private:

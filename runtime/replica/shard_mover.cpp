@@ -14,6 +14,9 @@ constexpr duration mover_stagger = std::chrono::milliseconds{500};  // between o
 constexpr duration move_proposed_again = std::chrono::seconds{1};
 constexpr duration target_heard_within = std::chrono::seconds{2};  // replicas report at least once a second
 constexpr std::uint64_t joiner_lag_max = 1'024;                    // batches
+/// An answer waits for the disk, so each further round lasts twice as long.
+constexpr duration first_probe_lasts = std::chrono::milliseconds{250};
+constexpr unsigned probe_doublings_max = 5;
 
 wire::Change change_for_plan(const shards::Shard& row, const wire::Epoch& record,
                              const peer_progress& peers) {
@@ -39,6 +42,33 @@ wire::Change change_for_plan(const shards::Shard& row, const wire::Epoch& record
 void shard_mover::heard(node_id from, const wire::Applied& msg) {
   auto& plan = assigned_[from];
   plan = std::max(plan, msg.assigned());
+  if (round_ && msg.answer() == round_->id && !msg.quarantined())
+    round_->answered.insert(from);
+}
+
+bool shard_mover::target_has_answered(const shards::Shard& row, const wire::Epoch& record, time_point now) {
+  if (round_ && now >= round_->ends) {
+    round_.reset();
+    ++rounds_failed_;
+  }
+  std::vector<node_id> silent;
+  for (const auto& one : row.target())
+    if (const node_id node{one.id()}; node != self_ && !(round_ && round_->answered.contains(node)))
+      silent.push_back(node);
+  const auto size = static_cast<std::size_t>(row.target_size());
+  if (majority{size}.reached(size - silent.size()) &&
+      std::ranges::all_of(silent, [&](node_id node) { return is_member(record, node); })) {
+    round_.reset();
+    rounds_failed_ = 0;
+    return true;
+  }
+  if (!round_) {
+    // A late answer to an earlier process, or to an erased replica of this one, must not count.
+    const auto id = boot_.value << 48 | (row.plan() & 0xfffffff) << 20 | (++probes_ & 0xfffff);
+    round_ = probe_round{id, now + first_probe_lasts * (1 << std::min(rounds_failed_, probe_doublings_max))};
+    unsent_ = probe{id, std::move(silent)};
+  }
+  return false;
 }
 
 bool shard_mover::target_is_ready(const shard_assignment& assigned, const wire::Epoch& record, log_index next,
@@ -73,6 +103,8 @@ std::optional<wire::Change> shard_mover::next_change(const shard_assignment& ass
     joiners_.clear();
     ready_since_.reset();
     proposed_at_.reset();
+    round_.reset();
+    rounds_failed_ = 0;
   }
   const auto due = row.dropping()
                        ? !record.ended()
@@ -88,6 +120,8 @@ std::optional<wire::Change> shard_mover::next_change(const shard_assignment& ass
   });
   if (now - *ready_since_ < rank * mover_stagger ||
       (proposed_at_ && now - *proposed_at_ < move_proposed_again))
+    return std::nullopt;
+  if (!row.dropping() && !target_has_answered(row, record, now))
     return std::nullopt;
   proposed_at_ = now;
   if (!row.dropping())

@@ -29,11 +29,15 @@ void node_admin::reconfigure(reconfiguration_request request,
                              std::function<void(reconfiguration_reply)> done) {
   if (auto fence = parts_.history.fence(); !fence.empty())
     return done({errc::not_founded, std::move(fence)});
-  if (request.change.what != cluster_wish::kind::remove)
-    return change(std::move(request), std::move(done));
-  remove_node({[this] { return parts_.host.shard_view(); }, std::bind_front(&node_admin::administer, this),
-               std::bind_front(&node_admin::change, this)},
-              std::move(request), std::move(done));
+  removal_backend backend{[this] { return parts_.host.shard_view(); },
+                          std::bind_front(&node_admin::administer, this),
+                          std::bind_front(&node_admin::change, this)};
+  if (request.change.what == cluster_wish::kind::remove)
+    remove_node(std::move(backend), std::move(request), std::move(done));
+  else if (request.change.what == cluster_wish::kind::add && parts_.host.figures().replica.member)
+    keep_node(backend, std::move(request), std::move(done));
+  else
+    change(std::move(request), std::move(done));
 }
 
 void node_admin::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {

@@ -138,6 +138,10 @@ std::vector<health_check> node_monitor::checks(bool alive) const {
   return alive ? liveness_checks(board, heartbeat_, std::chrono::steady_clock::now()) : readiness(board);
 }
 
+health_check node_monitor::shard_check() const {
+  return shard_readiness(parts_.host->shard_view().get(), facts_.self);
+}
+
 std::vector<health_check> node_monitor::readiness(const status_board::contents& board) const {
   readiness_facts f{
       .self = facts_.self, .stopping = stopping_, .journal_syncing_for = storage_.journal->syncing_for()};

@@ -60,6 +60,7 @@ public:
 
   [[nodiscard]] std::string cluster() const override;
   [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
+  [[nodiscard]] health_check shard_check() const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] std::string metrics() const override { return metrics_with(parts_.http->traffic()); }

@@ -30,7 +30,7 @@ public:
   node_removal(removal_backend backend, reconfiguration_request request,
                std::function<void(reconfiguration_reply)> done)
       : backend_(std::move(backend)), request_(std::move(request)), done_(std::move(done)),
-        deadline_(std::chrono::steady_clock::now() + request_.timeout) {}
+        deadline_(std::chrono::steady_clock::now() + request_.timeout), resumes_(request_.change.drained) {}
 
   void start() {
     const auto view = backend_.view();
@@ -55,7 +55,8 @@ private:
             .node = name(),
             .force = request_.change.force,
             .who = request_.who,
-            .timeout = timeout};
+            .timeout = timeout,
+            .resume = resumes_};
   }
 
   void drain() {
@@ -69,6 +70,7 @@ private:
   }
 
   void on_drained(const client_reply& reply) {
+    request_.change.drained = resumes_ || reply.body.view() == node_is_drained;
     if (reply.code != errc::ok)
       done_({reply.code, std::string{reply.body.view()}});
     else if (reply.body.view() == keyspace_change_continues)
@@ -123,6 +125,7 @@ private:
   reconfiguration_request request_;
   std::function<void(reconfiguration_reply)> done_;
   std::chrono::steady_clock::time_point deadline_;
+  bool resumes_;  ///< the client only waits for a drain that it has begun before
   int attempts_ = 0;
   bool drained_ = false;
   bool was_known_ = false;         ///< the node was in the cluster when the drain began
@@ -130,6 +133,32 @@ private:
 };
 
 }  // namespace
+
+void keep_node(const removal_backend& backend, reconfiguration_request request,
+               std::function<void(reconfiguration_reply)> done) {
+  const auto view = backend.view();
+  const auto& change = request.change;
+  const auto is_meant = [&](const auto& node) {
+    return node.second->name() == change.node.name && view->map->is_draining(node.first);
+  };
+  // A request for an epoch that has ended is about to be refused, and must not cancel anything.
+  if (!view || view->map->head().draining().empty() || change.node.disk != disk_id{} ||
+      (change.expect && change.expect->value != view->record->number()) ||
+      std::ranges::none_of(nodes_in(*view->record), is_meant))
+    return backend.reconfigure(std::move(request), std::move(done));
+  keyspace_admin cancel{.id = {},
+                        .what = keyspace_admin::action::cancel_drain,
+                        .node = change.node.name,
+                        .who = request.who,
+                        .timeout = request.timeout};
+  backend.administer(std::move(cancel), [reconfigure = backend.reconfigure, request = std::move(request),
+                                         done = std::move(done)](const client_reply& reply) {
+    if (reply.code == errc::ok)
+      reconfigure(request, done);
+    else
+      done({reply.code, std::string{reply.body.view()}});
+  });
+}
 
 void remove_node(removal_backend backend, reconfiguration_request request,
                  std::function<void(reconfiguration_reply)> done) {

@@ -23,4 +23,9 @@ struct removal_backend {
 void remove_node(removal_backend backend, reconfiguration_request request,
                  std::function<void(reconfiguration_reply)> done);
 
+/// Cancels the node's drain, if it has one, and then makes it a member.
+/// \pre `request` is an addition
+void keep_node(const removal_backend& backend, reconfiguration_request request,
+               std::function<void(reconfiguration_reply)> done);
+
 }  // namespace quorate

@@ -59,6 +59,7 @@ struct keyspace_admin {
     /// wire::Epoch.
     /// Fails with invalid_command if the node is not being drained.
     await_removal,
+    cancel_drain,  ///< keeps `node` in the cluster; does nothing unless it is draining
   };
   token id;
   action what = action::put;
@@ -67,12 +68,15 @@ struct keyspace_admin {
   bool force = false;
   principal who = {};
   duration timeout{};
+  bool resume = false;  ///< of a drain: fail with precondition_failed instead of beginning one
 };
 QUORATE_LOCAL_MESSAGE(keyspace_admin, planner)
 
 /// The body of a successful reply to `keyspace_admin` if the change goes on after the deadline. A finished
 /// one has another body.
 inline constexpr std::string_view keyspace_change_continues = "continues";
+/// The body of a successful reply to a drain that has marked the node as draining.
+inline constexpr std::string_view node_is_drained = "drained";
 
 /// reconciler -> planner: submit these to group 0 once. The reconciler repeats them until the map shows them.
 struct shard_reports {

@@ -62,6 +62,7 @@ private:
     return names;
   }
 
+public:
   /// Empty if the shard is stable.
   [[nodiscard]] std::string obstacle() const {
     if (row_.lost())
@@ -80,6 +81,7 @@ private:
            (have < replicas_ ? "a node that can take one" : "a plan");
   }
 
+private:
   [[nodiscard]] std::string move_obstacle() const {
     if (const auto names = targets([&](node_id id) { return !is_member(id) && is_silent(id); });
         !names.empty())
@@ -98,7 +100,72 @@ private:
   const cluster_nodes& nodes_;
 };
 
+/// "the replica on n2 is quarantined", for each replica that `matches`.
+template <class Predicate>
+std::string replica_faults(const shard_health& health, Predicate matches) {
+  std::vector<std::string> faults;
+  for (const auto& one : health.replicas)
+    if (matches(one))
+      faults.push_back("the replica on " + one.name + " is " + state_text(one.state));
+  return listed(faults);
+}
+
+std::string why_unavailable(const shard_health& health) {
+  std::vector<std::string> silent;
+  for (const auto& one : health.replicas)
+    if (one.member && one.state == replica_state::unreachable)
+      silent.push_back(one.name);
+  const auto faults = replica_faults(health, [](const replica_health& one) {
+    return one.member && !can_vote(one.state) && one.state != replica_state::unreachable;
+  });
+  if (faults.empty())
+    return "no majority of its members is reachable; waiting for " + listed(silent);
+  return "no majority of its members serves: " + faults +
+         (silent.empty() ? "" : "; waiting for " + listed(silent));
+}
+
+/// Corrects what the map says about a shard by what its replicas report.
+void apply_health(shard_placement& out, const shards::Shard& row, shard_health health) {
+  out.members.clear();
+  std::vector<std::string> silent_targets;
+  for (const auto& one : health.replicas) {
+    if (one.member)
+      out.members.push_back(one.name);
+    if (one.state == replica_state::unreachable && is_target(row, one.node))
+      silent_targets.push_back(one.name);
+  }
+  const auto faults = replica_faults(health, [](const replica_health& one) {
+    return one.state == replica_state::quarantined || one.state == replica_state::stopped;
+  });
+  const auto restoring = row.upload() != 0;
+  if (!health.available && !row.lost() && !restoring)
+    out.why = why_unavailable(health);
+  else if (!faults.empty())
+    out.why += (out.why.empty() ? "" : "; ") + faults;
+  else if (!is_stable(row) && !row.dropping() && !restoring &&
+           2 * silent_targets.size() >= out.target.size() && !silent_targets.empty())
+    out.why = "waiting for " + listed(silent_targets) + " to become reachable";
+  out.stable = out.stable && faults.empty();
+  out.available = health.available;
+  out.health = std::move(health);
+}
+
 }  // namespace
+
+keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view) {
+  auto out = status_of(keyspace, *view.map, *view.record);
+  const shard_judge judge{view};
+  for (auto& shard : out.shards) {
+    const auto& row = *keyspace.shards[shard.shard];
+    auto health = judge.health_of(row);
+    // The map may not show yet that a node has returned, or that the shard has other members.
+    if (health.available && !shard.available)
+      shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
+    apply_health(shard, row, std::move(health));
+  }
+  out.stable = std::ranges::all_of(out.shards, &shard_placement::stable);
+  return out;
+}
 
 keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map, const wire::Epoch& record) {
   const auto& settings = keyspace.settings;

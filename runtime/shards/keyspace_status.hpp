@@ -2,6 +2,7 @@
 // A keyspace's placement as operators see it (GET /keyspaces/K).
 #pragma once
 
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_map.hpp"
 
 namespace quorate {
@@ -14,6 +15,7 @@ struct shard_placement {
   bool stable = false;               ///< it has all its replicas, and none has to move
   bool available = false;            ///< a majority of `members` is in the cluster and heard
   std::string why;                   ///< what it waits for; empty if it is stable and available
+  shard_health health = {};          ///< empty unless the status was made from a view
 };
 
 struct keyspace_status {
@@ -36,5 +38,9 @@ struct waiting_keyspace {
 /// `record` is group 0's.
 [[nodiscard]] keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map,
                                         const wire::Epoch& record);
+
+/// Describes a keyspace of the view by the replicas that serve: `members` are those of each shard's newest epoch,
+/// `available` is that of shard_health, and a shard with a quarantined or stopped replica is not `stable`.
+[[nodiscard]] keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view);
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_editor.hpp"
 #include "runtime/shards/map_restore.hpp"
 
@@ -248,6 +249,8 @@ status dispatch_map_command(map_editor& editor, const shards::Command& command) 
     return {};
   case shards::Command::kPlan:
     return apply_plan(editor, command.plan());
+  case shards::Command::kUndrain:
+    return cancel_drains(editor, command.undrain());
   case shards::Command::kDrain:
     return drain_nodes(editor, command.drain());
   case shards::Command::kRestore:

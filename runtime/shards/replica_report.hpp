@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,7 +16,7 @@ namespace quorate {
 
 /// The numbers are sent to other nodes.
 enum class replica_state : std::uint8_t {
-  starting = 0,     ///< its store is being opened
+  starting = 0,     ///< its store is being opened, or it has not heard a majority yet
   serving = 1,      ///< it is a member of its newest epoch, and has caught up
   catching_up = 2,  ///< it votes, but is behind the other members
   copying = 3,      ///< it is not a member yet, or no longer
@@ -28,11 +29,13 @@ enum class replica_state : std::uint8_t {
 
 /// The name in JSON and in metrics.
 [[nodiscard]] std::string_view to_string(replica_state state);
+/// The words that follow "the replica is".
+[[nodiscard]] std::string state_text(replica_state state);
 
 /// The size and the load of one replica. Each change is sent to other nodes, so producers should update it at most
 /// once a second, and not at all while the shard is idle.
 struct shard_load {
-  std::uint64_t bytes = 0;                          ///< on disk
+  std::uint64_t bytes = 0;                           ///< on disk
   std::optional<std::uint64_t> keys = std::nullopt;  ///< unset if the state machine does not count keys
   std::uint64_t writes_per_second = 0;
   friend bool operator==(const shard_load&, const shard_load&) = default;

@@ -8,11 +8,6 @@ namespace quorate {
 
 namespace {
 
-bool can_vote(replica_state state) {
-  return state == replica_state::serving || state == replica_state::catching_up ||
-         state == replica_state::starting;
-}
-
 void raise_load(std::optional<shard_load>& largest, const shard_load& load) {
   const auto before = largest.value_or(shard_load{});
   largest = {std::max(before.bytes, load.bytes), std::max(before.keys, load.keys),
@@ -27,16 +22,24 @@ std::string_view to_string(replica_state state) {
   return names.at(static_cast<std::size_t>(state));
 }
 
+std::string state_text(replica_state state) {
+  if (state == replica_state::gone)
+    return "on a disk that has left the cluster";
+  return state == replica_state::catching_up ? "catching up" : std::string{to_string(state)};
+}
+
+bool can_vote(replica_state state) {
+  return state == replica_state::serving || state == replica_state::catching_up ||
+         state == replica_state::starting;
+}
+
 std::size_t shard_health::members() const {
   return static_cast<std::size_t>(std::ranges::count(replicas, true, &replica_health::member));
 }
 
 std::size_t shard_health::serving() const {
-  return static_cast<std::size_t>(std::ranges::count(replicas, replica_state::serving, &replica_health::state));
-}
-
-int shard_health::spare() const {
-  return static_cast<int>(serving()) - static_cast<int>(members() / 2 + 1);
+  return static_cast<std::size_t>(
+      std::ranges::count(replicas, replica_state::serving, &replica_health::state));
 }
 
 const replica_health* shard_health::find(node_id node) const {
@@ -59,8 +62,13 @@ shard_judge::newest_epoch shard_judge::newest_epoch_of(const shards::Shard& row)
   // The map learns of an epoch only after a majority of its members has begun it, which may never happen.
   for (const auto& holder : row.holders()) {
     const auto* report = report_of(node_id{holder.id()}, row);
-    if (report != nullptr && report->epoch > newest.number && !report->members.empty())
-      newest = {report->epoch, report->members};
+    if (report == nullptr || report->epoch <= newest.number)
+      continue;
+    newest = {report->epoch, report->members};
+    // The reporting node has a newer map, in which the plan has finished.
+    if (newest.members.empty())
+      for (const auto& node : row.target())
+        newest.members.emplace_back(node.id());
   }
   return newest;
 }
@@ -112,7 +120,8 @@ shard_health shard_judge::health_of(const shards::Shard& row) const {
     auto& one = out.replicas.emplace_back(
         replica_health{node, holder.name(), member, state_of(node, member, row, newest.number)});
     const auto* report = report_of(node, row);
-    if (report != nullptr && one.state < replica_state::unreachable && one.state != replica_state::starting)
+    if (report != nullptr && one.state < replica_state::unreachable && one.state != replica_state::starting &&
+        !view_.reports.at(node)->partial)
       one.load = report->load;
     if (one.load && one.state == replica_state::serving)
       raise_load(out.load, *one.load);
@@ -127,11 +136,11 @@ shard_health shard_judge::health_of(const shards::Shard& row) const {
   std::ranges::for_each(row.target(), add);
   std::ranges::for_each(row.holders(), add);
   const auto members = newest.members.size();
-  const auto being_restored = row.upload() != 0;
-  out.available = 2 * voting > members && !being_restored;
+  const auto without_data = row.lost() || row.upload() != 0;
+  out.available = 2 * voting > members && !without_data;
   // One sound replica is enough to repair the quarantined ones.
   const auto repairs_itself = voting > 0 && 2 * (voting + quarantined) > members;
-  out.restorable = being_restored || !repairs_itself;
+  out.restorable = without_data || !repairs_itself;
   return out;
 }
 

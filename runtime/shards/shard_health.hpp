@@ -10,6 +10,9 @@
 
 namespace quorate {
 
+/// Whether a member in this state votes, or is about to.
+[[nodiscard]] bool can_vote(replica_state state);
+
 struct replica_health {
   node_id node;
   std::string name;
@@ -30,8 +33,6 @@ struct shard_health {
 
   [[nodiscard]] std::size_t members() const;
   [[nodiscard]] std::size_t serving() const;
-  /// How many more members can fail before the shard loses its majority; negative if too few serve already.
-  [[nodiscard]] int spare() const;
   /// Null if the node is no holder.
   [[nodiscard]] const replica_health* find(node_id node) const;
 };

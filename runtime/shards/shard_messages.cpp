@@ -30,6 +30,8 @@ std::string keyspace_request_text(const client_request& request) {
 }
 
 std::string admin_text(const keyspace_admin& request) {
+  if (request.what == keyspace_admin::action::cancel_drain)
+    return std::to_string(request.id.value) + " cancel the drain of " + request.node;
   const auto what = request.what == keyspace_admin::action::put     ? " put " + request.keyspace.name()
                     : request.what == keyspace_admin::action::drop  ? " drop " + request.keyspace.name()
                     : request.what == keyspace_admin::action::drain ? " drain " + request.node
@@ -45,6 +47,10 @@ std::string node_health_text(const health_by_node::value_type& one) {
   const auto& [node, health] = one;
   return text(node) + (health.reachable ? "" : " unreachable") + (health.unheard ? " unheard" : "") +
          (health.disk >= disk_level::full ? " full" : "");
+}
+
+std::string replica_state_text(const replica_reports::value_type& one) {
+  return "g" + std::to_string(one.first.value) + " " + std::string{to_string(one.second.state)};
 }
 
 std::string shard_row_text(const shard_row& row) {
@@ -93,6 +99,8 @@ QUORATE_TEXT_OF(shard_sleeps, m.asleep ? "asleep" : "awake")
 QUORATE_TEXT_OF(cluster_changed, map_version_text(m.map))
 QUORATE_TEXT_OF(health_changed, joined_texts(m.nodes, node_health_text) + (m.majority ? "" : "; no majority"))
 QUORATE_TEXT_OF(shard_peers, node_set_text(m.nodes))
+QUORATE_TEXT_OF(own_replicas, joined_texts(m.replicas, replica_state_text))
+QUORATE_TEXT_OF(coordinator_view, shard_view_text(m.view))
 QUORATE_TEXT_OF(router_view, shard_view_text(m.view))
 QUORATE_TEXT_OF(service_view, shard_view_text(m.view))
 QUORATE_TEXT_OF(planner_view, shard_view_text(m.view))

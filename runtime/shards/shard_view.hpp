@@ -69,6 +69,15 @@ struct shard_peers {
 };
 QUORATE_LOCAL_MESSAGE(shard_peers, membership)
 
+/// reconciler -> membership, whenever it changes: what other nodes are to know of this node's replicas.
+struct own_replicas {
+  static constexpr std::string_view name = "own_replicas";
+  replica_reports replicas;
+  std::set<group_id> opening;  ///< those that have not started yet
+  friend bool operator==(const own_replicas&, const own_replicas&) = default;
+};
+QUORATE_LOCAL_MESSAGE(own_replicas, membership)
+
 // The reconciler sends each new view to these roles.
 struct router_view {
   static constexpr std::string_view name = "router_view";
@@ -85,6 +94,11 @@ struct planner_view {
   shared_view view;
 };
 QUORATE_LOCAL_MESSAGE(planner_view, planner)
+struct coordinator_view {
+  static constexpr std::string_view name = "coordinator_view";
+  shared_view view;
+};
+QUORATE_LOCAL_MESSAGE(coordinator_view, replica)
 struct node_view {
   static constexpr std::string_view name = "node_view";
   shared_view view;

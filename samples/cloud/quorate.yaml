@@ -104,8 +104,9 @@ spec:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 1800
+          # With ?shards, rollouts and the disruption budget wait until the pod has caught up on its shard replicas.
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            httpGet: { path: "/readyz?shards", port: http, scheme: HTTPS }
             periodSeconds: 2
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }

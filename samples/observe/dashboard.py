@@ -96,6 +96,7 @@ PANELS = [
         f"sum by (instance) ({now('quorate_shard_awake')})": "awake {{instance}}"}),
     ("Shards moving or unavailable", "none", {
         f"max by (keyspace) ({now('quorate_shard_moving')})": "moving {{keyspace}}",
+        f"max by (keyspace) ({now('quorate_shard_degraded')})": "degraded {{keyspace}}",
         f"max by (keyspace) ({now('quorate_shard_unavailable')})": "unavailable {{keyspace}}"}),
     ("Keyspace writes", "ops", {
         rate("quorate_shard_commands_total", "keyspace"): "{{keyspace}}",

@@ -128,6 +128,13 @@ groups:
     annotations:
       summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} have no majority: requests for their keys fail."
       runbook: docs/monitoring.md#quorateshardunavailable
+  - alert: QuorateShardDegraded
+    expr: min by (cluster, keyspace) (quorate_shard_degraded) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} lack a replica that serves."
+      runbook: docs/monitoring.md#quoratesharddegraded
   - alert: QuorateShardMoveStuck
     # A move that finishes changes the number.
     expr: |

@@ -45,11 +45,13 @@ tests:
   # n2 is cut off, and a move finishes every 20 minutes.
   - {series: 'quorate_shard_unavailable{cluster="demo",instance="n1",keyspace="users"}', values: '0x300'}
   - {series: 'quorate_shard_unavailable{cluster="demo",instance="n2",keyspace="users"}', values: '12x300'}
+  - {series: 'quorate_shard_degraded{cluster="demo",instance="n1",keyspace="users"}', values: '0x220 3x80'}
   - {series: 'quorate_shard_moving{cluster="demo",instance="n1",keyspace="users"}', values: '4x79 3x79 2x90 1x50'}
   - {series: 'quorate_shard_moving{cluster="demo",instance="n2",keyspace="users"}', values: '4x300'}
   - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="users"}', values: '230x300'}
   alert_rule_test:
   - {eval_time: 1h, alertname: QuorateShardUnavailable, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateShardDegraded, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateShardMoveStuck, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateShardReplicaLimit, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateNoMajority, exp_alerts: []}
@@ -132,6 +134,7 @@ tests:
   - {series: 'quorate_auth_failures_total{cluster="demo",instance="n2"}', values: '0+15x300'}
   - {series: 'quorate_shard_unavailable{cluster="demo",instance="n1",keyspace="users"}', values: '0x230 2x70'}
   - {series: 'quorate_shard_unavailable{cluster="demo",instance="n2",keyspace="users"}', values: '0x230 12x70'}
+  - {series: 'quorate_shard_degraded{cluster="demo",instance="n1",keyspace="users"}', values: '0x100 3x200'}
   - {series: 'quorate_shard_moving{cluster="demo",instance="n1",keyspace="users"}', values: '5x100 3x200'}
   - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="users"}', values: '200x300'}
   - {series: 'quorate_shard_replicas{cluster="demo",instance="n1",keyspace="events"}', values: '31x300'}
@@ -141,6 +144,11 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo, keyspace: users}
       exp_annotations: {summary: "2 shards of the keyspace users have no majority: requests for their keys fail.", runbook: docs/monitoring.md#quorateshardunavailable}
+  - eval_time: 1h
+    alertname: QuorateShardDegraded
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, keyspace: users}
+      exp_annotations: {summary: "3 shards of the keyspace users lack a replica that serves.", runbook: docs/monitoring.md#quoratesharddegraded}
   - eval_time: 1h
     alertname: QuorateShardMoveStuck
     exp_alerts:

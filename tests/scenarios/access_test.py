@@ -70,6 +70,7 @@ EXPECTED = {
     "GET /cluster/welcome": (ADMINS | {"node"},),
     "DELETE /cluster/nodes/{name}": (ADMINS, "/cluster/nodes/missing"),
     "POST /cluster/nodes/{name}/replace": (ADMINS, "/cluster/nodes/missing/replace"),
+    "POST /cluster/nodes/{name}/cancel_removal": (ADMINS, "/cluster/nodes/missing/cancel_removal"),
     "PUT /cluster/members": (ADMINS,),
     "PUT /cluster/protocol": (ADMINS,),
     "PUT /cluster/level": (ADMINS,),

@@ -37,7 +37,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertIn("small", [one["name"] for one in self.json("keyspace", "list")["keyspaces"]])
         self.fails(1, "cannot change", "keyspace", "create", "small", "--shards=2")
         self.assertEqual(self.plain("keyspace", "create", "small", "--replicas=2", "--wait=80s")[0][2], "2")
-        [[shard, state, members, target, why]] = self.plain("keyspace", "show", "small")
+        [[shard, state, members, target, why, _, _, _]] = self.plain("keyspace", "show", "small")
         self.assertEqual((shard, state, members.count("n"), target, why), ("0", "stable", 2, "-", "-"))
         self.assertEqual(self.json("keyspace", "show", "users", "--key={alice}/x")["shards"][0]["shard"], 2)
         settings = self.cluster.client_environment()
@@ -181,7 +181,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
     def test_python_administration(self):
         brief = self.client.create_keyspace("brief", shards=1, replicas=1)
         brief.wait_until_stable(TIMEOUT_SECONDS)
-        self.assertIn(brief.describe(), self.client.keyspaces())
+        wait_until("the same description in the list", lambda: brief.describe() in self.client.keyspaces())
         script = [sys.executable, ROOT / "samples/python/quorate.py", "--endpoints", self.nodes[0].address,
                   "-K", self.cluster.path / "certs/curl.conf"]
         subprocess.check_output([*script, "--keyspace=brief", "put", "k", "v"], timeout=TIMEOUT_SECONDS)

@@ -73,7 +73,13 @@ class KeyspaceTest(unittest.TestCase):
         return {"headers": {"Authorization": "Bearer " + token}, "identity": None}
 
     def test_a_keyspace_is_described_alike_at_every_node(self):
-        state = self.n2.ok("GET", USERS).json()
+        def placement(keyspace):
+            """Omits the replicas' states and figures, which reach the nodes at different moments."""
+            fields = "shard", "members", "target", "why", "available"
+            return keyspace | {"shards": [{name: shard[name] for name in fields if name in shard}
+                                          for shard in keyspace["shards"]]}
+
+        state = placement(self.n2.ok("GET", USERS).json())
         self.assertEqual(state | {"shards": len(state["shards"])}, {
             "name": "users", "machine": "key_value", "protocol": "mencius", "replicas": 3, "stable": True,
             "shards": 12})
@@ -81,8 +87,9 @@ class KeyspaceTest(unittest.TestCase):
             self.assertEqual(shard, {"shard": number, "members": shard["target"], "target": shard["target"],
                                      "why": ""})
             self.assertCountEqual(shard["members"], ["n1", "n2", "n3"])
-        self.assertIn(state, self.n3.ok("GET", "/keyspaces").json()["keyspaces"])
-        self.assertEqual(self.n3.ok("PUT", USERS, {"shards": 12, "machine": "key_value"}).json(), state)
+        self.assertIn(state, map(placement, self.n3.ok("GET", "/keyspaces").json()["keyspaces"]))
+        repeated = self.n3.ok("PUT", USERS, {"shards": 12, "machine": "key_value"}).json()
+        self.assertEqual(placement(repeated), state)
         for key, shard in ("a", 4), ("{alice}/cart", 11), ("{}x", 0):
             self.assertEqual(self.n1.ok("GET", f"{USERS}?key={quote(key)}").json()["shards"],
                              [state["shards"][shard]])

@@ -35,8 +35,24 @@ struct move {
     peers.heard(node_id{node}, log_index{index}, log_index{index}, false);
     peers.heard_now(node_id{node}, now);
   }
-  [[nodiscard]] std::optional<wire::Change> next() {
+  [[nodiscard]] std::optional<wire::Change> step() {
     return mover.next_change({row, unreachable, 0}, record, log_index{100}, peers, now);
+  }
+  void answer(node_id node, std::uint64_t probe, bool quarantined = false) {
+    wire::Applied msg;
+    msg.set_answer(probe);
+    msg.set_quarantined(quarantined);
+    mover.heard(node, msg);
+  }
+  /// All nodes answer a probe at once.
+  [[nodiscard]] std::optional<wire::Change> next() {
+    auto change = step();
+    const auto probe = mover.take_probe();
+    if (!probe)
+      return change;
+    for (const auto node : probe->to)
+      answer(node, probe->id);
+    return step();
   }
 
   shard_mover mover;
@@ -74,6 +90,29 @@ TEST_CASE("the second member proposes later, or at once if the first is unreacha
   alone.hear(4, 100, 7);
   alone.unreachable = {node_id{1}};
   CHECK(alone.next());
+}
+
+TEST_CASE("a plan is proposed only after its members have answered one round of probes") {
+  move m{3};
+  m.unreachable = {node_id{1}};
+  m.hear(4, 100, 7);
+  CHECK(!m.step());
+  m.now += 600ms;
+  CHECK(!m.step());
+  const auto first = m.mover.take_probe().value();
+  m.answer(node_id{2}, first.id);
+  CHECK(!m.step());
+  CHECK(!m.mover.take_probe());
+
+  m.now += 300ms;
+  CHECK(!m.step());
+  const auto second = m.mover.take_probe().value();
+  m.answer(node_id{4}, second.id);
+  m.answer(node_id{2}, first.id);
+  m.answer(node_id{1}, second.id, true);
+  CHECK(!m.step());
+  m.answer(node_id{2}, second.id);
+  CHECK(m.step());
 }
 
 TEST_CASE("a plan begins an epoch once, and no earlier plan counts after it") {

@@ -5,6 +5,7 @@
 #include "actors/spelling.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/monitor_backend.hpp"
 
 #include <algorithm>
 
@@ -49,13 +50,18 @@ void append_checks(std::string& body, const std::vector<health_check>& all) {
 }
 
 http_answer health_answer(const page_request& asked, const edge_backend& node, bool alive) {
-  const auto all = checks_of(node, alive);
+  // A probe does not fail over the spelling of a value.
+  const auto is_set = [&](std::string_view name) {
+    const auto* value = asked.query.find(name);
+    return value != nullptr && spelling::parse_flag(*value).value_or(true);
+  };
+  auto all = checks_of(node, alive);
+  if (!alive && node.monitor != nullptr && is_set("shards"))
+    all.push_back(node.monitor->shard_check());
   const auto bad = std::ranges::find_if(all, [](const health_check& c) { return !c.fault.empty(); });
   auto out = bad == all.end() ? http_answer{.body = R"({"status":"ok"})"}
                               : error_answer(error_of(*bad, alive), bad->fault);
-  // A probe does not fail over the spelling of this value.
-  if (const auto* verbose = asked.query.find("verbose");
-      verbose != nullptr && spelling::parse_flag(*verbose).value_or(true))
+  if (is_set("verbose"))
     append_checks(out.body, all);
   return out;
 }

@@ -87,16 +87,12 @@ std::optional<http_answer> read_keyspace_body(std::string_view body, shards::Key
 /// Lists all shards, or `only` that one.
 nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_view& view,
                                      std::optional<std::uint32_t> only = std::nullopt) {
-  const auto described = status_of(entry, *view.map, *view.record);
+  const auto described = status_of(entry, view);
   auto list = nlohmann::ordered_json::array();
   for (const auto& one : described.shards) {
     if (only && one.shard != *only)
       continue;
-    list.push_back(
-        {{"shard", one.shard}, {"members", one.members}, {"target", one.target}, {"why", one.why}});
-    // Without a majority of group 0, the map no longer records which nodes are unheard.
-    if (!one.available || (!view.majority && !shard_available(*entry.shards[one.shard], view)))
-      list.back()["available"] = false;
+    list.push_back(shard_json(one));
   }
   nlohmann::ordered_json out{{"name", described.name},
                              {"machine", described.machine},

@@ -8,6 +8,7 @@
 #include "runtime/edges/http/pages/change_body.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/messages/change_status.hpp"
+#include "runtime/shards/drain_cancellation.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -65,7 +66,20 @@ page_result delete_node(const page_request& asked, const edge_backend&) {
   cluster_wish wish;
   wish.what = cluster_wish::kind::remove;
   wish.node.name = asked.name;
+  if (auto fault = asked.query.read_flag("resume", wish.drained))
+    return error_answer(http_error::bad_parameter, *fault);
   return wished(asked, std::move(wish));
+}
+
+page_result cancel_removal(const page_request& asked, const edge_backend&) {
+  keyspace_change change;
+  change.request.what = keyspace_admin::action::cancel_drain;
+  change.request.node = asked.name;
+  change.answer = [](const client_reply& reply) {
+    return reply.code == errc::ok ? http_answer{.body = R"({"status":"success"})"}
+                                  : error_answer(reply.code, reply.body.view());
+  };
+  return change;
 }
 
 page_result put_members(const page_request& asked, const edge_backend&) {
@@ -143,6 +157,8 @@ http_answer reconfiguration_answer(const reconfiguration_reply& reply) {
     out["detail"] = reply.detail;
   if (!id.empty())
     out["change"] = id;
+  if (reply.state == "draining" && record.level() >= drain_cancellation_level)
+    out["resumable"] = true;
   out["epoch"] = record.number();
   out["protocol"] = record.protocol();
   out["members"] = nlohmann::ordered_json::array();

@@ -42,6 +42,8 @@ constexpr sentence sentences[] = {
     {http_method::put, "/balancer", "Set the load balancing policy."},
     {http_method::post, "/cluster/nodes", "Add a node that has requested to join."},
     {http_method::del, "/cluster/nodes/{name}", "Remove a node."},
+    {http_method::post, "/cluster/nodes/{name}/cancel_removal",
+     "Keep a node whose replicas are being moved away."},
     {http_method::post, "/cluster/nodes/{name}/replace",
      "Replace a member with a node of the same name on a new disk."},
     {http_method::put, "/cluster/members", "Set the voting members."},

@@ -39,6 +39,9 @@ constexpr std::array<std::string_view, 4> changes_parameters{"prefix", "key", "f
 constexpr std::array<std::string_view, 3> lease_parameters{"consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 2> access_parameters{"timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
+constexpr std::array<std::string_view, 2> ready_parameters{"verbose", "shards"};
+constexpr std::array<std::string_view, 5> removal_parameters{"expect", "force", "resume", "timeout_ms",
+                                                             "wait"};
 constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> keyspace_parameters{"key", "consistency", "timeout_ms", "wait"};
@@ -56,16 +59,8 @@ constexpr auto table = std::to_array<http_page>({
     {{post}, "/command", write, command_parameters, post_command, bytes_answer, nullptr, ask_again},
     {{post}, "/query", read, query_parameters, post_query, bytes_answer},
     {{get}, "/livez", at_once, health_parameters, get_live, nullptr, nullptr, nullptr, page_right::anybody},
-    {{get}, "/readyz", at_once, health_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
-    {{get},
-     "/healthz",
-     at_once,
-     health_parameters,
-     get_ready,
-     nullptr,
-     nullptr,
-     nullptr,
-     page_right::anybody},
+    {{get}, "/readyz", at_once, ready_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
+    {{get}, "/healthz", at_once, ready_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/metrics", at_once, {}, get_metrics, nullptr, nullptr, nullptr, page_right::observe},
     {{get}, "/console/", at_once, {}, get_console_file, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/console/{name}", at_once, {}, get_console_file, nullptr, nullptr, nullptr, page_right::anybody},
@@ -97,7 +92,7 @@ constexpr auto table = std::to_array<http_page>({
     {{del},
      "/cluster/nodes/{name}",
      write,
-     change_parameters,
+     removal_parameters,
      delete_node,
      nullptr,
      nullptr,
@@ -114,6 +109,15 @@ constexpr auto table = std::to_array<http_page>({
      nullptr,
      page_right::admin,
      reconfiguration_answer},
+    {{post},
+     "/cluster/nodes/{name}/cancel_removal",
+     write,
+     access_parameters,
+     cancel_removal,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::admin},
     {{put},
      "/cluster/members",
      write,

@@ -82,6 +82,7 @@ handler post_actor_message;
 handler post_node;
 handler replace_node;
 handler delete_node;
+handler cancel_removal;
 handler put_members;
 handler put_protocol;
 handler put_level;
