@@ -5,6 +5,7 @@
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/dial.hpp"
+#include "runtime/transport/logger_release.hpp"
 #include "runtime/transport/transport.hpp"
 
 #include <caf/actor_system.hpp>
@@ -45,6 +46,7 @@ network_session::network_session(client_options options) : options_(std::move(op
   config_->set("caf.scheduler.policy", "sharing");
   config_->set("caf.scheduler.max-threads", 1);
   transport::load(*config_, suspect_after);
+  const logger_release release;
   system_ = std::make_unique<caf::actor_system>(*config_);
   guard_ = std::make_shared<transport_guard>(
       *system_, transport_side::client, 0, [](severity, const std::string&) {}, make_streams());

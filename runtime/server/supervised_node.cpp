@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/supervised_node.hpp"
 
+#include "runtime/transport/logger_release.hpp"
+
 #include <utility>
 
 namespace quorate {
@@ -70,6 +72,7 @@ node_hooks supervised_node::hooks() {
 }
 
 status supervised_node::launch() {
+  const logger_release release;  // `on_.started` may spawn actors
   for (;;) {
     auto node = std::make_unique<running_node>(setup_, hooks());
     auto failed = node->start();
