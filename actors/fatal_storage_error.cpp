@@ -2,6 +2,7 @@
 #include "actors/fatal_storage_error.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/storage_failure.hpp"
 
 #include <atomic>
@@ -30,6 +31,7 @@ void set_fatal_storage_error_handler(fatal_storage_error_handler handler) {
 void fatal_storage_error(const std::string& why) {
   if (thread_reporter != nullptr) {
     (*thread_reporter)(why);
+    execution_scope::note_storage_failure();
     throw storage_failure{};
   }
   if (auto* handler = installed.load())

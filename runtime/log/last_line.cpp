@@ -2,7 +2,9 @@
 #include "runtime/log/last_line.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/sanitized.hpp"
+#include "runtime/log/crash_report.hpp"
 #include "runtime/log/library_output.hpp"
 #include "runtime/log/log_writer.hpp"
 #include "runtime/log/time_stamp.hpp"
@@ -81,7 +83,8 @@ void write_out(std::string_view text) noexcept {
   }
 }
 
-void say(std::string_view why, std::string_view detail, line_form form) noexcept {
+/// With `crash`, the line ends with the command or query that this thread is executing.
+void say(std::string_view why, std::string_view detail, line_form form, bool crash = false) noexcept {
   wait_for_log();
   short_line line;
   if (form == line_form::of_log && named.load()) {
@@ -95,7 +98,10 @@ void say(std::string_view why, std::string_view detail, line_form form) noexcept
     line.add("node_runtime: ");
   }
   line.add(why);
-  line.add(detail);
+  std::array<char, execution_scope::text_bytes_max> buffer;
+  const auto execution = crash ? execution_scope::describe(buffer) : std::string_view{};
+  line.add(execution.empty() ? detail : detail.substr(0, detail_bytes_max));
+  line.add(execution);
   write_out(line.finish());
 }
 
@@ -111,15 +117,24 @@ void claim_the_end() noexcept {
     ::pause();
 }
 
+[[noreturn]] void end_after_crash(std::string_view why, std::string_view detail = {}) noexcept {
+  claim_the_end();
+  say(why, detail, line_form::of_log, true);
+  ::_exit(could_not_go_on);
+}
+
 /// Ends the process, and adds what a library has printed just before.
 [[noreturn]] void end_for_library(std::string_view why) noexcept {
   std::array<char, detail_bytes_max> said;
   const auto size = take_library_output(said.data(), said.size());
-  end_process(why, {said.data(), size});
+  end_after_crash(why, {said.data(), size});
 }
 
 void out_of_memory() {
-  end_process("out of memory");
+  // A query changes nothing, so it may fail alone.
+  if (execution_scope::in_query())
+    throw std::bad_alloc{};
+  end_after_crash("out of memory");
 }
 
 [[noreturn]] void terminated() noexcept {
@@ -127,15 +142,15 @@ void out_of_memory() {
     if (const auto error = std::current_exception())
       std::rethrow_exception(error);
   } catch (const std::bad_alloc&) {
-    end_process("out of memory");
+    end_after_crash("out of memory");
   } catch (const std::system_error& e) {
     if (e.code() == std::errc::resource_unavailable_try_again)
       end_process("cannot create a thread: ", e.what());
-    end_process("unexpected error: ", e.what());
+    end_after_crash("unexpected error: ", e.what());
   } catch (const std::exception& e) {
-    end_process("unexpected error: ", e.what());
+    end_after_crash("unexpected error: ", e.what());
   } catch (...) {
-    end_process("unexpected error of unknown type");
+    end_after_crash("unexpected error of unknown type");
   }
   end_for_library("std::terminate was called: ");
 }
@@ -151,7 +166,7 @@ void used_up_time(int) {
 void broken(std::string_view condition, std::string_view place, const std::string& message) {
   std::string where{place};
   where += ": " + message + " (" + std::string{condition} + ")";
-  end_process("broken invariant at ", where);
+  end_after_crash("broken invariant at ", where);
 }
 
 std::atomic<const char*> late_line{""};
@@ -173,7 +188,7 @@ void crashed(int signal) {
   // Says it once, whatever crashes while it does.
   pid_t nobody = 0;
   if (ending.compare_exchange_strong(nobody, ::gettid()))
-    say("terminated by signal: ", ::sigdescr_np(signal), line_form::of_log);
+    say("terminated by signal: ", ::sigdescr_np(signal), line_form::of_log, true);
   ::raise(signal);
 }
 
@@ -216,8 +231,9 @@ void install_endings() noexcept {
   // A sanitizer says more about these.
   if (sanitized)
     return;
-  for (const auto signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGSYS, SIGQUIT})
-    handle(signal, &crashed, static_cast<int>(SA_RESETHAND));
+  use_signal_stacks();
+  for (const auto signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGSYS, SIGQUIT})
+    handle(signal, &crashed, static_cast<int>(SA_RESETHAND | SA_ONSTACK));
 }
 
 void end_after(unsigned seconds, const char* line, int exit_code) noexcept {

@@ -22,7 +22,8 @@ void say_last(std::string_view line, line_form form) noexcept;
 
 /// Makes whatever ends a process say so in one line: no memory (std::new_handler), exceptions that nobody takes,
 /// abort(), a broken invariant and exit() of a library end it with exit code 1; SIGSEGV and its like as ever, by
-/// the signal, after the line.
+/// the signal, after the line. The line names the command or query that the thread was executing. In a query of a
+/// user's machine, a lack of memory throws std::bad_alloc instead.
 void install_endings() noexcept;
 
 /// Ends the process with `exit_code` and this last line, unless it has ended by itself after so many seconds. Needs no
