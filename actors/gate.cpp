@@ -10,9 +10,11 @@ void gate::run(effects& out, effect_driver& driver) {
   // the journal must come behind ours.
   std::vector<journal_op> ops;
   bool sync = false;
+  bool soon = false;
   for (auto& e : out.list()) {
     if (auto* save = std::get_if<save_effect>(&e)) {
       sync = sync || !save->lazy;
+      soon = soon || save->soon;
       ops.push_back({prefix_ + save->key, std::move(save->value), std::move(save->batch), false});
     } else if (auto* erase = std::get_if<erase_effect>(&e)) {
       ops.push_back({prefix_ + erase->from, prefix_ + erase->to, std::nullopt, true});
@@ -29,6 +31,8 @@ void gate::run(effects& out, effect_driver& driver) {
       }
   if (!ops.empty())
     driver.write(std::move(ops), sync, asked_);
+  if (soon)
+    driver.write_collected();
   auto needed = before;
   for (auto& e : out.list()) {
     if (const auto* save = std::get_if<save_effect>(&e)) {

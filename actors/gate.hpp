@@ -16,6 +16,8 @@ public:
   virtual ~effect_driver() = default;
   /// Hand these to the journal, in order. With `sync`, call `gate::durable(ticket)` once they are durable.
   virtual void write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) = 0;
+  /// Hand over the writes without sync that the driver has been collecting.
+  virtual void write_collected() {}
   virtual void send(send_effect&& effect) = 0;
   virtual void set_timer(const timer_effect& effect) = 0;
   virtual void cancel_timer(const cancel_effect& effect) = 0;

@@ -27,6 +27,15 @@ public:
     return std::nullopt;
   }
 
+  /// Whether the machine consists of Quorate's own code only, which a change of the program does not affect.
+  [[nodiscard]] virtual bool is_built_in() const { return false; }
+
+  /// Returns nothing for a query of built-in code. Any other query may take arbitrarily long, and runs on a thread of its
+  /// own. The result then names its type: the queries of one type get only a share of these threads.
+  [[nodiscard]] virtual std::optional<std::string> user_query_type(std::string_view /*request*/) const {
+    return is_built_in() ? std::nullopt : std::optional{std::string{}};
+  }
+
   /// Whether a service has rows to convert at this feature level and needs a command to begin. Its clock then
   /// counts as `unfinished`, so that an idle cluster converts them too.
   [[nodiscard]] virtual bool awaits_conversion(service_id /*service*/, const store_view& /*state*/,

@@ -26,6 +26,7 @@ struct save_effect {
   std::string value;
   std::optional<batch_ref> batch;
   bool lazy = false;  ///< holds nothing back; rides with the next sync
+  bool soon = false;  ///< of a lazy one: goes to the journal at once, without a sync
 };
 
 /// Drop every key in [from, to).
@@ -133,6 +134,11 @@ public:
   }
   void save_lazy(std::string key, std::string value, batch_ref batch) {
     list_.emplace_back(save_effect{std::move(key), std::move(value), std::move(batch), true});
+  }
+  /// Like `save_lazy`, but this and earlier lazy saves are written at once, so that they survive the death of
+  /// the process. Nothing waits for that.
+  void save_soon(std::string key, std::string value) {
+    list_.emplace_back(save_effect{std::move(key), std::move(value), std::nullopt, true, true});
   }
   /// Drop all keys in [from, to).
   void erase(std::string from, std::string to) {

@@ -86,7 +86,8 @@ struct event_rows {
 /// the exception's text, and all others of its batch are executed, on every replica alike. The same holds of an answer that is
 /// too long. To find that command, a batch in which something was thrown is applied again, each command in a call of its own
 /// with the same `index`: so a batch must do what its commands do one after the other. What `query` throws is that query's
-/// answer. `std::bad_alloc` and what is no `std::exception` end the process with one line: they say nothing about a command.
+/// answer, whatever its type. `std::bad_alloc` from `apply` stops the node, because another replica may have enough memory.
+/// Below feature level 6, so does a type that is not derived from `std::exception`.
 class state_machine {
 public:
   virtual ~state_machine() = default;

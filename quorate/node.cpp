@@ -5,6 +5,7 @@
 #include "actors/wording.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/client/replaceable_backend.hpp"
+#include "runtime/log/crash_report.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/server/supervised_node.hpp"
 #include "runtime/setup/registered_names.hpp"
@@ -27,6 +28,12 @@ cluster_spec spec_or_throw(spec_result result) {
   if (const auto* failed = std::get_if<failure>(&result))
     throw std::invalid_argument{failed->message};
   return std::get<cluster_spec>(std::move(result));
+}
+
+[[noreturn]] void throw_node_failure(const failure& failed) {
+  if (failed.code == errc::bad_config)
+    throw std::invalid_argument{failed.message};
+  throw std::runtime_error{failed.message};
 }
 
 void check_node_options(const node_options& options, const cluster_spec& spec) {
@@ -89,6 +96,8 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
     : cluster_access(system) {
   check(options.handles);
   auto setup = setup_of(spec, options, std::move(actors));
+  if (options.report_crashes)
+    install_crash_report();
   const auto connection = std::make_shared<replaceable_backend>();
   connect(connection, options.handles);
   const auto logger = logger_of(options);
@@ -118,13 +127,11 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
   const auto failed = node_->start();
   if (!failed)
     return;
-  if (failed->code == errc::bad_config)
-    throw std::invalid_argument{failed->message};
   if (failed->code == errc::shutting_down)
     throw std::runtime_error{
         "the cluster at " + options.join + " did not admit this node within join_timeout (" +
         std::to_string(options.join_timeout.count()) + " ms); the node's log has the reason"};
-  throw std::runtime_error{failed->message};
+  throw_node_failure(*failed);
 }
 
 embedded_node::embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
@@ -157,6 +164,23 @@ void embedded_node::announce_stop() {
 
 void embedded_node::reload_certificates() {
   node_->with_node(&running_node::reload_certificates);
+}
+
+data_summary embedded_node::inspect_data(const std::filesystem::path& data_dir) {
+  auto result = summarize_data(data_dir);
+  if (const auto* failed = std::get_if<failure>(&result))
+    throw_node_failure(*failed);
+  return std::get<data_summary>(std::move(result));
+}
+
+void embedded_node::force_new_epoch(const std::filesystem::path& data_dir, const std::string& cluster_name) {
+  if (const auto failed = force_confirmed_epoch(data_dir, cluster_name))
+    throw_node_failure(*failed);
+}
+
+void embedded_node::accept_replay(const std::filesystem::path& data_dir) {
+  if (const auto failed = quorate::accept_replay(data_dir))
+    throw_node_failure(*failed);
 }
 
 }  // namespace quorate

@@ -8,7 +8,7 @@
 // It is the node of `node_runtime`, with the same storage, ports, TLS, HTTP API and console. It runs on its own
 // threads and leaves the process alone: no signal disposition or mask, umask, resource limit or global logger is
 // changed, and SIGPIPE is never raised. Several nodes may run in one process. Only a broken invariant
-// aborts the process.
+// aborts the process. `node_options::report_crashes` is the one option that installs signal handlers.
 //
 // Handles send their requests to this node, which orders them with any majority of the members. They do not switch
 // to another node if this one is cut off or has failed; use quorate::remote_cluster for that.
@@ -20,6 +20,7 @@
 
 #include "quorate/cluster_access.hpp"
 #include "runtime/log/logging.hpp"
+#include "runtime/recovery/offline.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <chrono>
@@ -65,6 +66,11 @@ struct node_options {
   /// stopped by then and released its directory and ports, and no acknowledged write is lost. The function may
   /// destroy the `embedded_node`, and must not throw. It may run before the constructor has returned.
   std::function<void(const std::string& why)> on_failure = {};
+
+  /// If a handler crashes the program, writes a last line to stderr that names its actor, message, group and log
+  /// index. This installs handlers for SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP and SIGABRT for the rest of the
+  /// process. They pass each signal on to its previous handler or default action, so install your own first.
+  bool report_crashes = false;
 };
 
 /// All functions except the destructor are thread-safe.
@@ -108,6 +114,20 @@ public:
   void announce_stop();
   /// Loads changed certificate files now. Otherwise the node checks them every 5 s.
   void reload_certificates();
+
+  // These work on the directory of a node that does not run, like the options of node_runtime with similar
+  // names. They throw std::invalid_argument if it is not a node's directory or does not allow the operation, and
+  // std::runtime_error if it is in use or cannot be read or written.
+
+  /// Describes the directory, and changes nothing.
+  [[nodiscard]] static data_summary inspect_data(const std::filesystem::path& data_dir);
+  /// Recovers from the permanent loss of a majority: at its next start, this node is the only member. Writes
+  /// beyond its `data_summary::index` are lost, so choose the survivor with the highest one. `cluster_name`
+  /// confirms the call. Call it once, and never as part of an ordinary start.
+  static void force_new_epoch(const std::filesystem::path& data_dir, const std::string& cluster_name);
+  /// Lets the next start replay the log even if the results differ from the first execution. This may undo
+  /// acknowledged commands; see docs/actors.md.
+  static void accept_replay(const std::filesystem::path& data_dir);
 
 private:
   std::unique_ptr<supervised_node> node_;

@@ -5,6 +5,7 @@
 //     Total on(const Add& add, quorate::state& state) const;        // a command: ordered, applied once
 //     Total on(const Get& get, const quorate::state& state) const;  // a query: linearizable, not logged
 //     static std::string key(const Add& add);                       // optional, per message type
+//     static bool frees_space(const Reset& reset);                  // optional, per command type
 //     static constexpr std::uint32_t version = 1;                   // optional, see state::version
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
@@ -14,12 +15,14 @@
 // Protobuf map.
 //
 // A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB.
-// To reject a message, throw quorate::rejection{"why"}. Any std::exception undoes the handler's writes and is
-// reported to the sender; the node keeps running.
+// To reject a message, throw quorate::rejection{"why"}. Any exception undoes the handler's writes and is
+// reported to the sender, and the node keeps running. docs/actors.md lists the exceptions to this.
 //
 // `key` names the entity that a message concerns, as a string or an integer. It becomes the routing key
 // "ACTOR/KEY", and a grant for that key is enough to send the message. A message without a key needs a grant
 // for the whole prefix "ACTOR/".
+//
+// While the disks are full, only commands for which `frees_space` returns true are accepted.
 #pragma once
 
 #include "quorate/codec.hpp"
@@ -29,6 +32,7 @@
 
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -105,9 +109,27 @@ private:
         handler.prototype = &Message::default_instance();
       if constexpr (requires(const Message& message) { Class::key(message); })
         handler.key_of = [](std::string_view bytes) {
-          const auto message = decode_value<Message>(bytes);
-          return message ? message_key<Class>(*message) : std::nullopt;
+          return inspect_message<Message>(bytes, message_key<Class, Message>);
         };
+      if constexpr (requires(const Message& message) { Class::frees_space(message); })
+        handler.frees_space = [](std::string_view bytes) {
+          return inspect_message<Message>(
+              bytes, [](const Message& message) -> bool { return Class::frees_space(message); });
+        };
+    }
+  }
+
+  /// Returns `f` of the decoded message, or an empty result if the message is malformed. Throws only
+  /// std::exception.
+  template <class Message, class F, class Result = std::invoke_result_t<F, const Message&>>
+  static Result inspect_message(std::string_view bytes, F f) {
+    try {
+      const auto message = decode_value<Message>(bytes);
+      return message ? f(*message) : Result{};
+    } catch (const std::exception&) {
+      throw;
+    } catch (...) {
+      throw std::runtime_error{"the actor threw an object that is not a std::exception"};
     }
   }
 

@@ -114,6 +114,8 @@ void declare_options(CLI::App& app) {
   flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
   flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
                             "member; asks for confirmation; use with --data-dir only");
+  flag("--accept-replay", "Let the next start replay the log even if the results differ from the first\n"
+                          "execution, which may undo acknowledged commands; use with --data-dir only");
   option("--log-level", "LEVEL",
          "Set the log level: trace, debug, info, warn, error or off; default info;\n"
          "trace logs every message that a role receives and every action it takes");
@@ -197,11 +199,14 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     return std::move(*problem);
   auto& values = std::get<0>(parsed);
   options out;
-  if (values.contains("--show") || values.contains("--force-new-epoch")) {
-    out.what = values.contains("--show") ? options::task::show : options::task::force;
+  for (const auto& [flag, task] :
+       {std::pair{"--show", options::task::show}, std::pair{"--force-new-epoch", options::task::force},
+        std::pair{"--accept-replay", options::task::accept_replay}}) {
+    if (!values.contains(flag))
+      continue;
+    out.what = task;
     if (values.size() != 2 || !values.contains("--data-dir"))
-      return wrong(std::string{values.contains("--show") ? "--show" : "--force-new-epoch"} +
-                   " requires --data-dir and accepts no other option");
+      return wrong(std::string{flag} + " requires --data-dir and accepts no other option");
     out.data_dir = values["--data-dir"];
     return out;
   }

@@ -26,9 +26,10 @@ struct options {
   std::string node;
   std::string data_dir;
   enum class task : std::uint8_t {
-    run,    ///< the node
-    show,   ///< say what the data directory holds, and end
-    force,  ///< have the cluster go on with this disk alone, and end
+    run,            ///< the node
+    show,           ///< say what the data directory holds, and end
+    force,          ///< have the cluster go on with this disk alone, and end
+    accept_replay,  ///< let the next start replay the log unchecked, and end
   };
   task what = task::run;
   std::string restore = {};  ///< a snapshot's file to begin with; empty: none

@@ -182,6 +182,20 @@ int run(const options& opts, const cluster_spec& spec) {
   }
 }
 
+status run_offline(const options& opts) {
+  if (opts.what == options::task::show)
+    return show_data(opts.data_dir);
+  if (opts.what == options::task::force)
+    return force_new_epoch(opts.data_dir);
+  auto failed = create_files_as_owner_of(opts.data_dir);
+  if (!failed)
+    failed = accept_replay(opts.data_dir);
+  if (!failed)
+    std::puts("Done. The next start accepts the results of its replay, even if they differ from the first "
+              "execution.");
+  return failed;
+}
+
 int run_command(int argc, const char* const* argv) {
   const auto parsed =
       parse_command_line({argv + (argc > 0 ? 1 : 0), static_cast<std::size_t>(argc > 0 ? argc - 1 : 0)});
@@ -194,9 +208,7 @@ int run_command(int argc, const char* const* argv) {
   const auto& opts = std::get<options>(parsed);
   if (opts.what != options::task::run) {
     google::protobuf::SetLogHandler(nullptr);
-    const auto failed =
-        opts.what == options::task::show ? show_data(opts.data_dir) : force_new_epoch(opts.data_dir);
-    if (failed)
+    if (const auto failed = run_offline(opts))
       return fail(*failed);
     const auto printed = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
     return static_cast<int>(printed ? exit_code::stopped : exit_code::could_not_start);

@@ -39,7 +39,9 @@ std::uint64_t mix(const shell_environment& environment, const role_identity& ide
 std::shared_ptr<const shard_clock> clock_of(const shell_environment& environment, const role_address& role) {
   const auto shard = environment.shards.find(role.group);
   // A feed sets timers only while it has rows to deliver.
-  return shard == environment.shards.end() || role.role == role_kind::feed ? nullptr : shard->second.clock;
+  // A reader does so only while a query runs.
+  const auto sleeps = role.role != role_kind::feed && role.role != role_kind::reader;
+  return shard == environment.shards.end() || !sleeps ? nullptr : shard->second.clock;
 }
 
 }  // namespace
@@ -137,6 +139,11 @@ void shell_core::write(std::vector<journal_op> ops, bool sync, std::uint64_t tic
     lazy_until_ = now() + lazy_wait;
     schedule();
   }
+}
+
+void shell_core::write_collected() {
+  if (!lazy_.empty())
+    hand_over({}, false, 0);
 }
 
 void shell_core::hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) {

@@ -150,6 +150,7 @@ public:
   void schedule();
 
   void write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) override;
+  void write_collected() override;
   void send(send_effect&& effect) override;
   void set_timer(const timer_effect& effect) override;
   void cancel_timer(const cancel_effect& effect) override;

@@ -2,6 +2,7 @@
 #include "runtime/client/client_reads.hpp"
 
 #include "runtime/client/client_core.hpp"
+#include "runtime/messages/query_notice.hpp"
 
 #include <algorithm>
 
@@ -18,6 +19,7 @@ void client_reads::submit(token id, bool linearizable, payload request, time_poi
 }
 
 void client_reads::ask_next(token id, entry& e, time_point now) {
+  e.running = false;
   for (std::size_t i = 0; i < connected_.size(); ++i) {
     const auto node = (current_ + i) % connected_.size();
     // Where there is no other one, the same may have changed its mind.
@@ -58,14 +60,25 @@ void client_reads::on(std::size_t node, const result& answer, time_point now) {
   // A near node that was slow once is used again when its late response arrives.
   if (!never_ordered(answer.code) && distances_.is_nearer(node, current_))
     current_ = node;
-  const auto found = open_.find(answer.id);
+  const auto found = open_.find(query_notice::query_of(answer.id));
   if (found == open_.end())
     return;
   auto& e = found->second;
-  if (!never_ordered(answer.code)) {
+  if (query_notice::is_notice(answer.id)) {
+    e.running = true;
+    e.node = node;
+    e.ask_again_at = now + query_notice::valid_for;
+    e.refusal = query_notice::code;
+    e.why = payload{std::string{query_notice::deadline_text}};
+    return;
+  }
+  // It would take as long at any other node.
+  const auto timed_out =
+      e.running && answer.code == query_notice::code && answer.body.view() == query_notice::deadline_text;
+  if (!never_ordered(answer.code) || timed_out) {
     if (!connected_[current_] || !distances_.is_nearer(current_, node))
       current_ = node;
-    if (e.linearizable && e.attempts == 1 && answer.code == errc::ok)
+    if (e.linearizable && e.attempts == 1 && !e.running && answer.code == errc::ok)
       distances_.responded(node, now - e.asked_at);
     effects_.results.push_back({e.id, answer.code, answer.body, node});
     open_.erase(found);

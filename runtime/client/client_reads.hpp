@@ -15,7 +15,7 @@
 namespace quorate {
 
 /// Asks a node, and another one where no answer comes or it cannot give one: a query changes nothing, so that any number of nodes
-/// may be asked.
+/// may be asked. A node that reports the query as running is waited for.
 /// Invariant: every query gets exactly one result, by its deadline.
 class client_reads {
 public:
@@ -72,6 +72,7 @@ private:
     std::uint32_t attempts = 0;
     errc refusal = errc::no_quorum;  ///< the last node's word
     payload why;
+    bool running = false;  ///< `node` has sent a query_notice
   };
 
   /// Asks the next node that is connected, rather another one than the last.

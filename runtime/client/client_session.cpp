@@ -27,6 +27,10 @@ std::string default_error_message(errc code) {
     return "too many pending commands or queries; retry later";
   case errc::shutting_down:
     return "this client is closed";
+  case errc::disk_full:
+    return "fewer than a majority of the members have free disk space above the reserve; the command was not "
+           "and will not be executed. Add disk space, or delete data: an actor's command is accepted if its "
+           "class marks it with frees_space";
   case errc::too_large:
     return "command too large: the limit is " + std::to_string(limits::command_bytes_max) +
            " bytes for a command, and for its key " + std::to_string(limits::key_bytes_max);

@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/messages/query_notice.hpp"
 
 #include <algorithm>
 
@@ -326,6 +327,10 @@ void edge::on(node_id, const query_results& msg, out& o) {
   for (const auto& r : msg.list)
     if (const auto client = reads_.answered(r.id))
       reply(replies, *client, r.code, r.body);
+    else if (const auto waiting =
+                 query_notice::is_notice(r.id) ? reads_.running(query_notice::query_of(r.id)) : std::nullopt;
+             waiting && edge_of(*waiting) == query_notice::receiving_edge)
+      replies.list.push_back({query_notice::id_for(*waiting), r.code, {}});
   flush(replies, self_, o);
 }
 
@@ -378,7 +383,10 @@ void edge::expire_reads(out& o, client_replies& replies) {
   drop_queries dropped;
   for (const auto& late : reads_.expired(o.now())) {
     dropped.ids.push_back(late.id);
-    reply(replies, late.client, in_vain(), founded_ ? not_read_in_time : no_cluster_yet);
+    if (late.running)
+      reply(replies, late.client, query_notice::code, payload{std::string{query_notice::deadline_text}});
+    else
+      reply(replies, late.client, in_vain(), founded_ ? not_read_in_time : no_cluster_yet);
   }
   if (!dropped.ids.empty())
     o.send_now(self_, std::move(dropped));

@@ -20,12 +20,20 @@ std::optional<token> pending_queries::answered(token id) {
   return client;
 }
 
+std::optional<token> pending_queries::running(token id) {
+  const auto found = list_.find(id);
+  if (found == list_.end())
+    return std::nullopt;
+  found->second.running = true;
+  return found->second.client;
+}
+
 std::vector<pending_queries::overdue> pending_queries::expired(time_point now) {
   std::vector<overdue> result;
   std::erase_if(list_, [&](const auto& one) {
     const auto late = one.second.what.deadline <= now;
     if (late)
-      result.push_back({one.first, one.second.client});
+      result.push_back({one.first, one.second.client, one.second.running});
     return late;
   });
   return result;

@@ -19,9 +19,13 @@ public:
   /// Who waits for the answer to this query; nobody where it is late.
   [[nodiscard]] std::optional<token> answered(token id);
 
+  /// Records that the reader is working on the query, and returns who waits for it.
+  [[nodiscard]] std::optional<token> running(token id);
+
   struct overdue {
     token id;      ///< the query's
     token client;  ///< who waits for it
+    bool running = false;
   };
   /// Those whose deadline has passed.
   [[nodiscard]] std::vector<overdue> expired(time_point now);
@@ -38,6 +42,7 @@ private:
   struct waiting {
     token client;
     query what;
+    bool running = false;
   };
   std::map<token, waiting> list_;  ///< by the query's token
   std::uint64_t count_ = 0;        ///< of all there ever were

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/wording.hpp"
 #include "runtime/replica/machine_view.hpp"
 
@@ -43,7 +44,7 @@ machine_answer malformed_envelope() {
   return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
 }
 
-machine_answer run_handler(const message_handler& handler, const handler_call& call) {
+machine_answer call_handler(const message_handler& handler, const handler_call& call) {
   // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them
   // differently.
   try {
@@ -56,6 +57,13 @@ machine_answer run_handler(const message_handler& handler, const handler_call& c
   return {errc::invalid_command, "The message " + quoted(handler.name) + " for the actor " +
                                      quoted(call.actor) +
                                      " is malformed, or does not match the request's key."};
+}
+
+machine_answer run_handler(const message_handler& handler, const handler_call& call) {
+  execution_scope::enter_handler(call.actor, handler.name);
+  auto answer = call_handler(handler, call);
+  execution_scope::leave_handler();
+  return answer;
 }
 
 std::vector<access_need> actor_needs(access_verb verb, std::string_view request) {
@@ -159,13 +167,35 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   const auto envelope = parse_envelope(request);
   if (!envelope)
     return malformed_envelope();
-  const auto* actor = find_actor(*actors_, envelope->actor);
-  const auto* handler = actor == nullptr ? nullptr : actor->find(envelope->message_name);
+  const auto* handler = find_handler(*envelope);
   if (handler == nullptr || !handler->is_query)
     return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
                                        quoted(envelope->message_name) + " in this node's program."};
+  const auto* actor = find_actor(*actors_, envelope->actor);
   return run_handler(*handler, {envelope->actor, envelope->key, envelope->message, view, nullptr,
                                 enabled_version(view, actor->name).value_or(actor->version)});
+}
+
+const message_handler* actor_host::find_handler(const actor_envelope& envelope) const {
+  const auto* actor = find_actor(*actors_, envelope.actor);
+  return actor == nullptr ? nullptr : actor->find(envelope.message_name);
+}
+
+std::optional<std::string> actor_host::user_query_type(std::string_view request) const {
+  const auto envelope = parse_envelope(request);
+  if (!envelope || find_handler(*envelope) == nullptr)
+    return std::nullopt;
+  return command_feature(envelope->actor, envelope->message_name);
+}
+
+bool actor_host::frees_space(const command_view& command) const {
+  const auto envelope = parse_envelope(command.body);
+  const auto* handler = envelope ? find_handler(*envelope) : nullptr;
+  try {
+    return handler != nullptr && handler->frees_space && handler->frees_space(envelope->message);
+  } catch (const std::exception&) {
+    return false;
+  }
 }
 
 std::vector<access_need> actor_host::needs(const command_view& command) const {

@@ -2,6 +2,7 @@
 // The service that runs a program's replicated actors.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
 #include "actors/program_features.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/replicated/actor_request.hpp"
@@ -19,7 +20,7 @@ namespace quorate {
 /// otherwise.
 /// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and
 /// the state, never on this program's actors.
-class actor_host final : public state_machine, public program_features {
+class actor_host final : public state_machine, public program_features, public machine_extensions {
 public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
 
@@ -37,8 +38,12 @@ public:
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
+  [[nodiscard]] bool frees_space(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
+
+  [[nodiscard]] bool is_built_in() const override { return actors_->empty(); }
+  [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
 
   [[nodiscard]] feature_set features() const override;
   void enable(const feature_set& common, machine_state& state) const override;
@@ -46,6 +51,9 @@ public:
   [[nodiscard]] bool uses_features(const command_view&) const override { return true; }
 
 private:
+  /// Returns null if this program has no such handler.
+  [[nodiscard]] const message_handler* find_handler(const actor_envelope& envelope) const;
+
   actor_list actors_;
 };
 

@@ -17,6 +17,7 @@ namespace quorate {
 class append_log : public state_machine, public machine_extensions {
 public:
   [[nodiscard]] std::string_view name() const override { return "append_log"; }
+  [[nodiscard]] bool is_built_in() const override { return true; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   /// The records: each has the entries of one batch.

@@ -283,6 +283,19 @@ bool services::awaits_conversion(service_id service, const store_view& state, st
   return of(*machines_.at(service)).awaits_conversion(service, part_of<store_view>{service, state}, level);
 }
 
+bool services::is_built_in() const {
+  return std::ranges::all_of(machines_, [](const auto& one) { return of(*one.second).is_built_in(); });
+}
+
+std::optional<std::string> services::user_query_type(std::string_view request) const {
+  const auto found =
+      request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
+  auto type = found == machines_.end() ? std::nullopt : of(*found->second).user_query_type(request.substr(1));
+  if (type)
+    type->push_back(request.front());
+  return type;
+}
+
 bool services::may_interrupt_query(std::string_view request) const {
   const auto found =
       request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));

@@ -45,6 +45,8 @@ public:
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
   void run_in_shard(std::uint32_t shards) override;
 
+  [[nodiscard]] bool is_built_in() const override;
+  [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
   [[nodiscard]] bool may_interrupt_query(std::string_view request) const override;
 
   /// These take only services that `events` or `clocks` have named.

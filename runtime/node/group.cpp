@@ -130,6 +130,8 @@ void group::start(node_identity& who) {
   auto log = std::make_unique<role_host<replica>>(std::move(r));
   const auto at = lasting_role(role_kind::replica, setup_.id);
   log->recover(*node_.saved->view(at));
+  if (setup_.after_replay)
+    setup_.after_replay();
   newest_ = log->role().newest();
   const auto epochs = log->role().epochs_to_run();
   for (const auto& own : epochs)

@@ -57,6 +57,8 @@ struct group_setup {
     std::uint64_t start = 0;
   };
   std::optional<shard_parts> shard = std::nullopt;
+  /// Called by `start` when the log has been replayed and no role runs yet. May be empty.
+  std::function<void()> after_replay = {};
 };
 
 /// The roles of a group on this node: replica, reader and sync, which outlive epochs, and those of each epoch's protocol,

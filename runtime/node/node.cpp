@@ -7,6 +7,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/members/membership.hpp"
+#include "runtime/node/shard_replay_trial.hpp"
 
 #include <utility>
 
@@ -70,10 +71,9 @@ void node::on(const founded& message) {
              ", and this node runs " + setup_.ordering->name + " and " + setup_.machine);
   identity_.members = message.members;
   identity_.cluster = message.cluster;
-  group_.emplace(
-      setup_,
-      group_setup{group_id{0}, epoch_id{0}, message.members, message.options, message.known, message.level},
-      runner_);
+  group_setup first{group_id{0}, epoch_id{0}, message.members, message.options, message.known, message.level};
+  first.after_replay = [this] { try_shard_replays(setup_); };
+  group_.emplace(setup_, std::move(first), runner_);
 
   // The edge has been there before; from now on other members' replicas answer it.
   runner_.adopt(identity_.of(lasting_role(role_kind::edge)));

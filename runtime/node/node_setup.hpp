@@ -71,6 +71,9 @@ struct node_setup {
   shard_runner* shard_host = nullptr;
   /// Returns the means by which a group's reader runs long queries. If empty, it runs them itself.
   std::function<reader_offload(group_id)> offload_of = {};
+  /// Calls `replay` with a shard's stored state, and discards its writes. Does nothing if the state cannot be
+  /// read. If empty, a shard's replay is checked only when the shard starts.
+  std::function<void(group_id, const std::function<void(store&)>& replay)> with_scratch_state = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

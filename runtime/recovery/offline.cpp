@@ -2,6 +2,7 @@
 #include "runtime/recovery/offline.hpp"
 
 #include "actors/members.hpp"
+#include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/auth/authenticator.hpp"
@@ -20,12 +21,41 @@
 
 #include <cstdio>
 #include <iostream>
+#include <limits>
 #include <memory>
 #include <random>
 
 namespace quorate {
 
 namespace {
+
+/// Replaces a machine that this program lacks, or has in another version. The position and the members of a
+/// replica do not depend on the machine's results.
+class stand_in_machine final : public state_machine {
+public:
+  [[nodiscard]] std::string_view name() const override { return "stand-in"; }
+  void apply(log_index /*index*/, std::span<const command_view> commands, machine_state& /*state*/,
+             std::vector<machine_answer>& answers) override {
+    answers.resize(answers.size() + commands.size());
+  }
+  [[nodiscard]] machine_answer query(std::string_view /*request*/,
+                                     const store_view& /*view*/) const override {
+    return {};
+  }
+};
+
+/// Returns the result of `step`, or the storage error or replay mismatch that has ended it.
+status catching_failures(const std::function<status()>& step) {
+  std::string why;
+  const storage_failure_scope scope{[&why](const std::string& reported) { why = reported; }};
+  try {
+    return step();
+  } catch (const storage_failure&) {
+    return failure{errc::corrupt, why};
+  } catch (const replay_mismatch& mismatch) {
+    return failure{errc::bad_config, mismatch.what()};
+  }
+}
 
 /// A node's disk, and its replica as it would begin. Nothing on the disk is changed.
 struct stopped_node {
@@ -35,7 +65,18 @@ struct stopped_node {
   wire::Hello cluster;
   std::unique_ptr<replica> log;
 
+  /// Locks the directory and opens the journal.
+  [[nodiscard]] status open_journal(const std::string& path);
+  /// Also opens the state and replays the log.
   [[nodiscard]] status open(const std::string& path);
+  [[nodiscard]] status replay(const std::shared_ptr<const store_view>& stored,
+                              std::unique_ptr<state_machine> machine);
+  /// Why the cluster cannot continue from this directory. \pre open
+  [[nodiscard]] status check_forcible() const;
+  /// Saves the forced epoch. \pre `check_forcible` succeeds
+  [[nodiscard]] status force(const std::function<void(const char* line)>& warn);
+  /// Closes everything but the directory, migrates it if needed, and commits the rows to the journal.
+  [[nodiscard]] status commit(std::vector<journal_op> rows);
 
   template <class Journal>
   [[nodiscard]] status use_journal(std::variant<std::unique_ptr<Journal>, failure> opened) {
@@ -46,7 +87,7 @@ struct stopped_node {
   }
 };
 
-status stopped_node::open(const std::string& path) {
+status stopped_node::open_journal(const std::string& path) {
   auto found = data_directory::open_any(path, system_calls::real(), migration::oldest_format);
   if (auto* failed = std::get_if<failure>(&found))
     return std::move(*failed);
@@ -56,25 +97,36 @@ status stopped_node::open(const std::string& path) {
   if (migration::is_interrupted(*disk))
     return failure{errc::bad_config,
                    "the migration of " + path + " was interrupted: start the node to complete it"};
+  return disk->stored_format() == 1
+             ? use_journal(migration::format1_journal::open(disk->journal_path()))
+             : use_journal(segment_journal::open(disk->journal_path(), database::read_only));
+}
+
+status stopped_node::open(const std::string& path) {
+  if (auto failed = open_journal(path))
+    return failed;
   auto s = rocks_store::open(disk->state_path(), database::read_only);
   if (auto* failed = std::get_if<failure>(&s))
     return std::move(*failed);
-  state = std::make_unique<overlay_store>(std::get<std::unique_ptr<rocks_store>>(s)->view());
-  if (auto failed = disk->stored_format() == 1
-                        ? use_journal(migration::format1_journal::open(disk->journal_path()))
-                        : use_journal(segment_journal::open(disk->journal_path(), database::read_only)))
-    return failed;
+  const auto stored = std::get<std::unique_ptr<rocks_store>>(s)->view();
   const auto saved = founding::saved_in(*journal->view(lasting_role(founding::kind)));
   if (!saved)
     return failure{errc::corrupt, path + ": the bootstrap record cannot be read"};
   cluster = *saved;
   if (cluster.phase() != wire::Hello::FOUNDED)
     return std::nullopt;
+  if (const auto* own = find_machine(cluster.founding().machine());
+      own != nullptr && !replay(stored, own->make()))
+    return std::nullopt;
+  return replay(stored, nullptr);
+}
+
+/// Without `machine`, a stand-in replays the log.
+status stopped_node::replay(const std::shared_ptr<const store_view>& stored,
+                            std::unique_ptr<state_machine> machine) {
+  log.reset();
+  state = std::make_unique<overlay_store>(stored);
   const auto& list = cluster.founding();
-  const auto* machine = find_machine(list.machine());
-  if (machine == nullptr)
-    return failure{errc::bad_config, "the cluster runs the state machine " + quorate::quoted(list.machine()) +
-                                         ", which this program does not support"};
   replica_setup r;
   for (const auto& m : list.members())
     r.members.push_back(member_of(m));
@@ -83,11 +135,72 @@ status stopped_node::open(const std::string& path) {
   for (const auto& option : list.options())
     r.options[option.name()] = option.value();
   r.level = founding_level(list);
-  r.machine = machine->make();
+  r.users = list.users();
+  r.checks_replay = machine != nullptr;
+  r.machine = machine ? std::move(machine) : std::make_unique<stand_in_machine>();
   r.state = state.get();
   log = std::make_unique<replica>(std::move(r));
-  log->recover(*journal->view(lasting_role(replica::kind)));
+  return catching_failures([this] {
+    log->recover(*journal->view(lasting_role(replica::kind)));
+    return status{};
+  });
+}
+
+status stopped_node::check_forcible() const {
+  if (!log)
+    return failure{errc::bad_config, "the data directory has no epoch to continue from"};
+  if (!log->quarantine().empty())
+    return failure{errc::bad_config, "this state is in quarantine: use another node's data directory"};
   return std::nullopt;
+}
+
+status stopped_node::force(const std::function<void(const char* line)>& warn) {
+  auto next = epoch_by_force(*log, {founding::number_in(cluster, disk->node()), disk->node(), disk->disk()});
+  // Options that end every node at its start may be why a majority is gone.
+  if (const auto* protocol = find_protocol(next.protocol());
+      protocol != nullptr && protocol->check_options(quorate::options_of(next))) {
+    warn("the protocol rejects its stored options; using the defaults");
+    next.clear_options();
+  }
+  std::random_device device;
+  const auto lineage = (std::uint64_t{device()} << 32) | device();
+  return commit(rows_by_force(next, cluster, lineage, wall_clock_ms()));
+}
+
+status stopped_node::commit(std::vector<journal_op> rows) {
+  log.reset();
+  state.reset();
+  journal.reset();
+  if (auto failed = migration::migrate(*disk, {}))
+    return failed;
+  if (auto failed = use_journal(segment_journal::open(disk->journal_path(), database::must_exist)))
+    return failed;
+  return journal->commit(std::move(rows), true);
+}
+
+failure wrong_cluster_name(const std::string& name) {
+  return {errc::bad_config, "nothing has been changed: the cluster's name is " + quorate::quoted(name)};
+}
+
+/// Returns the operations that erase the digests of all groups in `saved`.
+std::variant<std::vector<journal_op>, failure> digest_erasures(const journal& saved) {
+  constexpr auto group_max = std::numeric_limits<group_id::rep>::max();
+  const auto space_of = [](group_id::rep group) {
+    return key_prefix_of(lasting_role(replica::kind, group_id{group}));
+  };
+  std::vector<journal_op> erasures;
+  for (group_id::rep from = 0;;) {
+    std::optional<group_id> found;
+    if (auto failed = saved.scan(space_of(from), space_of(group_max), [&](journal_row&& row) {
+          found = group_of_key(row.key);
+          return false;
+        }))
+      return std::move(*failed);
+    if (!found)
+      return erasures;
+    erasures.push_back(replay_check::erasure(*found));
+    from = found->value + 1;
+  }
 }
 
 void print(const stopped_node& node) {
@@ -136,10 +249,8 @@ status force_new_epoch(const std::string& data_dir) {
   if (auto failed = node.open(data_dir))
     return failed;
   print(node);
-  if (!node.log)
-    return failure{errc::bad_config, "the data directory has no epoch to continue from"};
-  if (!node.log->quarantine().empty())
-    return failure{errc::bad_config, "this state is in quarantine: use another node's data directory"};
+  if (auto failed = node.check_forcible())
+    return failed;
   const auto& name = node.disk->cluster();
   const auto at = node.log->stands_at();
   if (node.state->get(map_keys::head))
@@ -157,31 +268,56 @@ status force_new_epoch(const std::string& data_dir) {
   std::string answer;
   std::getline(std::cin, answer);
   if (answer != name)
-    return failure{errc::bad_config,
-                   "nothing has been changed: the cluster's name is " + quorate::quoted(name)};
-
-  auto next = epoch_by_force(*node.log, {founding::number_in(node.cluster, node.disk->node()),
-                                         node.disk->node(), node.disk->disk()});
-  // Options that end every node at its start may be why a majority is gone.
-  if (const auto* protocol = find_protocol(next.protocol());
-      protocol != nullptr && protocol->check_options(quorate::options_of(next))) {
-    std::puts("the protocol rejects its stored options; using the defaults");
-    next.clear_options();
-  }
-  std::random_device device;
-  const auto lineage = (std::uint64_t{device()} << 32) | device();
-  node.log.reset();
-  node.state.reset();
-  node.journal.reset();
-  if (auto failed = migration::migrate(*node.disk, {}))
-    return failed;
-  if (auto failed = node.use_journal(segment_journal::open(node.disk->journal_path(), database::must_exist)))
-    return failed;
-  if (auto failed = node.journal->commit(rows_by_force(next, node.cluster, lineage, wall_clock_ms()), true))
+    return wrong_cluster_name(name);
+  if (auto failed = node.force([](const char* line) { std::puts(line); }))
     return failed;
   std::printf(
       "\nDone. Start this node as usual, then add the other nodes again with empty data directories.\n");
   return std::nullopt;
+}
+
+std::variant<data_summary, failure> summarize_data(const std::string& data_dir) {
+  stopped_node node;
+  if (auto failed = catching_failures([&] { return node.open(data_dir); }))
+    return std::move(*failed);
+  data_summary summary{.cluster = node.disk->cluster(), .node = node.disk->node()};
+  if (auto failed = node.check_forcible())
+    summary.obstacle = std::move(failed->message);
+  if (!node.log)
+    return summary;
+  summary.epoch = node.log->newest().number();
+  summary.index = node.log->stands_at().value;
+  for (const auto& m : node.log->newest().members())
+    summary.members.push_back(m.name());
+  return summary;
+}
+
+status force_confirmed_epoch(const std::string& data_dir, const std::string& cluster_name) {
+  return catching_failures([&]() -> status {
+    stopped_node node;
+    if (auto failed = node.open(data_dir))
+      return failed;
+    if (auto failed = node.check_forcible())
+      return failed;
+    if (cluster_name != node.disk->cluster())
+      return wrong_cluster_name(node.disk->cluster());
+    return node.force([](const char*) {});
+  });
+}
+
+status accept_replay(const std::string& data_dir) {
+  return catching_failures([&]() -> status {
+    stopped_node node;
+    if (auto failed = node.open_journal(data_dir))
+      return failed;
+    // Such a directory has no digests, and need not be migrated for this.
+    if (node.disk->stored_format() == 1)
+      return std::nullopt;
+    auto erasures = digest_erasures(*node.journal);
+    if (auto* failed = std::get_if<failure>(&erasures))
+      return std::move(*failed);
+    return node.commit(std::get<0>(std::move(erasures)));
+  });
 }
 
 }  // namespace quorate

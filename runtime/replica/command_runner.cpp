@@ -2,9 +2,11 @@
 #include "runtime/replica/command_runner.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/limits.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/probe_view.hpp"
+#include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
@@ -26,22 +28,48 @@ std::string text_of(const std::exception& e) {
   return "the state machine has refused it: " + (text.empty() ? "an exception without a text" : text);
 }
 
+/// A std::bad_alloc that names the command.
+class command_out_of_memory : public std::bad_alloc {
+public:
+  [[nodiscard]] const char* what() const noexcept override { return text_.what(); }
+
+private:
+  std::runtime_error text_{"out of memory" + execution_scope::describe()};
+};
+
+/// Which exceptions of a machine become an error response instead of stopping the node.
+enum class caught : std::uint8_t {
+  standard,    ///< std::exception, except std::bad_alloc
+  any_type,    ///< also other types. Another replica may have more memory, so not std::bad_alloc
+  everything,  ///< for queries, which no other replica executes
+};
+
 /// Calls `f`. \returns what it threw, as a sentence
 template <class F>
-std::optional<std::string> thrown_by(const state_machine& machine, F f) {
+std::optional<std::string> thrown_by(const state_machine& machine, caught which, F f) {
+  std::optional<std::string> text;
   try {
     f();
-    return std::nullopt;
   } catch (const std::bad_alloc&) {
-    throw;
+    if (which != caught::everything)
+      throw command_out_of_memory{};
+    text = "the query ran out of memory";
   } catch (const invariant_broken&) {
     throw;
+  } catch (const storage_failure&) {
+    throw;
   } catch (const std::exception& e) {
-    return text_of(e);
+    text = text_of(e);
   } catch (...) {
-    throw std::runtime_error{"the state machine " + quoted(machine.name()) +
-                             " threw an object that is not a std::exception"};
+    text = "the state machine " + quoted(machine.name()) + " threw an object that is not a std::exception";
+    if (which == caught::standard)
+      throw std::runtime_error{*text + execution_scope::describe()};
   }
+  execution_scope::leave_handler();
+  // The machine has swallowed the exception of a failed read, so its result may be wrong.
+  if (execution_scope::storage_has_failed())
+    throw storage_failure{};
+  return text;
 }
 
 /// What is wrong with the answers, as a sentence.
@@ -67,7 +95,8 @@ std::optional<std::string> try_commands(state_machine& machine, log_index index,
                                         std::vector<machine_answer>& answers) {
   answers.clear();
   answers.reserve(commands.size());
-  auto wrong = thrown_by(machine, [&] { machine.apply(index, commands, state, answers); });
+  const auto which = state.level() >= any_exception_level ? caught::any_type : caught::standard;
+  auto wrong = thrown_by(machine, which, [&] { machine.apply(index, commands, state, answers); });
   return wrong ? wrong : fault_of(answers, commands.size());
 }
 
@@ -118,21 +147,21 @@ batch_state& batch_runner::run(std::span<const command_view> commands, std::uint
 
 machine_answer run_query(const state_machine& machine, std::string_view request, const store_view& view) {
   machine_answer answer;
-  if (auto wrong = thrown_by(machine, [&] { answer = machine.query(request, view); }))
+  if (auto wrong = thrown_by(machine, caught::everything, [&] { answer = machine.query(request, view); }))
     return {errc::invalid_command, std::move(*wrong)};
   return answer;
 }
 
 std::vector<access_need> needs_of_command(const state_machine& machine, const command_view& command) {
   std::vector<access_need> needs;
-  if (thrown_by(machine, [&] { needs = machine.needs(command); }))
+  if (thrown_by(machine, caught::standard, [&] { needs = machine.needs(command); }))
     return {{access_verb::write}, {access_verb::admin}};
   return needs;
 }
 
 std::vector<access_need> needs_of_query(const state_machine& machine, std::string_view request) {
   std::vector<access_need> needs;
-  if (thrown_by(machine, [&] { needs = machine.needs_to_ask(request); }))
+  if (thrown_by(machine, caught::everything, [&] { needs = machine.needs_to_ask(request); }))
     return {{access_verb::read}, {access_verb::admin}};
   return needs;
 }
@@ -141,7 +170,7 @@ std::vector<access_need> needs_in_state(const state_machine& machine, const comm
                                         const std::function<const store_view*()>& open_state) {
   const auto needs_in = [&](const store_view& state) {
     std::vector<access_need> needs;
-    if (thrown_by(machine, [&] { needs = machine.needs_in_state(command, state); }))
+    if (thrown_by(machine, caught::standard, [&] { needs = machine.needs_in_state(command, state); }))
       needs = {{access_verb::write}, {access_verb::admin}};
     return needs;
   };
@@ -160,8 +189,8 @@ std::optional<std::vector<access_need>> alternative_needs_of_query(const state_m
   probe_view probe;
   const store_view& view = state != nullptr ? *state : probe;
   std::optional<std::vector<access_need>> needs;
-  if (hooks == nullptr ||
-      thrown_by(machine, [&] { needs = hooks->alternative_needs_to_ask(request, who, view); }))
+  if (hooks == nullptr || thrown_by(machine, caught::everything,
+                                    [&] { needs = hooks->alternative_needs_to_ask(request, who, view); }))
     return std::nullopt;
   if (probe.was_read)
     needs.emplace();

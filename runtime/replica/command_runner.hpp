@@ -12,6 +12,9 @@
 
 namespace quorate {
 
+/// From this feature level on, an exception of any type other than std::bad_alloc only rejects its command.
+inline constexpr std::uint32_t any_exception_level = 6;
+
 /// What has become of the commands of a batch.
 struct commands_run {
   struct result {
@@ -23,8 +26,8 @@ struct commands_run {
 };
 
 /// Executes the commands; `state` then has the writes of those that did not throw, and no others. See `state_machine` for what
-/// counts as thrown. Throws std::bad_alloc as it comes, and std::runtime_error where the machine has thrown what is no
-/// std::exception.
+/// counts as thrown. Passes std::bad_alloc on. Below `any_exception_level`, throws std::runtime_error if the machine
+/// has thrown something that is not a std::exception.
 [[nodiscard]] commands_run run_commands(state_machine& machine, log_index index,
                                         std::span<const command_view> commands, batch_state& state);
 
@@ -51,7 +54,7 @@ private:
   commands_run results_;
 };
 
-/// Runs a query; what it throws is its answer, with the same two exceptions.
+/// Runs a query; whatever it throws becomes an error response. Only a failed read of the store passes through.
 [[nodiscard]] machine_answer run_query(const state_machine& machine, std::string_view request,
                                        const store_view& view);
 

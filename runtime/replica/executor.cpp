@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
@@ -209,11 +210,24 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   return access_->refuse(c.who, needs_of_command(machine_, c));
 }
 
+void executor::name_shard(const shards::Shard& row) {
+  group_ = group_id{row.group()};
+  shard_name_ = "shard " + std::to_string(row.shard()) + " of the keyspace \"" + row.keyspace() + "\"";
+}
+
+void executor::replay(std::string_view body, epoch_id epoch, cursor at,
+                      const std::optional<batch_digest>& first) {
+  expected_ = first;
+  static_cast<void>(apply(body, epoch, at, false));
+  expected_.reset();
+}
+
 std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at, bool awaited) {
   const auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
   const auto index = point_.next;
   const auto record_version_before = record_version_;
+  const execution_scope scope{execution_scope::kind::command, machine_.name(), {group_, index, shard_name_}};
 
   store_batch writes;
   // From the first batch on it is in every snapshot.
@@ -400,9 +414,13 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   if (index == log_index{0} || record_version_ != record_version_before)
     enable_common_features(machine_, record_, below, writes);
 
-  auto hash = hash_bytes(point_.state_hash, body);
+  const auto input = hash_bytes(point_.state_hash, body);
+  auto hash = input;
   for (const auto& op : std::span{writes.ops()}.subspan(unhashed))
     hash = hash_bytes(hash_bytes(hash, op.key), op.value);
+  digest_ = {input, hash};
+  if (expected_ && digest_.contradicts(*expected_))
+    throw replay_mismatch{scope.summary()};
   point_ = {index.next(), epoch, at, hash};
   writes.put(std::string{store_keys::applied}, encode(point_));
   if (const auto failed = store_.write(writes, point_.next))

@@ -6,6 +6,7 @@
 #include "actors/messages.pb.h"
 #include "actors/state_machine.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/replica/batch_digest.hpp"
 #include "runtime/replica/idempotency.hpp"
 #include "runtime/replica/recent_rows.hpp"
 #include "runtime/replica/sessions.hpp"
@@ -42,6 +43,8 @@ public:
   /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
   /// machine and checks the owners of sessions all the same. \pre nothing has been loaded or applied
   void run_as_shard() { is_shard_ = true; }
+  /// Names the shard in the message of a crash or of a `replay_mismatch`.
+  void name_shard(const shards::Shard& row);
 
   /// Reads where the store stands; also after a snapshot has replaced it.
   [[nodiscard]] status load();
@@ -50,6 +53,12 @@ public:
   /// command gets its first outcome again. `awaited`: somebody may wait for one; else the state machine's answers are left out.
   [[nodiscard]] std::vector<outcome> apply(std::string_view body, epoch_id epoch, cursor at,
                                            bool awaited = true);
+
+  /// Like `apply`, for a batch that this node has executed before with the digest `first`. If the batch now has
+  /// another result, nothing is written and `replay_mismatch` is thrown; the executor is unusable then.
+  void replay(std::string_view body, epoch_id epoch, cursor at, const std::optional<batch_digest>& first);
+  /// Of the last batch.
+  [[nodiscard]] const batch_digest& digest() const { return digest_; }
 
   /// This epoch begins here, whatever the log says, and all sessions are closed (forced_epoch).
   [[nodiscard]] status force(const wire::Epoch& record);
@@ -92,6 +101,10 @@ private:
   std::shared_ptr<const access_rules> access_;
   shared_map shards_ = std::make_shared<const shard_map>();
   bool is_shard_ = false;
+  group_id group_;
+  std::string shard_name_;
+  std::optional<batch_digest> expected_;  ///< set during `replay`
+  batch_digest digest_;
   applied_point point_;
   std::uint64_t thrown_ = 0;
 };

@@ -3,8 +3,10 @@
 
 #include "actors/bytes.hpp"
 #include "actors/cached_view.hpp"
+#include "actors/execution_scope.hpp"
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
+#include "runtime/messages/query_notice.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/reader_meter.hpp"
 #include "runtime/shards/shard_map.hpp"
@@ -21,10 +23,14 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t spare_caches_max = 4;
+constexpr timer_tag notices_due{1};
+/// The queries of a shard have no deadline.
+constexpr duration thread_wait_max = std::chrono::seconds{60};
 
 const payload no_memory{
     "the node has reached answer_bytes_max: too many read responses are waiting to be sent"};
 const payload too_late{"the read's deadline has passed"};
+const payload no_thread{"too many slow queries are running on this node; try again later"};
 const payload unreadable{"the users in this node's store cannot be read"};
 const payload read_after_drop{"the keyspace has been dropped"};
 
@@ -56,43 +62,80 @@ query_result versions_in(const store_view& state, const access_rules& rules, tok
 }
 
 query_result run_within_budget(const state_machine& machine, const query& q, const store_view& view,
-                               const std::shared_ptr<answer_budget>& memory) {
+                               const std::shared_ptr<answer_budget>& memory, bool may_block = false) {
   // The size of the answer is not known yet, so there must be room for a large one.
   auto lease = answer_lease::take(memory, limits::answer_bytes_expected);
   if (!lease)
     return {q.id, errc::overloaded, no_memory};
+  // Otherwise the queries that block would use up the budget of all other reads.
+  if (may_block)
+    lease->resize(0);
   auto made = run_query(machine, q.request.view(), view);
   lease->resize(made.body.capacity());
   return {q.id, made.code, leased_payload(std::move(made.body), std::move(*lease))};
 }
 
+std::any take_cache(std::deque<std::any>& spares) {
+  if (spares.empty())
+    return {};
+  auto cache = std::move(spares.back());
+  spares.pop_back();
+  return cache;
+}
+
+void keep_cache(std::deque<std::any>& spares, std::any cache) {
+  spares.push_back(std::move(cache));
+  if (spares.size() > spare_caches_max)
+    spares.pop_front();
+}
+
 }  // namespace
 
-/// Belongs to the thread that runs it until `finished` is set.
 struct reader::long_query {
   node_id from;
   query asked;
+  execution_scope::position at;
+  bool runs_user_code = false;
+  std::uint64_t state_number = 0;
+  time_point notice_at{};  ///< only the reader uses it
+
+  // These belong to the thread that runs it until `finished` is set.
   std::shared_ptr<const store_view> view;
   std::any cache;
-  std::uint64_t state_number = 0;
   query_result result;
   std::exception_ptr thrown;
   std::atomic<bool> finished = false;
+
+  void run(const state_machine& machine, const std::shared_ptr<answer_budget>& memory) {
+    std::optional<execution_scope> scope;
+    if (runs_user_code)
+      scope.emplace(execution_scope::kind::query, machine.name(), at);
+    try {
+      const machine_view rows{*view};
+      result = run_within_budget(machine, asked, cached_view{rows, &cache}, memory, runs_user_code);
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+  }
 };
 
 void reader::on(node_id from, const read_job& msg, out& o) {
+  if (!msg.view && !msg.list.empty())
+    return finish_long_query(msg.list.front().id, o);
   if (!msg.view) {
     cache_.reset();
     spare_caches_.clear();
+    user_caches_.clear();
     ++state_number_;
     return;
   }
-  if (msg.list.empty())
-    return finish_long_query(o);
   const auto rules = rules_.of(*msg.view);
   const auto ended = is_shard_ && has_end_mark(*msg.view);
   query_results results;
   for (const auto& q : msg.list) {
+    // The edge repeats its open queries when an epoch begins.
+    if (long_queries_.contains(q.id))
+      continue;
     // The edge has answered it, or is about to.
     if (q.deadline <= o.now())
       results.list.push_back({q.id, errc::no_quorum, too_late});
@@ -102,7 +145,7 @@ void reader::on(node_id from, const read_job& msg, out& o) {
       results.list.push_back({q.id, errc::ok, position_of(msg.at)});
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
-    else if (auto result = answer(from, q, msg, *rules, o.now()))
+    else if (auto result = answer(from, q, msg, *rules, o))
       results.list.push_back(std::move(*result));
   }
   if (!results.list.empty())
@@ -110,7 +153,7 @@ void reader::on(node_id from, const read_job& msg, out& o) {
 }
 
 std::optional<query_result> reader::answer(node_id from, const query& q, const read_job& job,
-                                           const access_rules& rules, time_point now) {
+                                           const access_rules& rules, out& o) {
   if (q.about_keyspaces)
     return versions_in(*job.view, rules, q.id);
   if (q.about_users) {
@@ -120,63 +163,94 @@ std::optional<query_result> reader::answer(node_id from, const query& q, const r
   const machine_view rows{*job.view};
   if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, rows))
     return query_result{q.id, errc::forbidden, payload{std::move(*why)}};
-  if (!offload_ || !machine_extensions::of(*machine_).may_interrupt_query(q.request.view()))
+  const auto& extensions = machine_extensions::of(*machine_);
+  if (auto type = offload_ ? extensions.user_query_type(q.request.view()) : std::nullopt) {
+    offload(from, q, job, std::move(type), o);
+    return std::nullopt;
+  }
+  if (!offload_ || !extensions.may_interrupt_query(q.request.view()))
     return run_within_budget(*machine_, q, cached_view{rows, &cache_}, memory_);
   const metered_view metered{rows};
   auto result = run_within_budget(*machine_, q, cached_view{metered, &cache_}, memory_);
   if (!metered.interrupted())
     return result;
-  offload(from, q, job, now);
+  offload(from, q, job, std::nullopt, o);
   return std::nullopt;
 }
 
-void reader::offload(node_id from, const query& q, const read_job& job, time_point now) {
-  const auto& added = long_queries_.emplace_back(std::make_shared<long_query>());
+void reader::offload(node_id from, const query& q, const read_job& job, std::optional<std::string> user_type,
+                     out& o) {
+  const auto& added = long_queries_[q.id] = std::make_shared<long_query>();
   added->from = from;
   added->asked = q;
-  added->view = job.view;
-  added->cache = std::exchange(cache_, std::any{});
+  added->at = {o.sender().group, job.at};
+  added->runs_user_code = user_type.has_value();
   added->state_number = state_number_;
-  if (!spare_caches_.empty()) {
-    cache_ = std::move(spare_caches_.back());
-    spare_caches_.pop_back();
-  }
-  offload_([waiting = std::weak_ptr{added}, machine = machine_, memory = memory_, at = job.at,
-            time_left = q.deadline - now](duration waited) -> std::optional<read_job> {
+  added->notice_at = o.now() + query_notice::first_after;
+  added->view = job.view;
+  added->cache = user_type ? take_cache(user_caches_) : std::exchange(cache_, take_cache(spare_caches_));
+  send_notices_at(added->notice_at, o);
+
+  const auto wait_max = std::min<duration>(q.deadline - o.now(), thread_wait_max);
+  long_query_task task{[waiting = std::weak_ptr{added}, machine = machine_, memory = memory_,
+                        wait_max](duration waited) -> std::optional<read_job> {
     const auto own = waiting.lock();
     if (!own)
       return std::nullopt;
-    read_job notice{std::move(own->view), at, {}};
-    try {
-      const machine_view rows{*notice.view};
-      own->result = waited >= time_left
-                        ? query_result{own->asked.id, errc::no_quorum, too_late}
-                        : run_within_budget(*machine, own->asked, cached_view{rows, &own->cache}, memory);
-    } catch (...) {
-      own->thrown = std::current_exception();
-    }
+    if (waited < wait_max)
+      own->run(*machine, memory);
+    else
+      own->result = {own->asked.id, errc::overloaded, no_thread};
+    own->view.reset();
     own->finished.store(true, std::memory_order_release);
-    return notice;
-  });
+    return read_job{nullptr, own->at.index, {query{own->asked.id, false, {}}}};
+  }};
+  task.user_type = std::move(user_type);
+  offload_(std::move(task));
 }
 
-void reader::finish_long_query(out& o) {
-  // They start in order, so the one that has finished is near the front.
-  const auto found = std::ranges::find_if(
-      long_queries_, [](const auto& one) { return one->finished.load(std::memory_order_acquire); });
-  if (found == long_queries_.end())
+void reader::finish_long_query(token id, out& o) {
+  const auto found = long_queries_.find(id);
+  if (found == long_queries_.end() || !found->second->finished.load(std::memory_order_acquire))
     return;
-  const auto done = std::move(*found);
+  const auto done = std::move(found->second);
   long_queries_.erase(found);
-  // What `run_query` does not catch ends the node, on whichever thread it was thrown.
+  // A failed read ends the node, on whichever thread it happened.
   if (done->thrown)
     std::rethrow_exception(done->thrown);
   if (done->state_number == state_number_ && done->cache.has_value()) {
-    spare_caches_.push_back(std::exchange(cache_, std::move(done->cache)));
-    if (spare_caches_.size() > spare_caches_max)
-      spare_caches_.pop_front();
+    if (done->runs_user_code)
+      keep_cache(user_caches_, std::move(done->cache));
+    else
+      keep_cache(spare_caches_, std::exchange(cache_, std::move(done->cache)));
   }
   o.send_now(done->from, query_results{{std::move(done->result)}});  // it saves nothing
+}
+
+void reader::send_notices_at(time_point when, out& o) {
+  if (when >= notices_at_)
+    return;
+  notices_at_ = when;
+  o.set_timer(notices_due, when - o.now());
+}
+
+void reader::on(timer_tag, out& o) {
+  notices_at_ = time_point::max();
+  auto next = time_point::max();
+  std::map<node_id, query_results> notices;
+  for (const auto& [id, one] : long_queries_) {
+    if (one->asked.deadline <= o.now())
+      continue;
+    if (one->notice_at <= o.now()) {
+      notices[one->from].list.push_back({query_notice::id_for(id), query_notice::code, {}});
+      one->notice_at = o.now() + query_notice::repeated_every;
+    }
+    next = std::min(next, one->notice_at);
+  }
+  for (auto& [to, list] : notices)
+    o.send_now(to, std::move(list));  // it saves nothing
+  // The lower bound limits how often all queries are examined.
+  send_notices_at(std::max(next, o.now() + query_notice::first_after), o);
 }
 
 }  // namespace quorate

@@ -12,12 +12,14 @@
 
 #include <any>
 #include <deque>
+#include <map>
 #include <memory>
 
 namespace quorate {
 
 /// Answers queries from the views that the replica hands it, so that a slow disk read holds up no write.
-/// A query that turns out to be long is interrupted and offloaded, so that it holds up no other read.
+/// No query holds up other reads: one that runs user code is offloaded at once, and a built-in one when it turns out
+/// to be long. The caller of an offloaded query gets notices (query_notice.hpp) until it has finished.
 /// Invariants: no answer is made that there is no memory for, and each counts until its last owner lets it go. Who asks is judged by
 /// the very view that answers him.
 class reader {
@@ -33,29 +35,34 @@ public:
       : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard),
         offload_(std::move(offload)) {}
 
-  /// A job without a view says that the state was replaced by a different one. One without queries
-  /// says that a long query has finished.
+  /// A job without a view says that the long query in its list has finished, or, with an empty list, that the
+  /// state was replaced by a different one.
   void on(node_id from, const read_job& msg, out& o);
+  void on(timer_tag tag, out& o);
 
 private:
   struct long_query;
 
   /// Returns nothing if the query was offloaded.
   [[nodiscard]] std::optional<query_result> answer(node_id from, const query& q, const read_job& job,
-                                                   const access_rules& rules, time_point now);
-  void offload(node_id from, const query& q, const read_job& job, time_point now);
-  void finish_long_query(out& o);
+                                                   const access_rules& rules, out& o);
+  void offload(node_id from, const query& q, const read_job& job, std::optional<std::string> user_type,
+               out& o);
+  void finish_long_query(token id, out& o);
+  void send_notices_at(time_point when, out& o);
 
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;
   bool is_shard_;
   reader_offload offload_;
-  std::deque<std::shared_ptr<long_query>> long_queries_;  ///< oldest first
+  std::map<token, std::shared_ptr<long_query>> long_queries_;
+  time_point notices_at_ = time_point::max();  ///< of the timer
   /// The state machine's, see cached_view. A long query takes it along and brings it back, so that later
   /// queries profit from its notes. Meanwhile a spare one is used.
   std::any cache_;
   std::deque<std::any> spare_caches_;  ///< the most recently used is last
+  std::deque<std::any> user_caches_;   ///< the same for queries of user code, which never take `cache_`
   std::uint64_t state_number_ = 0;     ///< counts replacements of the state, which invalidate caches
 };
 

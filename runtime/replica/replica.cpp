@@ -68,6 +68,7 @@ replica::replica(replica_setup setup)
     return;
   shard_.emplace(setup_.self, *setup_.shard, setup_.boot);
   executor_.run_as_shard();
+  executor_.name_shard(*setup_.shard->row);
   epochs_.bar_below(setup_.shard->retired_below);
 }
 
@@ -89,6 +90,9 @@ void replica::recover(const journal_view& saved) {
     return;
   }
   quarantine_.recover(saved);
+  // The first results of a quarantined state are known to be wrong.
+  if (setup_.checks_replay && !quarantine_.active())
+    replay_.recover(saved, next());
   // The first epoch of a restored shard follows the snapshot's state, as a forced one does.
   const auto restored = setup_.shard && setup_.shard->row->first().start() > 0;
   const auto forced =
@@ -109,7 +113,7 @@ void replica::recover(const journal_view& saved) {
       return false;
     }
     if (index == next())
-      static_cast<void>(executor_.apply(entry->value.body.view(), entry->epoch, entry->at, false));
+      replay_.replay(executor_, *entry);
     force_where_due(forced);
     log_.append({entry->epoch, entry->at, entry->value.body.size()});
     return true;
@@ -135,6 +139,7 @@ void replica::start(out& o) {
     else
       o.erase(log_rows::key(log_.next()), std::string{log_rows::end});
   }
+  replay_.start(o);
   peers_.begin(next(), o.now());
   flushes_.begin(setup_.state->flushed().value_or(log_index{0}), o.now());
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
@@ -194,6 +199,7 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
   flushes_.wrote(value.body.size());
   log_server_.applied(index, {epoch, at, value});
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
+  replay_.applied(executor_, o);
   tell_rules();
   divergence_.applied(next(), executor_.point().state_hash);
   if (hashes_.due(next(), o.now()))
@@ -368,6 +374,7 @@ void replica::trim(out& o) {
     o.erase(std::exchange(forced_, false) ? std::string{log_rows::prefix} : log_rows::key(log_.first()),
             log_rows::key(droppable));
     log_.drop_below(droppable);
+    replay_check::drop_below(droppable, o);
   }
 }
 

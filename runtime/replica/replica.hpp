@@ -30,6 +30,7 @@
 #include "runtime/replica/peer_progress.hpp"
 #include "runtime/replica/pending_reads.hpp"
 #include "runtime/replica/quarantine.hpp"
+#include "runtime/replica/replay_check.hpp"
 #include "runtime/replica/replica_log.hpp"
 #include "runtime/replica/shard_duties.hpp"
 #include "runtime/replica/waiters.hpp"
@@ -75,6 +76,7 @@ struct replica_setup {
   std::optional<shard_replica_setup> shard = std::nullopt;  ///< set if the group is a shard
   /// Returns `protocol::barriers_max` of the protocol with this name. Null: one barrier at a time.
   std::function<std::size_t(const std::string& protocol)> barriers_max = {};
+  bool checks_replay = true;  ///< false if `machine` only stands in for the cluster's
 };
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
@@ -257,6 +259,7 @@ private:
   replica_setup setup_;
   std::uint64_t far_behind_;
   executor executor_;
+  replay_check replay_{*setup_.machine};
   replica_log log_;
   waiters waiting_;
 

@@ -249,6 +249,7 @@ void replica::take_other(log_index at, out& o) {
   ENSURE(next() == at, text(setup_.self) + " replica: a state of another index than it says");
   divergence_.state_replaced(next(), executor_.point().state_hash);
   hashes_.replaced();
+  replay_check::drop_all(o);
   flushes_.replaced();
   if (at != before) {
     rare(o, "replica: takes over a snapshot");

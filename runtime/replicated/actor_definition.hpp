@@ -59,6 +59,9 @@ struct message_handler {
   /// Returns the key of an encoded message, or nothing if it is malformed. Unset if the class defines no key
   /// for this type.
   std::function<std::optional<std::string>(std::string_view message)> key_of = {};
+  /// Whether an encoded command is accepted while the disks are full. Unset if the class defines no
+  /// `frees_space` for this type.
+  std::function<bool(std::string_view message)> frees_space = {};
 };
 
 /// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.

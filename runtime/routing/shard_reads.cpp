@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/shard_reads.hpp"
 
+#include "runtime/messages/query_notice.hpp"
+
 namespace quorate {
 
 void shard_reads::add(routed_request&& request, payload body, time_point now) {
@@ -12,6 +14,10 @@ void shard_reads::add(routed_request&& request, payload body, time_point now) {
 }
 
 bool shard_reads::send(token id, entry& e, time_point now) {
+  if (e.running_until > now) {
+    resend_at_ = std::min(resend_at_, e.running_until);
+    return true;
+  }
   if (e.attempts.not_before() > now) {
     resend_at_ = std::min(resend_at_, e.attempts.not_before());
     return true;
@@ -45,10 +51,22 @@ void shard_reads::flush(time_point now) {
 }
 
 void shard_reads::on(node_id from, const query_result& answer, time_point now) {
-  const auto found = open_.find(answer.id);
+  const auto found = open_.find(query_notice::query_of(answer.id));
   if (found == open_.end())
     return;
   auto& e = found->second;
+  if (query_notice::is_notice(answer.id)) {
+    e.running_at = from;
+    e.running_until = now + query_notice::valid_for;
+    e.refusal = query_notice::code;
+    e.why = payload{std::string{query_notice::deadline_text}};
+    // The node is not stalled, and the response will say nothing about its speed.
+    e.attempts = {};
+    resend_at_ = std::min(resend_at_, e.running_until);
+    return;
+  }
+  if (from == e.running_at)
+    e.running_until = resend_at_ = distant_past;
   const auto code = answer.code;
   if (code == errc::moved || code == errc::no_quorum || code == errc::not_founded ||
       code == errc::shutting_down || (code == errc::overloaded && e.routed.request.wait)) {
@@ -78,8 +96,9 @@ void shard_reads::on(node_id from, const query_result& answer, time_point now) {
 
 void shard_reads::lost(node_id node) {
   for (auto& [id, e] : open_)
-    if (e.attempts.is_at(node)) {
+    if (e.attempts.is_at(node) || (e.running_at == node && e.attempts.waiting())) {
       e.attempts.abandon();
+      e.running_until = distant_past;
       resend_at_ = distant_past;
     }
 }

@@ -35,6 +35,8 @@ private:
     call_attempts attempts = {};
     errc refusal = errc::no_quorum;  ///< the last one
     payload why = {};
+    node_id running_at = {};                  ///< the sender of the last query_notice
+    time_point running_until = distant_past;  ///< until then it is not sent again
   };
 
   /// Returns false if the read has been refused.

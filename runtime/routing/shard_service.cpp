@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/shard_service.hpp"
 
+#include "runtime/messages/query_notice.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -283,6 +285,13 @@ void shard_service::on(node_id, const query_results& msg, out& o) {
   if (replica == replicas_.end())
     return;
   for (const auto& result : msg.list) {
+    if (query_notice::is_notice(result.id)) {
+      const auto& open = replica->second.queries;
+      if (const auto running = open.find(query_notice::query_of(result.id)); running != open.end())
+        replies_.entry(running->second.caller, replica->first)
+            .answers.push_back({query_notice::id_for(running->second.id), result.code, {}});
+      continue;
+    }
     const auto found = replica->second.queries.extract(result.id);
     if (!found)
       continue;

@@ -11,6 +11,7 @@
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/random_number.hpp"
+#include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/console_files.hpp"
 #include "runtime/server/failure_latch.hpp"
@@ -24,6 +25,7 @@
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
+#include "runtime/transport/logger_release.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -303,6 +305,10 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.node.state = state_.get();
   h.node.saved = journal.get();
   h.node.answers = http.answers;
+  h.node.with_scratch_state = [stores = shard_directory{disk->shards_path()}](group_id group,
+                                                                              const auto& use) {
+    with_scratch_state(stores.path_of(group), use);
+  };
   h.node.rules_changed = std::bind_front(&node_access::set_rules, access_.get());
   h.access = access_->control();
   h.loop = transport::loop(*system_);
@@ -448,10 +454,12 @@ running_node::part_list running_node::parts() {
 }
 
 status running_node::start() {
+  const logger_release release;
   return assembly_->start();
 }
 
 void running_node::stop() {
+  const logger_release release;
   assembly_->stop();
 }
 

@@ -102,6 +102,12 @@ public:
     return hooks_ != nullptr ? hooks_->redactor_of(service) : nullptr;
   }
 
+  [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
+  [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override {
+    const auto parts = split_scope(request);
+    return parts ? extensions_.user_query_type(parts->body) : std::nullopt;
+  }
+
   [[nodiscard]] std::string_view name() const override { return inner_->name(); }
   [[nodiscard]] std::vector<event_rows> events() const override { return inner_->events(); }
   void go_on_from_earlier(machine_state& state) const override { inner_->go_on_from_earlier(state); }

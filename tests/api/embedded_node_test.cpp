@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/outbox.hpp"
 #include "quorate/node.hpp"
+#include "quorate/remote_cluster.hpp"
 #include "runtime/tls/certificates.hpp"
 #include "tests/api/journal.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
@@ -271,6 +272,103 @@ TEST_CASE(
   REQUIRE(p.nodes[1]->wait_until_ready(60s));
   CHECK(p.call<Last, careless>(1, {}) == "50008");
   CHECK(!p.nodes[1]->fatal_error());
+}
+
+/// Runs a function on a thread that stays alive afterwards, and does nothing else.
+class idle_thread {
+public:
+  explicit idle_thread(const std::function<void()>& work) {
+    std::packaged_task<void()> task{work};
+    auto done = task.get_future();
+    thread_ = std::jthread{[task = std::move(task), end = end_.get_future()]() mutable {
+      task();
+      end.wait();
+    }};
+    done.wait();
+  }
+  ~idle_thread() { end_.set_value(); }
+
+private:
+  std::promise<void> end_;
+  std::jthread thread_;
+};
+
+TEST_CASE("nodes and clients stop whichever threads construct and destroy them") {
+  program p{1};
+  const auto& self = p.spec.nodes[0];
+  std::unique_ptr<remote_cluster> client;
+  const idle_thread first{[&] { p.start(1); }};
+  const idle_thread second{[&] {
+    client = std::make_unique<remote_cluster>(
+        p.system, remote_options{.nodes = "127.0.0.1:" + std::to_string(self.port), .cluster = p.spec.name});
+  }};
+  REQUIRE((client && p.nodes[1]));
+  client.reset();
+  p.nodes[1].reset();
+
+  const idle_thread third{[&] { p.start(1); }};
+  REQUIRE(p.nodes[1]->wait_until_ready(60s));
+  REQUIRE(testing::break_writes_below(p.directory / "data/n1/journal") > 0);
+  CHECK(p.call(1, Write{1, 1}) != "0");
+  CHECK(p.awaits("n1 on_failure: the journal cannot be written"));
+}
+
+TEST_CASE("a program recovers its embedded node from a lost majority and from a backup") {
+  program p{2};
+  INFO(p.events());
+  p.start(1);
+  p.start(2);
+  REQUIRE(p.call(1, Write{1, 5}) == "0");
+  const auto backup = testing::http_client{p.spec.nodes[0].http_port}.get("/snapshot");
+  std::ofstream{p.directory / "backup"} << backup.value_or(testing::http_reply{}).body;
+  REQUIRE(p.call(1, Write{1, 6}) == "5");
+  const auto directory = p.options(1).data_dir;
+  CHECK_THROWS_AS(embedded_node::force_new_epoch(directory, "embedded"), std::runtime_error);
+  p.nodes = {};
+
+  const auto before = embedded_node::inspect_data(directory);
+  CHECK(before.members == std::vector<std::string>{"n1", "n2"});
+  CHECK((before.cluster == "embedded" && before.node == "n1" && before.index > 2 && before.obstacle.empty()));
+  CHECK_THROWS_AS(embedded_node::force_new_epoch(directory, "another"), std::invalid_argument);
+  CHECK_THROWS_AS(embedded_node::accept_replay(p.directory / "absent"), std::invalid_argument);
+  embedded_node::force_new_epoch(directory, "embedded");
+  p.start(1);
+  CHECK(p.call(1, Write{1, 7}) == "6");
+  p.nodes = {};
+  CHECK(embedded_node::inspect_data(directory).members == std::vector<std::string>{"n1"});
+
+  auto restoring = p.options(1);
+  restoring.data_dir = p.directory / "restored";
+  restoring.restore = p.directory / "backup";
+  p.start(1, restoring);
+  CHECK(p.call(1, Write{1, 8}) == "5");
+}
+
+/// Its query takes many times as long as a client waits for a silent node.
+struct slow_reader {
+  std::shared_ptr<std::atomic<std::int64_t>> runs = std::make_shared<std::atomic<std::int64_t>>();
+
+  static std::int64_t key(const Last& last) { return last.writer; }
+  [[nodiscard]] std::int64_t on(const Last&, const quorate::state&) const {
+    const auto before = (*runs)++;
+    std::this_thread::sleep_for(1500ms);
+    return *runs - before;
+  }
+};
+
+TEST_CASE("a handle does not repeat a query that is running") {
+  program p{1};
+  p.spec.keyspaces.push_back({"sharded", 1, 1, "services"});
+  p.nodes[1] =
+      std::make_unique<embedded_node>(p.system, p.spec, p.options(1), replicate<slow_reader, Last>("slow"));
+  for (const std::string keyspace : {"", "sharded"}) {
+    const auto handle = p.nodes[1]->actor<slow_reader, Last>("slow", keyspace);
+    // A node that is starved of processor time looks silent, so one attempt may fail.
+    CHECK(testing::eventually([&] {
+      const auto runs = p.nodes[1]->call(handle, Last{1});
+      return runs && *runs == 1;
+    }));
+  }
 }
 
 TEST_CASE("an invalid spec or option is an exception that names it, and creates nothing") {

@@ -25,13 +25,13 @@ def in_private_mounts(test):
     return run
 
 
-def start_on_small_disks(cluster):
+def start_on_small_disks(cluster, **settings):
     for node in cluster.nodes:
         node.directory.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "small", node.directory],
                        check=True)
         cluster.callback(subprocess.run, ["umount", "--lazy", node.directory])
-    return cluster.start()
+    return cluster.start(**settings)
 
 
 def write(node, method, path, body=None):

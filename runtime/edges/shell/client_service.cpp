@@ -7,6 +7,7 @@
 #include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/shell/client_responses.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/messages/query_notice.hpp"
 #include "runtime/messages/stored_texts.hpp"
 
 #include <caf/actor_system.hpp>
@@ -20,6 +21,8 @@ namespace quorate {
 using namespace client_responses;
 
 namespace {
+
+static_assert(external_clients == query_notice::receiving_edge);
 
 // A client has one session at a time; old ones of which outcomes may still come are few.
 constexpr std::size_t sessions_per_client_max = 16;
@@ -357,9 +360,14 @@ void client_service::on(client_replies& msg) {
         end_stream(r.id, r.code, std::string{r.body.view()});
       continue;
     }
-    const auto found = queries_.find(r.id);
+    const auto found = queries_.find(query_notice::query_of(r.id));
     if (found == queries_.end())
       continue;
+    if (query_notice::is_notice(r.id)) {
+      lists[found->second.client].answers.list.push_back(
+          {query_notice::id_for(found->second.id), r.code, {}});
+      continue;
+    }
     if (found->second.audited)
       setup_.access->record_outcome(*found->second.audited, to_string(r.code), r.body.view());
     else if (const auto c = clients_.find(found->second.client);

@@ -22,6 +22,7 @@ public:
   explicit key_value(const kvs::history_limits& history = {}) : history_(history) {}
 
   [[nodiscard]] std::string_view name() const override { return "key_value"; }
+  [[nodiscard]] bool is_built_in() const override { return true; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] std::vector<event_rows> events() const override;

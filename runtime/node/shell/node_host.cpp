@@ -9,6 +9,7 @@
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
 #include "runtime/node/shell/node_runner.hpp"
+#include "runtime/node/shell/user_query_pool.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
@@ -178,16 +179,27 @@ void node_host::create_pools() {
   for (const auto kind : environment_->detached)
     environment_->pools[kind] = kind == role_kind::sync ? disk_pool_.get() : query_pool_.get();
   long_query_pool_ = std::make_unique<worker_pool>(system_, "query.long", query_threads);
+  user_query_pool_ = std::make_unique<user_query_pool>(
+      [this](std::function<void()> body) { return system_.launch_thread("query.user", std::move(body)); },
+      user_query_limits{.quick_max = query_threads});
 }
 
 reader_offload node_host::offload_of(group_id group) const {
   // The readers have ended before the pool stops, and the pool stops before this object is destroyed.
   return [this, group](long_query_task task) {
-    long_query_pool_->post([this, group, task = std::move(task), queued = std::chrono::steady_clock::now()] {
-      auto notice = task(std::chrono::steady_clock::now() - queued);
+    const auto type = task.user_type;
+    const auto run = [this, group, task = std::move(task)](duration waited) {
+      auto notice = task(waited);
       if (const auto handle = local_role<reader>(*environment_->links, group); handle && notice)
         caf::anon_send(handle, own_, std::move(*notice));
-    });
+    };
+    auto work = [run, queued = std::chrono::steady_clock::now()] {
+      run(std::chrono::steady_clock::now() - queued);
+    };
+    if (!type)
+      long_query_pool_->post(std::move(work));
+    else if (!user_query_pool_->post(*type, std::move(work)))
+      run(duration::max());
   };
 }
 
@@ -228,6 +240,7 @@ void node_host::stop() {
   query_pool_->stop();
   disk_pool_->stop();
   long_query_pool_->stop();
+  user_query_pool_->stop();
 }
 
 status node_host::change_policy(balancers::chosen_policy chosen) {

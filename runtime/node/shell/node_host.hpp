@@ -22,6 +22,7 @@ namespace quorate {
 class access_control;
 class keyspace_streams;
 class live_actors;
+class user_query_pool;
 class worker_pool;
 
 struct node_host_setup {
@@ -123,6 +124,7 @@ private:
   std::unique_ptr<worker_pool> query_pool_;
   std::unique_ptr<worker_pool> disk_pool_;
   std::unique_ptr<worker_pool> long_query_pool_;  ///< for all groups
+  std::unique_ptr<user_query_pool> user_query_pool_;
   vital_parts vital_;
   caf::strong_actor_ptr node_;
   caf::actor_system& system_;

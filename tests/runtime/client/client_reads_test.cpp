@@ -2,6 +2,7 @@
 #include "runtime/client/client_reads.hpp"
 
 #include "actors/prng.hpp"
+#include "runtime/messages/query_notice.hpp"
 
 #include <doctest/doctest.h>
 
@@ -12,6 +13,34 @@ using namespace quorate;
 using namespace std::chrono_literals;
 
 namespace client_reads_test {
+
+TEST_CASE("a query that a node reports as running goes to no other node until that one is silent or lost") {
+  client_reads reads{3, 100ms};
+  time_point now{};
+  for (std::size_t node = 0; node < 3; ++node)
+    reads.connected(node, now);
+  reads.submit(token{7}, true, payload{"q"}, now + 60s, now);
+  const auto first = reads.take().asks.at(0);
+  for (int notices = 0; notices < 10; ++notices) {
+    reads.on(first.node, {query_notice::id_for(first.id), query_notice::code, {}}, now);
+    reads.tick(now += query_notice::repeated_every);
+    const auto todo = reads.take();
+    CHECK((todo.asks.empty() && todo.results.empty()));
+  }
+  SUBCASE("silent") {
+    reads.tick(now + query_notice::valid_for);
+    CHECK(reads.take().asks.at(0).node != first.node);
+  }
+  SUBCASE("lost") {
+    reads.lost(first.node, now);
+    CHECK(reads.take().asks.at(0).node != first.node);
+  }
+  SUBCASE("the node's deadline is final") {
+    const payload why{std::string{query_notice::deadline_text}};
+    reads.on(first.node, {first.id, query_notice::code, why}, now);
+    CHECK(reads.take().results.at(0).code == errc::overloaded);
+  }
+}
 
 TEST_CASE("every query has one result, by its deadline, whatever nodes answer, refuse, lose or repeat") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/command_runner.hpp"
 
+#include "actors/execution_scope.hpp"
+#include "actors/fatal_storage_error.hpp"
 #include "actors/limits.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
+#include "actors/storage_failure.hpp"
 
 #include <doctest/doctest.h>
 
@@ -29,6 +32,8 @@ struct moody : state_machine {
       const auto before = late && known != written.end() ? known->second : state.get(key).value_or("");
       if (c.body == "throw")
         throw std::runtime_error{"no"};
+      if (c.body == "number")
+        throw 7;
       auto value = before + std::string{c.body};
       if (late)
         written[key] = value;
@@ -49,6 +54,12 @@ struct moody : state_machine {
       throw std::bad_alloc{};
     if (request == "number")
       throw 7;
+    try {
+      if (request == "swallow")
+        fatal_storage_error("a read has failed");
+    } catch (...) {
+      return {};
+    }
     throw std::runtime_error{std::string(1'000, 'x') + "\n"};
   }
 
@@ -115,8 +126,7 @@ TEST_CASE("what a command throws undoes that command and no other, wherever it s
   }
 }
 
-TEST_CASE(
-    "a query that throws is answered, in one short line; no memory and a thrown number are not answers") {
+TEST_CASE("a query that throws is answered in one short line, whatever it throws") {
   const moody machine{false};
   const memory_store store;
   const auto answer = run_query(machine, "text", store);
@@ -124,10 +134,29 @@ TEST_CASE(
   CHECK(answer.body.starts_with("the state machine has refused it: xxx"));
   CHECK(answer.body.size() < 400);
   CHECK(answer.body.find('\n') == std::string::npos);
-  CHECK_THROWS_AS(static_cast<void>(run_query(machine, "memory", store)), std::bad_alloc);
-  CHECK_THROWS_WITH_AS(static_cast<void>(run_query(machine, "number", store)),
-                       "the state machine \"moody\" threw an object that is not a std::exception",
-                       std::runtime_error);
+  CHECK(run_query(machine, "memory", store).body == "the query ran out of memory");
+  CHECK(run_query(machine, "number", store).body ==
+        "the state machine \"moody\" threw an object that is not a std::exception");
+}
+
+TEST_CASE("a command that throws a number is rejected from level 6 on, and is named when it stops the node") {
+  moody machine{false};
+  const memory_store store;
+  const std::vector<command_view> commands{{{}, 0, command_kind::machine, "k", "number"}};
+  const execution_scope scope{execution_scope::kind::command, machine.name(), {group_id{3}, log_index{8}}};
+  batch_state current{&store, any_exception_level};
+  CHECK(run_commands(machine, log_index{8}, commands, current).thrown == 1);
+  batch_state earlier{&store, any_exception_level - 1};
+  CHECK_THROWS_WITH_AS(static_cast<void>(run_commands(machine, log_index{8}, commands, earlier)),
+                       doctest::Contains("at index 8 of group 3"), std::runtime_error);
+}
+
+TEST_CASE("a machine that swallows a failed read gives no result") {
+  moody machine{false};
+  const memory_store store;
+  const storage_failure_scope failures{[](const std::string&) {}};
+  const execution_scope scope{execution_scope::kind::query, machine.name(), {}};
+  CHECK_THROWS_AS(static_cast<void>(run_query(machine, "swallow", store)), storage_failure);
 }
 
 TEST_CASE("what a batch has written is read like the store, in every way") {

@@ -2,6 +2,7 @@
 #include "actors/cached_view.hpp"
 #include "actors/machine_extensions.hpp"
 #include "actors/memory/memory_store.hpp"
+#include "runtime/messages/query_notice.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/store_keys.hpp"
 #include "tests/harness/core/lone_role.hpp"
@@ -25,7 +26,9 @@ struct counting_machine : tally, machine_extensions {
     return {errc::ok, std::to_string(*note)};
   }
   [[nodiscard]] bool may_interrupt_query(std::string_view) const override { return interruptible; }
+  [[nodiscard]] bool is_built_in() const override { return built_in; }
 
+  bool built_in = true;
   bool interruptible = true;
 };
 
@@ -61,8 +64,8 @@ query query_of(std::uint64_t id, const char* request, time_point deadline = time
 
 TEST_CASE("short queries are answered before long ones, which read the view of their job") {
   offloading_reader r;
-  CHECK(r.ask({query_of(1, "count"), query_of(2, "count"), query_of(3, "note")}) ==
-        "send_now n1 query_results{3 ok}");
+  CHECK(r.ask({query_of(1, "count"), query_of(2, "count"), query_of(3, "note")})
+            .ends_with("send_now n1 query_results{3 ok}"));
   store_batch more;
   more.put(std::string{store_keys::machine} + "later", "x");
   REQUIRE(!r.state.write(more, log_index{2}));
@@ -73,7 +76,8 @@ TEST_CASE("short queries are answered before long ones, which read the view of t
 
 TEST_CASE("a long query's cache serves later queries, unless the state was replaced") {
   offloading_reader r;
-  REQUIRE(r.ask({query_of(1, "count")}).empty());
+  r.ask({query_of(1, "count")});
+  REQUIRE(r.tasks.size() == 1);
   std::string expected = "2000";
   SUBCASE("the same state") {}
   SUBCASE("another state") {
@@ -90,7 +94,7 @@ TEST_CASE("a long query does not run if it has waited past its deadline or its r
   {
     offloading_reader r;
     r.ask({query_of(1, "count", std::chrono::seconds{1}), query_of(2, "count")});
-    CHECK(r.finish(0, std::chrono::seconds{1}) == "send_now n1 query_results{1 no_quorum}");
+    CHECK(r.finish(0, std::chrono::seconds{1}) == "send_now n1 query_results{1 overloaded}");
     orphan = r.tasks.at(1);
   }
   CHECK(!orphan({}).has_value());
@@ -101,6 +105,32 @@ TEST_CASE("a machine that does not allow interruptions never sees one") {
   r.machine->interruptible = false;
   CHECK(r.ask({query_of(1, "count")}) == "send_now n1 query_results{1 ok}");
   CHECK(r.tasks.empty());
+}
+
+TEST_CASE("a query of user code never runs on the reader's thread, and runs once however often it is sent") {
+  offloading_reader r;
+  r.machine->built_in = false;
+  r.ask({query_of(1, "note")});
+  CHECK(r.role.sent<query_results>().empty());
+  r.ask({query_of(1, "note")});
+  REQUIRE(r.tasks.size() == 1);
+  CHECK(r.tasks[0].user_type.has_value());
+  CHECK(r.finish(0) == "send_now n1 query_results{1 ok}");
+}
+
+TEST_CASE("the caller of a long query gets notices until it has finished") {
+  offloading_reader r;
+  r.ask({query_of(1, "count")});
+  for (const auto wait : {query_notice::first_after, query_notice::repeated_every}) {
+    CHECK(r.role.wanted<timer_effect>().at(0).after == wait);
+    r.role.pass(wait);
+    r.role.tick();
+    CHECK(r.role.sent<query_results>().at(0).list.at(0).id == query_notice::id_for(token{1}));
+  }
+  r.finish(0);
+  r.role.pass(query_notice::repeated_every);
+  r.role.tick();
+  CHECK(r.role.effects().empty());
 }
 
 }  // namespace quorate::testing::reader_offload_test

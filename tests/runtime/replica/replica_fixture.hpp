@@ -29,7 +29,7 @@ public:
     replica_setup setup;
     setup.members = {{n1, "n1", disk_id{1}}, {n2, "n2", disk_id{2}}, {n3, "n3", disk_id{3}}};
     setup.self = n1;
-    setup.machine = std::make_shared<tally>();
+    setup.machine = machine;
     setup.state = &state;
     setup.limits = limits_;
     setup.account = account;
@@ -113,6 +113,7 @@ public:
     return std::to_string(figures.log_first) + ".." + std::to_string(figures.next);
   }
 
+  std::shared_ptr<state_machine> machine = std::make_shared<tally>();  ///< of the next start
   memory_journal journal;
   std::shared_ptr<slow_account> account = std::make_shared<slow_account>();
   memory_store state;

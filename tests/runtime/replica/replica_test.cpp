@@ -36,6 +36,9 @@ TEST_CASE("a delivered batch is executed, saved lazily with its bytes, and who w
   CHECK(d.deliver({count_command(a, 0, "x"), count_command(a, 1, "x"), count_command(a, 2, "x")}) ==
         "save_lazy " + row(1) +
             " batch n2.1.2\n"
+            "save_lazy h" +
+            row(1).substr(1) +
+            "\n"
             "send_now n1 outcomes{8192#0 ok}\n"
             "send_now n2 outcomes{8192#1 ok}");
   CHECK(d.sent<outcomes>().at(0).list.at(0).body.view() == "x=1");

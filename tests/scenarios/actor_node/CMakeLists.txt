@@ -3,3 +3,8 @@ quorate_proto(bank_sources "${CMAKE_CURRENT_SOURCE_DIR}/bank.proto")
 add_executable(actor_node main.cpp ${bank_sources})
 target_link_libraries(actor_node PRIVATE quorate::quorate quorate::program)
 quorate_compile_quickly(actor_node)
+
+quorate_proto(fragile_sources "${CMAKE_CURRENT_SOURCE_DIR}/fragile.proto")
+add_executable(fragile_node fragile.cpp ${fragile_sources})
+target_link_libraries(fragile_node PRIVATE quorate::quorate quorate::program)
+quorate_compile_quickly(fragile_node)

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A node whose actor has bugs, for actor_safety_test.py. RELEASE selects a variant of the program. With EMBEDDED
+// set, it runs an embedded_node.
+#include "actors/sanitized.hpp"
+#include "quorate/node.hpp"
+#include "quorate/replicate.hpp"
+#include "runtime/process.hpp"
+#include "runtime/process_start.hpp"
+#include "tests/scenarios/actor_node/fragile.pb.h"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <thread>
+
+namespace {
+
+using namespace fragile;
+
+struct own_error {};
+
+int recurse(const volatile int& depth) {
+  const volatile int next = depth + 1;
+  return next == 0 ? 0 : recurse(next) + next;
+}
+
+void misbehave(const std::string& how) {
+  if (how == "throw")
+    throw own_error{};
+  // A sanitizer would end the process instead of failing the allocation.
+  if (how == "memory" && quorate::sanitized)
+    throw std::bad_alloc{};
+  if (how == "memory")
+    std::fputs(std::string(std::size_t{1} << 60, 'x').c_str(), stderr);
+  if (how == "abort")
+    std::abort();
+  if (how == "recursion")
+    std::printf("%d", recurse(0));
+}
+
+struct ledger {
+  std::string release;
+
+  static std::string key(const google::protobuf::Message&) { return "all"; }
+  static bool frees_space(const Clear&) { return true; }
+
+  int on(const Add& add, quorate::state& state) const {
+    auto total = state.value<int>("total");
+    total.put(total.get_or() + add.amount() * (release == "doubling" ? 2 : 1));
+    return total.get_or();
+  }
+  [[nodiscard]] int on(const Total&, const quorate::state& state) const {
+    return state.value<int>("total").get_or();
+  }
+  void on(const Fail& fail, quorate::state& state) const {
+    if (release == "repaired")
+      throw quorate::rejection{"This is not supported."};
+    state.value<int>("total").put(-1);
+    misbehave(fail.how());
+  }
+  void on(const Ask& ask, const quorate::state&) const { misbehave(ask.how()); }
+  void on(const Await& await, const quorate::state&) const {
+    std::fputs("a query awaits its file\n", stderr);
+    while (!std::filesystem::exists(await.file()))
+      std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  }
+  void on(const Store& store, quorate::state& state) const {
+    state.map<int, std::string>("values").put(store.key(), store.value());
+  }
+  void on(const Clear&, quorate::state& state) const { state.map<int, std::string>("values").clear(); }
+};
+
+std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
+  std::vector<quorate::replicated_actor> actors{
+      quorate::replicate<ledger, Add, Total, Fail, Ask, Await, Store, Clear>("ledger", {release})};
+  // Once the cluster has enabled this one, the earlier program can no longer run.
+  if (release == "doubling")
+    actors.push_back(quorate::replicate<ledger, Add>("second"));
+  return actors;
+}
+
+/// Takes --config-file, --node and --data-dir, in this order.
+[[noreturn]] void run_embedded(char** argv, std::vector<quorate::replicated_actor> actors) {
+  const auto value = [](std::string_view option) { return std::string{option.substr(option.find('=') + 1)}; };
+  caf::actor_system_config config;
+  config.set("caf.scheduler.policy", "sharing");
+  caf::actor_system system{config};
+  const quorate::node_options options{.name = value(argv[2]),
+                                      .data_dir = value(argv[3]),
+                                      .on_failure =
+                                          [](const std::string& why) {
+                                            std::fprintf(stderr, "%s\n", why.c_str());
+                                            std::_Exit(1);
+                                          },
+                                      .report_crashes = true};
+  const quorate::embedded_node node{system, std::filesystem::path{value(argv[1])}, options,
+                                    std::move(actors)};
+  for (;;)
+    ::pause();
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const auto* release = std::getenv("RELEASE");
+  auto actors = actors_of(release != nullptr ? release : "");
+  if (std::getenv("EMBEDDED") != nullptr)
+    run_embedded(argv, std::move(actors));
+  quorate::begin_process();
+  quorate::program_parts parts;
+  parts.actors = std::move(actors);
+  return quorate::run_process(argc, argv, std::move(parts));
+}
