@@ -55,8 +55,9 @@ int fail(const failure& f) {
     if (!stopping)
       restart_process();
   }
-  end_process(why, "; check the disk. If this recurs and the cluster has other members, delete the directory "
-                   "'state' and start the node: it restores the state from its peers");
+  end_process(
+      why, "; check the disk. If this recurs and a majority of the other members serves, move the directory "
+           "'state' out of the data directory and start the node: it restores the state from its peers");
 }
 
 node_hooks process_hooks(const std::atomic<bool>& stopping) {

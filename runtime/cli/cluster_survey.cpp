@@ -48,6 +48,7 @@ void query_node(common settings, node_report& report) {
       const auto listing = local_keyspaces(node);
       report.keyspaces = parse_keyspaces(listing);
       report.waiting_keyspaces = parse_waiting_keyspaces(listing);
+      report.keyspace_listing = listing;
     }
     report.view = std::move(view);
   } catch (const std::exception& e) {
@@ -89,7 +90,7 @@ std::vector<node_report> survey_cluster(const common& c) {
 
   const auto listed = reports;
   for (const auto& source : listed)
-    for (const auto* list : {"members", "observers"})
+    for (const auto* list : {"members", "observers", "last_known"})
       for (const auto& node : list_of(source.view, list)) {
         const auto name = text_of(node, "name");
         const auto address = client_address(node, source.address);

@@ -24,6 +24,7 @@ struct node_report {
   std::optional<std::int64_t> certificate_expiry = {};  ///< in seconds since 1970
   std::vector<keyspace_info> keyspaces = {};
   std::vector<waiting_keyspace_info> waiting_keyspaces = {};
+  nlohmann::json keyspace_listing = {};  ///< GET /keyspaces, as this node sees it
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

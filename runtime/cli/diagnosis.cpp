@@ -89,6 +89,8 @@ private:
         const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
              entry == nullptr ? "Start all configured members to bootstrap, or start it with --join."
+             : !reference_->view.value("majority", false)
+                 ? "Start it on its old data directory. It cannot be replaced while there is no majority."
              : entry->contains("purpose")
                  ? "A node without a vote joins by itself with --join, once no shard needs its old disk."
                  : "If its data directory is new, run quorate member replace " + name + "."});
@@ -130,6 +132,8 @@ private:
       add({"unreachable", name, name + " is unreachable from " + listed(cut_off),
            own != nullptr || seen
                ? "It is running: check the network and the certificates between the peer ports."
+           : !reference_->view.value("majority", false)
+               ? "Start it, or repair the network. A member cannot be replaced while there is no majority."
                : "Start it, or repair the network. If its disk is lost, start it on an empty directory and "
                  "run quorate member replace " +
                      name + "."});
@@ -185,7 +189,8 @@ private:
                    const std::string& figures) {
     if (quarantined)
       add({"diverged", name, name + " is quarantined: its state diverged from the majority",
-           "It repairs itself from a healthy member. If it stays so, start it on an empty directory and run "
+           "It repairs itself from a healthy member. If it stays so, keep its data directory, which may have "
+           "the only replica of a shard, start it on a new one and run "
            "quorate member replace " +
                name + "."});
     if (!room.empty() && room != "ok")

@@ -7,7 +7,9 @@
 
 namespace quorate::cli {
 
+/// Adds those of `add_keyspace_restore_commands` too.
 void add_keyspace_backup_commands(command& keyspace);
+void add_keyspace_restore_commands(command& keyspace);
 
 /// Downloads and verifies the snapshot at `target`, and returns its summary. Throws std::runtime_error.
 [[nodiscard]] nlohmann::json download_snapshot(endpoints& from, const std::string& target, backup_file& file);

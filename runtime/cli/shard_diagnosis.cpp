@@ -135,14 +135,17 @@ private:
     }
     if (stopped.empty())
       return;
-    auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace backup " +
-                  keyspace_ + " DIR --local, then quorate keyspace restore " + keyspace_ + " DIR.";
+    auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace recover " +
+                  keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
     if (missing.empty() && why.starts_with("being restored"))
       remedy = "A restored shard serves once it has all its replicas. If there are too few nodes, add some, "
                "or run quorate keyspace create " +
                keyspace_ + " --replicas=N.";
-    else if (missing.empty() && why.find("backup") != std::string::npos)
-      remedy = "Run quorate keyspace restore " + keyspace_ + " DIR.";
+    else if (why.find("forced recovery") != std::string::npos)
+      remedy =
+          "Start the surviving nodes on their old data directories with --join. For the shards that stay "
+          "unavailable, run quorate keyspace recover " +
+          keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
     else if (missing.empty())
       remedy = "Read the logs of these nodes. Quarantined replicas repair themselves while one replica is "
                "sound. If none "

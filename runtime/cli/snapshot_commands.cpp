@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that save and check backups.
 #include "runtime/cli/backup_file.hpp"
+#include "runtime/cli/backup_manifest.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
 #include "runtime/cli/output.hpp"
@@ -47,6 +48,8 @@ json snapshot_summary(const wire::SnapshotHead& head) {
     summary["revision"] = head.revision();
   if (!head.keyspace().empty())
     summary.update({{"keyspace", head.keyspace()}, {"shard", head.shard()}, {"shards", head.shards()}});
+  if (head.group() != 0)
+    summary.update({{"keyspace_id", keyspace_id_text(head.keyspace_id())}, {"group", head.group()}});
   return summary;
 }
 

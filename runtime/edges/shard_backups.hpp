@@ -7,9 +7,20 @@
 #include "runtime/shards/shards.pb.h"
 
 #include <functional>
+#include <optional>
 #include <variant>
 
 namespace quorate {
+
+struct shard_restore_request {
+  std::string keyspace;
+  std::uint64_t upload = 0;
+  std::uint32_t replicas = 0;  ///< of a new keyspace; 0: as many as the shard had members
+  /// The identity that the keyspace must have; the snapshot may then be of any keyspace. With 0, it must be of this one.
+  std::uint64_t into = 0;
+  /// Makes this shard empty. `upload` is then a new random number, and nothing is uploaded.
+  std::optional<std::uint32_t> empty_shard = std::nullopt;
+};
 
 /// The caller checks permissions. Thread-safe.
 class shard_backups {
@@ -34,6 +45,12 @@ public:
   /// Blocks.
   [[nodiscard]] virtual std::variant<shards::Command, failure>
   prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) = 0;
+  /// The same with all options.
+  [[nodiscard]] virtual std::variant<shards::Command, failure> prepare(const shard_restore_request& request) {
+    if (request.into != 0 || request.empty_shard)
+      return failure{errc::not_spoken, "this node supports only the plain restore of an upload"};
+    return prepare_restore(request.keyspace, request.upload, request.replicas);
+  }
 };
 
 }  // namespace quorate

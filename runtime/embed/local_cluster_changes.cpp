@@ -4,6 +4,7 @@
 #include "runtime/embed/local_node.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/members/revision_floor.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 
 namespace quorate {
@@ -184,6 +185,9 @@ void local_cluster::administer(keyspace_admin request, answer done) {
 void local_cluster::create_keyspace(const keyspace_spec& settings, answer done) {
   keyspace_admin request;
   request.keyspace = keyspace_of_spec(settings);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  request.keyspace.set_numbers_from(
+      revision_floor(static_cast<std::uint64_t>(now / std::chrono::milliseconds{1})));
   administer(std::move(request), std::move(done));
 }
 

@@ -5,7 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "runtime/members/member_features.hpp"
-#include "runtime/shards/shard_map.hpp"
+#include "runtime/shards/map_claims.hpp"
 
 #include <algorithm>
 #include <set>
@@ -108,6 +108,17 @@ change_result admit(const wire::Epoch& now, const wire::Observer& asked) {
     const auto id = before->id();
     next.mutable_former()->erase(before);
     return {errc::ok, bytes_of(id), std::move(next)};
+  }
+  // A node of an earlier history keeps its ID, by which its shards know it.
+  if (node.id() != 0 && now.level() >= shard_claims_level) {
+    if (node.id() >= limits::node_numbers_max - limits::configured_nodes_max ||
+        nodes_in(now).contains(node_id{node.id()}) ||
+        std::ranges::find(now.former(), node.id(), &wire::Member::id) != now.former().end())
+      return refused(errc::invalid_command,
+                     "the node ID " + std::to_string(node.id()) + " is invalid or belongs to another disk");
+    *next.add_observers() = asked;
+    next.set_next_node(std::max(now.next_node(), node.id() + 1));
+    return {errc::ok, bytes_of(node.id()), std::move(next)};
   }
   // The highest ones are for nodes that belong to nothing (runtime/founded_spec.cpp).
   if (now.next_node() >= limits::node_numbers_max - 1'000)

@@ -6,6 +6,7 @@
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/fence_remedy.hpp"
 #include "runtime/members/member_features.hpp"
 
 #include <algorithm>
@@ -113,7 +114,7 @@ journal_op founding::saved_as(const wire::Hello& welcome) {
 }
 
 std::string founding::fence_in(const journal_view& saved) {
-  return saved.get(fence_key).value_or("");
+  return with_fence_remedy(saved.get(fence_key).value_or(""));
 }
 
 journal_op founding::fence_row(const std::string& reason) {
@@ -285,7 +286,7 @@ void founding::answer(node_id node, const wire::Hello& msg, out& o) {
       tell_why(setup_.self,
                "the cluster was forcibly reconfigured without this node at index " +
                    std::to_string(msg.founding().forced_at()) +
-                   ": empty this node's data directory to rejoin",
+                   ": keep this node's data directory, and start it with --join",
                severity::error, o);
     return;
   }

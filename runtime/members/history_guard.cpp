@@ -5,6 +5,7 @@
 #include "actors/fatal_storage_error.hpp"
 #include "actors/hash.hpp"
 #include "actors/rows.hpp"
+#include "runtime/members/fence_remedy.hpp"
 #include "runtime/members/founding.hpp"
 
 #include <algorithm>
@@ -39,6 +40,15 @@ bool lacks(const wire::History& history, const wire::DirectoryPoint& seen) {
 
 }  // namespace
 
+std::uint64_t bootstrap_hash(const wire::Founding& record) {
+  auto original = record;
+  original.clear_forced();
+  original.clear_lineage();
+  original.clear_forced_at();
+  original.clear_forced_ms();
+  return hash_bytes(1, original.SerializeAsString()) | 1;
+}
+
 history_guard::history_guard(const journal_view& saved, const wire::DirectoryPoint& start) {
   auto readable = own_.ParseFromString(saved.get(boots_key).value_or(""));
   saved.scan(sighting_prefix, sighting_end, [&](journal_row&& row) {
@@ -60,12 +70,8 @@ journal_op history_guard::boot_row() const {
 }
 
 void history_guard::belong_to(const wire::Founding& record) {
-  auto original = record;
-  original.clear_forced();
-  original.clear_lineage();
-  original.clear_forced_at();
   auto* lineage = own_.mutable_lineage();
-  lineage->set_bootstrap(hash_bytes(1, original.SerializeAsString()) | 1);
+  lineage->set_bootstrap(bootstrap_hash(record));
   lineage->set_recoveries(record.forced());
   lineage->set_id(record.lineage());
   lineage->set_index(record.forced_at());
@@ -94,13 +100,11 @@ history_guard::verdict history_guard::check(const std::string& name, disk_id pee
   verdict out;
   if (lacks(own_, theirs.receiver())) {
     out.refusal = "this node's data directory is an old copy";
-    out.fence =
-        "its data directory is an old copy: " + name +
-        " has seen a later state of it, so votes may be missing. Stop this node, empty its data directory, "
-        "start it again and replace the member (quorate member replace)";
+    out.fence = with_fence_remedy("its data directory is an old copy: " + name +
+                                  " has seen a later state of it, so votes may be missing");
   } else if (const auto seen = sightings_.find(peer);
              seen != sightings_.end() && lacks(theirs, seen->second.point())) {
-    out.refusal = "its data directory is an old copy; empty the directory and replace the member";
+    out.refusal = "its data directory is an old copy; its own log and /readyz name the remedy";
   } else if (same_cluster && theirs.boots_size() > 0) {
     return remember(peer, theirs);
   }
@@ -114,16 +118,13 @@ history_guard::verdict history_guard::compare_lineages(const std::string& name,
   verdict out;
   out.refusal = "it belongs to another history of this cluster, from a restore or a forced recovery";
   if (other > ours) {
-    out.fence = "the cluster was forcibly reconfigured without this node at index " +
-                std::to_string(theirs.lineage().index()) + ", by a restore or a forced recovery at " + name +
-                ". Stop this node, empty its data directory and start it with --join. If that recovery was "
-                "a mistake, stop all nodes and use --force-new-epoch on the directory to keep";
+    out.fence = with_fence_remedy("the cluster was forcibly reconfigured without this node at index " +
+                                  std::to_string(theirs.lineage().index()) +
+                                  ", by a restore or a forced recovery at " + name);
   } else if (other == ours && (theirs.has_peers() || !has_peers())) {
     // One node that was restored by mistake does not stop a cluster that has already grown again.
-    out.fence = "it and " + name +
-                " were restored or forcibly recovered separately, and would run as two clusters. Stop the "
-                "nodes that report this and empty their data directories. Use --restore on one node only, if "
-                "none is serving, and start the others with --join";
+    out.fence = with_fence_remedy(
+        "it and " + name + " were restored or forcibly recovered separately, and would run as two clusters");
   }
   return out;
 }

@@ -12,6 +12,9 @@
 
 namespace quorate {
 
+/// Identifies a cluster through all its restores and forced recoveries. Never 0.
+[[nodiscard]] std::uint64_t bootstrap_hash(const wire::Founding& record);
+
 /// Compares this node's history with each peer's during the handshake, before any vote is exchanged.
 /// Invariant: a directory that has never lost a durable commit is never fenced as an old copy, whichever messages
 /// are lost, repeated or delayed. Two nodes of different lineages never accept each other.

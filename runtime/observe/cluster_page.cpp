@@ -177,6 +177,9 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     if (!board.replica.member)
       page["safe_to_stop"] = board.replica.closed >= record->number();
   }
+  if (board.fenced && facts.shards.view)
+    for (const auto& [id, node] : nodes_in(*facts.shards.view->record))
+      page["last_known"].push_back({{"name", node->name()}, {"http", node->http()}});
   page["shards"] = local_shards_json(facts.shards);
   if (!facts.shards.replicas.empty())
     page["safe_to_stop"] = false;

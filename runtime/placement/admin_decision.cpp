@@ -8,6 +8,7 @@
 #include "runtime/placement/cluster_state.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
+#include "runtime/shards/map_identity.hpp"
 
 #include <algorithm>
 
@@ -329,6 +330,8 @@ std::variant<shards::Keyspace, failure> settings_for(const shards::Keyspace& ask
                                               ", which cannot change; use another name, or drop it first"};
   if (existing == nullptr || existing->protocol() != keyspace.protocol())
     set_protocol_options(keyspace, record, setup);
+  if (existing == nullptr && record.level() >= keyspace_identity_level)
+    keyspace.set_numbers_from(asked.numbers_from());
   if (existing == nullptr)
     for (auto& entry : features_for(keyspace, record))
       keyspace.add_features(std::move(entry));

@@ -3,6 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "runtime/placement/saved_assignments.hpp"
+#include "runtime/shards/map_claims.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -14,8 +16,6 @@ namespace {
 constexpr timer_tag report_again{1};
 constexpr duration report_interval = std::chrono::milliseconds{500};
 
-constexpr std::string_view assignment_prefix = "g";
-constexpr std::string_view assignments_end = "h";
 constexpr std::string_view map_floor_key = "v";
 
 std::string assignment_key(group_id group) {
@@ -56,7 +56,9 @@ void reconciler::start(out& o) {
 }
 
 void reconciler::on(node_id, const cluster_changed& msg, out& o) {
-  const auto changed = msg.map != cluster_.map;
+  // A higher level may allow claims.
+  const auto changed =
+      msg.map != cluster_.map || (cluster_.record && msg.record->level() != cluster_.record->level());
   cluster_ = msg;
   publish_view(o);
   if (changed)
@@ -129,12 +131,18 @@ void reconciler::follow_map(out& o) {
 
 void reconciler::hold(const shard_row& row, out& o) {
   const group_id group{row->group()};
+  // A lost row may list a node that has voted and then erased its replica.
+  if (const auto known = holdings_.find(group);
+      row->lost() && (known == holdings_.end() || !known->second.row))
+    return;
   auto& held = holdings_[group];
   if (held.saved.phase() == shards::Assignment::ERASING)
     return;
-  if (held.row && (held.saved.history() != cluster_.map->history() || held.row->version() >= row->version()))
+  if (held.row && held.saved.history() == cluster_.map->history() && held.row->version() >= row->version())
     return;
   const auto starts = !held.row;
+  if (starts)
+    held.saved.set_retired_below(std::max(held.saved.retired_below(), row->votes_from()));
   held.row = row;
   held.saved.set_phase(shards::Assignment::RUNNING);
   held.saved.set_history(cluster_.map->history());
@@ -149,11 +157,13 @@ void reconciler::hold(const shard_row& row, out& o) {
 void reconciler::release(group_id group, holding& held, out& o) {
   const auto& map = *cluster_.map;
   const auto row = map.find(group);
-  // A row of another history says nothing about who holds this group's data.
-  const auto left = row && held.saved.history() == map.history() && !is_holder(*row, setup_.self);
+  // A row of another history says nothing about who holds this group's data, until the shard has been taken back.
+  const auto foreign = held.saved.history() != map.history();
+  const auto left =
+      row && !row->lost() && (!foreign || row->votes_from() > 0) && !is_holder(*row, setup_.self);
   if (!left && !map.was_removed(group))
     return;
-  const auto set_aside = map.was_replaced(group);
+  const auto set_aside = map.was_replaced(group) || (!left && (foreign || held.row->lost()));
   o.note(severity::info, (set_aside ? "setting aside the replica of " : "erasing the replica of ") +
                              replica_label(*held.row));
   auto tombstone = held.saved;
@@ -285,7 +295,25 @@ void reconciler::publish_view(out& o) const {
 
 // --- reports -------------------------------------------------------------------------------------
 
+std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
+  if (!held.progress || !map_is_current() || held.progress->ended || held.row->dropping() ||
+      (held.saved.history() == cluster_.map->history() && !held.row->lost()))
+    return std::nullopt;
+  shards::Report report;
+  report.set_group(held.row->group());
+  auto& claim = *report.mutable_claim();
+  *claim.mutable_row() = *held.row;
+  claim.set_epoch(held.progress->epoch.value);
+  claim.set_plan(held.progress->plan);
+  for (const auto member : held.progress->members)
+    claim.add_members(member.value);
+  return is_new_claim(*cluster_.map, *cluster_.record, claim) ? std::optional{std::move(report)}
+                                                              : std::nullopt;
+}
+
 std::optional<shards::Report> reconciler::report_of(const holding& held) const {
+  if (auto claim = claim_of(held))
+    return claim;
   if (!held.progress || !held.progress->member || !cluster_.map ||
       held.saved.history() != cluster_.map->history())
     return std::nullopt;

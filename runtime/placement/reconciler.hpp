@@ -71,6 +71,8 @@ private:
   void update_peers(out& o);
   void publish_replicas(out& o);
   void publish_view(out& o) const;
+  /// Set if the replica has outlived a recovery of group 0, and the map has yet to learn of it (map_claims.hpp).
+  [[nodiscard]] std::optional<shards::Report> claim_of(const holding& held) const;
   [[nodiscard]] std::optional<shards::Report> report_of(const holding& held) const;
   /// Sends the reports of `only`, or of all groups, and keeps the timer running while there are any.
   void report(std::optional<group_id> only, out& o);

@@ -40,6 +40,17 @@ std::string fault_of(const wire::SnapshotHead& head, const std::optional<applied
   return {};
 }
 
+class no_rows final : public store_view {
+public:
+  [[nodiscard]] std::optional<std::string> get(std::string_view) const override { return std::nullopt; }
+  void scan(std::string_view, std::string_view,
+            const std::function<bool(std::string_view, std::string_view)>&) const override {}
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view,
+                                                                        std::string_view) const override {
+    return std::nullopt;
+  }
+};
+
 void describe_state(const std::shared_ptr<const store_view>& now, std::string_view machine,
                     const node_storage& storage, wire::SnapshotHead& head) {
   head.set_node(storage.disk->node());
@@ -84,9 +95,14 @@ std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage
   head.set_keyspace(row.keyspace());
   head.set_shard(row.shard());
   head.set_shards(row.shards());
+  head.set_group(row.group());
   head.set_next(point->next.value);
   describe_state(state, row.machine(), storage, head);
-  return write_snapshot(std::move(state), head);
+  return head.next() == 0 ? write_empty_snapshot(head) : write_snapshot(std::move(state), head);
+}
+
+std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead& head) {
+  return write_snapshot(std::make_shared<no_rows>(), head);
 }
 
 status restore_backup(const node_storage& storage, const std::string& cluster_name, const std::string& file,
@@ -95,8 +111,11 @@ status restore_backup(const node_storage& storage, const std::string& cluster_na
   const auto place = lasting_role(founding::kind);
   const auto saved = storage.bootstrap();
   if (!saved || saved->phase() != wire::Hello::BLANK)
-    return failure{errc::bad_config, "--restore: " + disk->path().string() +
-                                         " already belongs to a cluster; use an empty data directory"};
+    return failure{errc::bad_config,
+                   "--restore: " + disk->path().string() +
+                       " already belongs to a cluster; keep it, and use an empty data directory. If it has "
+                       "shard replicas, "
+                       "restore under another node name, and then start this node with --join"};
   auto opened = snapshot_file::open(file);
   if (auto* failed = std::get_if<failure>(&opened))
     return failure{errc::bad_config, "--restore: " + failed->message};
@@ -114,10 +133,13 @@ status restore_backup(const node_storage& storage, const std::string& cluster_na
   if (auto failed = journal->commit({{mark, file, std::nullopt, false}}, true))
     return failed;
   wire::Member alone;
-  alone.set_id(head.epoch().next_node());
+  const auto lineage = random_number();
+  alone.set_id(first_node_after(head.epoch(), lineage));
   alone.set_name(disk->node());
   alone.set_disk(disk->disk().value);
-  const auto record = forced_epoch(head.epoch(), alone, log_index{head.next()});
+  auto record = forced_epoch(head.epoch(), alone, log_index{head.next()});
+  if (record.level() >= 4)
+    record.set_numbers_from(std::max(record.numbers_from(), head.revision()));
   auto begun = state->begin_other();
   if (auto* failed = std::get_if<failure>(&begun))
     return std::move(*failed);
@@ -156,7 +178,7 @@ status restore_backup(const node_storage& storage, const std::string& cluster_na
             "restoring a single-node cluster from " + file + ", the state at index " +
                 std::to_string(head.next()));
   // Writes after the snapshot are lost, as in a forced recovery.
-  auto rows = rows_by_force(record, cluster, random_number(), wall_clock_ms());
+  auto rows = rows_by_force(record, cluster, lineage, wall_clock_ms());
   rows.push_back({mark, mark + '\0', std::nullopt, true});
   return journal->commit(std::move(rows), true);
 }

@@ -21,6 +21,9 @@ begin_backup(const node_storage& storage, std::string_view machine, wire::Snapsh
                                                                    std::shared_ptr<const store_view> state,
                                                                    wire::SnapshotHead& head);
 
+/// Returns a generator of the snapshot of a shard that has executed nothing. \pre head.next() == 0
+[[nodiscard]] std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead& head);
+
 /// Makes an empty data directory the only member of a cluster with the state in `file`.
 /// Errors: bad_config if the directory is in use by a cluster or the file does not fit, io_failed.
 [[nodiscard]] status restore_backup(const node_storage& storage, const std::string& cluster_name,

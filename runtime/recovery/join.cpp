@@ -6,10 +6,41 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/recovery/joining.hpp"
+#include "runtime/recovery/node_return.hpp"
 #include "runtime/recovery/waiting_room.hpp"
+#include "runtime/replica/forced_start.hpp"
+#include "runtime/shards/map_claims.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
 namespace quorate {
+
+namespace {
+
+/// A node that cannot return starts as it is. It is then fenced, and can still save its replicas.
+status stay_in_earlier_history(const std::string& why, node_logger& log) {
+  log.write(severity::error, "node",
+            "--join: this node cannot return to the recovered cluster: " + why +
+                ". Keep its data directory; quorate keyspace backup --local and quorate keyspace recover can "
+                "read its shard replicas");
+  return std::nullopt;
+}
+
+/// `joined` is the cluster's response to a request for the ID that the node has in `saved`.
+status complete_return(const node_storage& storage, const join_setup& setup, const wire::Hello& saved,
+                       const std::variant<wire::Hello, failure>& joined, node_logger& log) {
+  if (const auto* failed = std::get_if<failure>(&joined))
+    return failed->code == errc::bad_config ? stay_in_earlier_history(failed->message, log) : *failed;
+  const auto& welcome = std::get<wire::Hello>(joined);
+  const auto id = founding::number_in(saved, setup.self.name);
+  if (!is_later_history(welcome.founding(), saved.founding()) || node_id{welcome.admitted()} != id ||
+      is_member(welcome.epoch(), id))
+    return stay_in_earlier_history("the cluster knows its disk under another ID, or as a member", log);
+  if (auto failed = setup.replay ? setup.replay() : std::nullopt)
+    return failed;
+  return return_to_history(storage, welcome, saved.founding().machine(), log);
+}
+
+}  // namespace
 
 status join(const node_storage& storage, const join_setup& setup, node_logger& log) {
   const auto& at = setup.member;
@@ -21,8 +52,8 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
   stream_factory for_waiting_clients = plain_streams;
   if (tls && spec.tls.clients) {
     for_waiting_clients = tls->streams_for_anybody([](const std::string&, const std::string&) {});
-    host.streams = tls->streams([&](const std::string&, const std::string& why) {
-      log.write(severity::warning, "node", "cannot verify the identity of " + setup.member + ": " + why);
+    host.streams = tls->streams([&log, at](const std::string&, const std::string& why) {
+      log.write(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
     });
   }
   const auto saved = storage.bootstrap();
@@ -34,10 +65,19 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
     return storage.journal->commit({founding::saved_as(welcome)}, true);
   };
   const auto founded = saved->phase() == wire::Hello::FOUNDED;
-  if (founded) {
+  const auto need = founded ? ask_join_need(storage, host) : join_need::none;
+  if ((need == join_need::unknown || need == join_need::awaits_level) && setup.ask_later)
+    setup.ask_later(host);
+  if (need == join_need::awaits_level)
+    return stay_in_earlier_history(level_required("That", shard_claims_level), log);
+  if (need == join_need::barred_old_copy)
+    return stay_in_earlier_history("its data directory is an old copy", log);
+  if (need == join_need::after_recovery) {
+    own.id = founding::number_in(*saved, self.name);
+  } else if (founded && need != join_need::after_removal) {
     if (const auto record = storage.epoch(); !record || find_disk(*record, disk->disk()) != nullptr) {
       // The node starts whatever the response is, since it may be the first one up. But all members that it knows may have left.
-      const auto now = fetch_welcome(host, disk->disk());
+      const auto now = need == join_need::unknown ? std::nullopt : fetch_welcome(host, disk->disk());
       if (!now || now->founding().SerializeAsString() != saved->founding().SerializeAsString() ||
           node_id{now->admitted()} != founding::number_in(*saved, self.name))
         return std::nullopt;
@@ -56,6 +96,8 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
       waits.say(why);
     });
   }();
+  if (need == join_need::after_recovery)
+    return complete_return(storage, setup, *saved, joined, log);
   if (const auto* failed = std::get_if<failure>(&joined))
     return *failed;
   const auto& welcome = std::get<wire::Hello>(joined);
@@ -66,11 +108,12 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
                                          quorate::quoted(welcome.founding().cluster()) +
                                          ", but the config file describes " + quorate::quoted(spec.name)};
   if (founded) {
-    if (node_id{welcome.admitted()} == founding::number_in(*saved, self.name))
+    if (node_id{welcome.admitted()} == founding::number_in(*saved, self.name) &&
+        welcome.founding().SerializeAsString() == saved->founding().SerializeAsString())
       return save(welcome);
     return failure{errc::bad_config,
-                   "--join: this data directory belongs to a node that the cluster no longer knows; empty " +
-                       disk->path().string() + " to join again"};
+                   "--join: this data directory belongs to a node that the cluster no longer knows; move " +
+                       disk->path().string() + " aside, and join with an empty directory"};
   }
   return save(welcome);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/observe/cluster_page.hpp"
+#include "runtime/recovery/joining.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/tls/tls_context.hpp"
@@ -18,9 +19,14 @@ struct join_setup {
   page_facts facts;
   /// Waits between two attempts. Returns false to give up.
   std::function<bool(duration)> wait;
+  /// Applies the journal's log to group 0's state. Optional.
+  std::function<status()> replay = {};
+  /// Called if the node starts without knowing whether it has to join; see `join_watch`. Optional.
+  std::function<void(member_to_ask)> ask_later = {};
 };
 
-/// Obtains a node ID from the cluster and saves it. A node that already has one only refreshes its list of members.
+/// Obtains a node ID from the cluster and saves it. A node that already has one only refreshes its list of members, unless the
+/// cluster has removed it or was recovered without it (node_return.hpp).
 /// Errors: bad_config, io_failed, and shutting_down if `wait` gave up.
 [[nodiscard]] status join(const node_storage& storage, const join_setup& setup, node_logger& log);
 

@@ -9,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <charconv>
 #include <utility>
 
 namespace quorate {
@@ -61,6 +62,8 @@ std::string wish_of(const member& self) {
     wish["host"] = self.address.starts_with('[') ? "[" + place->first + "]" : place->first;
     wish["port"] = place->second;
   }
+  if (self.id != node_id{})
+    wish["id"] = self.id.value;
   if (!self.http.empty())
     wish["http"] = self.http;
   if (self.purpose == observer_purpose::standby)
@@ -75,6 +78,13 @@ std::string wish_of(const member& self) {
 std::optional<wire::Hello> fetch_welcome(const member_to_ask& member, disk_id disk) {
   const auto found = ask(member, {"GET", "/cluster/welcome?disk=" + hexadecimal(disk.value)});
   return found.status == 200 ? read_welcome(found.text("welcome")) : std::nullopt;
+}
+
+std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member) {
+  const auto digits = ask(member, {"GET", "/cluster"}).text("disk");
+  disk_id disk;
+  std::from_chars(digits.data(), digits.data() + digits.size(), disk.value, 16);
+  return disk == disk_id{} ? std::nullopt : fetch_welcome(member, disk);
 }
 
 void ask_again(const member_to_ask& member, const quorate::member& self) {

@@ -35,4 +35,7 @@ void ask_again(const member_to_ask& member, const quorate::member& self);
 /// The same answer where there is one now: for a node that has its number, and may have missed who the members are.
 [[nodiscard]] std::optional<wire::Hello> fetch_welcome(const member_to_ask& member, disk_id disk);
 
+/// The member's own welcome, which shows its history and its newest epoch; nothing if it does not serve one.
+[[nodiscard]] std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member);
+
 }  // namespace quorate

@@ -44,7 +44,11 @@ status open_journal(node_storage& node, cluster_spec& spec, database presence, n
   auto opened = segment_journal::open(path, presence, sizes);
   if (auto* failed = std::get_if<failure>(&opened)) {
     if (failed->code == errc::corrupt)
-      failed->message += "; empty the data directory, then replace this node or restore a backup";
+      failed->message +=
+          "; keep this data directory, which may hold the only copy of some data. Start the node on a new "
+          "one: replace this node if a majority of the members serves, and otherwise recover from another "
+          "member or "
+          "restore a backup";
     return std::move(*failed);
   }
   node.journal = std::get<std::unique_ptr<segment_journal>>(std::move(opened));

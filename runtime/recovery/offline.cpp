@@ -254,9 +254,10 @@ status force_new_epoch(const std::string& data_dir) {
   const auto& name = node.disk->cluster();
   const auto at = node.log->stands_at();
   if (node.state->get(map_keys::head))
-    std::puts("\nAll shards of all keyspaces will become unavailable. While their nodes still run, first "
-              "save each keyspace\n"
-              "with `quorate keyspace backup NAME DIR --local`, and restore it afterwards.");
+    std::puts("\nKeep the data directories of all surviving nodes: they hold the keyspaces. From feature "
+              "level 6, a shard\n"
+              "returns by itself once a majority of its replicas has joined again. For the others there are\n"
+              "`quorate keyspace recover NAME` and `quorate keyspace backup NAME DIR --local`.");
   std::printf(
       "\nThe cluster will continue from this data directory alone. Writes that other nodes acknowledged "
       "beyond index %llu will be lost.\n"
@@ -271,8 +272,8 @@ status force_new_epoch(const std::string& data_dir) {
     return wrong_cluster_name(name);
   if (auto failed = node.force([](const char* line) { std::puts(line); }))
     return failed;
-  std::printf(
-      "\nDone. Start this node as usual, then add the other nodes again with empty data directories.\n");
+  std::printf("\nDone. Start this node as usual, then the other nodes with --join, each on its old data\n"
+              "directory if it still has one.\n");
   return std::nullopt;
 }
 

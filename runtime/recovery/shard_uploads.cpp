@@ -4,6 +4,7 @@
 #include "runtime/recovery/snapshot_file.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/store_keys.hpp"
+#include "runtime/storage/disk_gauge.hpp"
 
 #include <fcntl.h>
 
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::size_t uploads_max = 256;
 constexpr auto upload_abandoned_after = std::chrono::hours{1};
-/// An upload leaves this much free, beside the room for the store that is made from it.
+/// An upload leaves at least this much free, beside the room for the store that is made from it.
 constexpr std::uint64_t upload_reserve_bytes = std::uint64_t{64} << 20;
 
 /// Passes all rows of a shard's snapshot to `take`, and returns its header if the file is intact and
@@ -76,7 +77,9 @@ status shard_uploads::write(std::uint64_t id, std::uint64_t offset, std::string_
     return failed;
   std::error_code error;
   if (const auto space = std::filesystem::space(path_, error);
-      !error && space.available < offset + 2 * piece.size() + upload_reserve_bytes)
+      !error &&
+      space.available < offset + 2 * piece.size() +
+                            std::max(upload_reserve_bytes, disk_reserve_for(space.capacity, disk_reserve_)))
     return failure{errc::disk_full,
                    "this node's disk has no room for the snapshot and its store; use another node"};
   const auto file = files_.open(path, O_WRONLY | O_CREAT);

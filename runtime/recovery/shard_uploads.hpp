@@ -14,8 +14,9 @@ namespace quorate {
 /// Stateless, and so thread-safe for different uploads. All functions block.
 class shard_uploads {
 public:
-  explicit shard_uploads(const std::filesystem::path& shards_path)
-      : path_(shards_path / "uploads"), files_(system_calls::real()) {}
+  /// `disk_reserve` is cluster.limits.disk-reserve, which uploads leave free.
+  explicit shard_uploads(const std::filesystem::path& shards_path, std::uint64_t disk_reserve = 0)
+      : path_(shards_path / "uploads"), files_(system_calls::real()), disk_reserve_(disk_reserve) {}
 
   /// Replaces the upload from `offset` on by `piece`, so that repeating a piece is harmless.
   /// Errors: invalid_command for a gap, overloaded, disk_full, io_failed.
@@ -42,6 +43,7 @@ private:
 
   std::filesystem::path path_;
   durable_files files_;
+  std::uint64_t disk_reserve_;
 };
 
 }  // namespace quorate

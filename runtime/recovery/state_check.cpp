@@ -62,10 +62,11 @@ status state_check::replace(const failure& damage, const rocks_store::tuning& si
   const auto replays = can_replay();
   // A shard without a peer stays unavailable instead, so that the other groups can run.
   if (!replays && !is_shard() && !has_peers() && !files_.interrupted())
-    return failure{errc::corrupt, damage.message +
-                                      "; this node has no peer to restore its state from, and has left the "
-                                      "files as they are. Replace it from a backup: start it with --restore "
-                                      "and an empty data directory"};
+    return failure{errc::corrupt,
+                   damage.message +
+                       "; this node has no peer to restore its state from, and has left the "
+                       "files as they are. Keep them, and replace it from a backup: start it with --restore "
+                       "on a new, empty data directory"};
   if (options_.on_repair)
     options_.on_repair();
   const std::string last_resort =

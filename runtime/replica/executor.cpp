@@ -87,6 +87,8 @@ status executor::load() {
   if (const auto saved = store_.get(store_keys::epoch); saved && !record_.ParseFromString(*saved))
     return failure{errc::corrupt, "the epoch record in the store cannot be read"};
   ++record_version_;
+  if (auto failed = begin_numbers())
+    return failed;
   if (const auto* hooks = program_features::of(machine_))
     if (auto missing = hooks->check_enabled(machine_view{store_}))
       return missing;
@@ -101,6 +103,19 @@ status executor::load() {
   if (auto failed = once_.load(store_))
     return failed;
   return sessions_.load(store_);
+}
+
+status executor::begin_numbers() {
+  if (!is_shard_ || record_.numbers_from() == 0 || record_.start() > 0 || point_.next > log_index{0} ||
+      store_.get(store_keys::epoch))
+    return std::nullopt;
+  store_batch writes;
+  writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
+  const machine_view below{store_};
+  batch_state state{&below};
+  machine_.skip_past(state, record_.numbers_from());
+  state.keep(writes, store_keys::machine);
+  return store_.write(writes, point_.next);
 }
 
 status executor::force(const wire::Epoch& record) {

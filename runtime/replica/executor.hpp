@@ -79,6 +79,8 @@ public:
   [[nodiscard]] std::uint64_t thrown() const { return thrown_; }
 
 private:
+  /// Moves a new shard of a re-created keyspace past its predecessor's numbers, before anything can be read from it.
+  [[nodiscard]] status begin_numbers();
   [[nodiscard]] outcome change_cluster(const command_view& c, log_index index, store_batch& writes);
   [[nodiscard]] outcome change_map(const command_view& c, log_index index, store_batch& writes);
   /// Why the sender may not change the members or the shard map.

@@ -10,6 +10,9 @@ shard_route route_of(const shards::Shard& row) {
   // A shard that is being restored would acknowledge writes that too few nodes have.
   if (row.upload() != 0)
     return route;
+  // The holders of a lost row may have an outdated group.
+  if (row.lost())
+    return route;
   const auto add = [&](std::uint32_t id) {
     if (is_holder(row, node_id{id}) && std::ranges::find(route.nodes, node_id{id}) == route.nodes.end())
       route.nodes.emplace_back(id);

@@ -28,7 +28,8 @@ public:
     node_logger& log;
   };
 
-  explicit node_admin(parts given) : parts_(given), backups_(given.host, given.storage) {}
+  explicit node_admin(parts given)
+      : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve) {}
 
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;

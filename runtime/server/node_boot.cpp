@@ -4,12 +4,16 @@
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/members/feature_level.hpp"
+#include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/recovery/join.hpp"
+#include "runtime/recovery/node_return.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_tls.hpp"
+#include "runtime/server/stopped_groups.hpp"
+#include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/registered_names.hpp"
 
 #include <sys/stat.h>
@@ -82,13 +86,33 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   return disk.fresh() ? disk.mark_initialized() : std::nullopt;
 }
 
-status join_if_requested(booted_node& node, const std::string& member, const node_hooks& hooks) {
+status replay_without_roles(const booted_node& node, const running_node_setup& setup,
+                            const known_names& known) {
+  founded_spec founded;
+  if (auto failed =
+          take_value(spec_as_founded(node.spec, node.self.name, *node.storage.journal, known), founded))
+    return failed;
+  auto self = *founded.spec.find(node.self.name);
+  if (founded.self != node_id{})
+    self.id = founded.self;
+  const auto& disk = *node.storage.disk;
+  replay_cluster_log(node.storage, node_of_spec(founded.spec, self, disk.disk(), disk.boot(), setup.machine));
+  return std::nullopt;
+}
+
+status join_if_requested(booted_node& node, const running_node_setup& setup, const known_names& known,
+                         const node_hooks& hooks) {
+  if (auto failed = finish_return(node.storage))
+    return failed;
+  const auto& member = setup.join;
   if (member.empty())
     return std::nullopt;
   return join(node.storage,
               {member, node.spec, node.self, node.tls, node.http_port,
                static_facts(node.spec, node.self, *node.storage.disk),
-               [&](duration time) { return hooks.wait && hooks.wait(time); }},
+               [&](duration time) { return hooks.wait && hooks.wait(time); },
+               [&] { return replay_without_roles(node, setup, known); },
+               [&](member_to_ask later) { node.join_undecided = std::move(later); }},
               *hooks.log);
 }
 
@@ -178,13 +202,16 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   if (!failed)
     failed = open_databases(node, setup.verify_state, hooks);
   if (!failed)
-    failed = join_if_requested(node, setup.join, hooks);
+    failed = join_if_requested(node, setup, known, hooks);
   if (!failed)
     failed = restore_if_requested(node, setup, known, log);
   if (!failed)
     failed = apply_bootstrap_settings(node, known);
   if (!failed)
     failed = check_epoch_supported(node.storage);
+  // A fenced node starts no replica, and its local backups and access rules must not lack the end of its log.
+  if (!failed && !founding::fence_in(*node.storage.journal->view(lasting_role(founding::kind))).empty())
+    failed = replay_without_roles(node, setup, known);
   if (failed)
     return failed;
   log.write(severity::info, "node",

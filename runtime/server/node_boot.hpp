@@ -2,6 +2,7 @@
 // The first half of a node's start: everything before its threads and roles run.
 #pragma once
 
+#include "runtime/recovery/joining.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/running_node.hpp"
@@ -23,6 +24,8 @@ struct booted_node {
   listening_socket etcd_port;  ///< not open unless the node serves the etcd API
   /// See founded_spec::warning_in. Null once the warning has been logged.
   std::function<std::string(const wire::Epoch&)> config_warning = {};
+  /// Set if the member named by --join has yet to tell whether the node has to join.
+  std::optional<member_to_ask> join_undecided = std::nullopt;
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.

@@ -6,9 +6,12 @@
 #include "runtime/auth/authenticator.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/members/revision_floor.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_restore.hpp"
+#include "runtime/shards/shard_health.hpp"
 
 #include <algorithm>
 
@@ -37,6 +40,58 @@ status check_snapshot_runs(const wire::SnapshotHead& head, const wire::Member& s
   return {};
 }
 
+/// Fails unless the snapshot is of the keyspace or of the one that it was restored from, or `into` names the keyspace.
+status check_snapshot_belongs(const wire::SnapshotHead& head, const keyspace_entry* existing,
+                              std::uint64_t into) {
+  if (into != 0 && (existing == nullptr || identity_of(existing->settings) != into))
+    return failure{errc::keyspace_exists,
+                   "the keyspace was dropped or created again during the restore; repeat the restore"};
+  if (into != 0 || existing == nullptr)
+    return {};
+  const auto& settings = existing->settings;
+  const auto source = identity_of(head);
+  // Below level 6, a keyspace does not record the backup that created it.
+  const auto may_be_repeated = settings.id() == 0 && is_placeholder(*existing->shards[head.shard()]);
+  if (source == identity_of(settings) || source == settings.restored_from() || may_be_repeated ||
+      (head.keyspace_id() == 0 && head.keyspace() == settings.name()))
+    return {};
+  return failure{errc::keyspace_exists,
+                 "the snapshot is of another keyspace, named " + quoted(head.keyspace()) +
+                     "; restore it under a new name, or confirm with into=ID, the id in GET /keyspaces/" +
+                     settings.name()};
+}
+
+/// Fails if the shard cannot be restored now. Otherwise adds what the executor needs to see that nothing has changed.
+status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std::uint64_t into,
+                     shards::Command::Restore& restore) {
+  auto& settings = *restore.mutable_keyspace();
+  const auto* existing = view.map->find(settings.name());
+  const auto row = existing != nullptr && head.shard() < existing->shards.size()
+                       ? existing->shards[head.shard()]
+                       : nullptr;
+  const auto serves = row && !row->lost() && !shard_judge{view}.health_of(*row).restorable;
+  if (auto wrong = check_restorable(*view.map, settings, head.shard(), serves))
+    return wrong;
+  if (auto wrong = check_snapshot_belongs(head, existing, into))
+    return wrong;
+  const auto reached =
+      std::max({head.revision(), head.epoch().numbers_from(), row ? row->first().numbers_from() : 0});
+  restore.set_numbers_from(revision_floor(wall_clock_ms(), reached));
+  if (view.record->level() < judged_restore_level) {
+    if (!check_restorable(*view.map, *view.record, settings, head.shard()))
+      return {};
+    return failure{errc::not_spoken,
+                   level_required("Restoring a shard whose nodes run", judged_restore_level)};
+  }
+  settings.set_restored_from(identity_of(head));
+  if (row) {
+    settings.set_id(identity_of(existing->settings));
+    restore.set_replaces(row->group());
+    restore.set_was_lost(row->lost());
+  }
+  return {};
+}
+
 }  // namespace
 
 std::optional<replica_stats> node_shard_backups::healthy_replica(group_id group) const {
@@ -62,6 +117,10 @@ node_shard_backups::snapshot(const shards::Shard& row, wire::SnapshotHead& head)
   const group_id group{row.group()};
   const auto replica = healthy_replica(group);
   const auto state = storage_.shards->find(group);
+  const auto view = host_.shard_view();
+  if (!view || !view->map->find(group))
+    return failure{errc::moved, "the shard has been dropped or restored"};
+  head.set_keyspace_id(identity_of(view->map->find(row.keyspace())->settings));
   // A new replica that has not received anything is not an empty shard.
   auto pieces = replica && state && (replica->member || replica->next > 0)
                     ? begin_shard_backup(storage_, row, state->view(), head)
@@ -88,8 +147,43 @@ status node_shard_backups::upload(std::uint64_t id, std::uint64_t offset, std::s
   return uploads_.write(id, offset, piece);
 }
 
-std::variant<shards::Command, failure>
-node_shard_backups::prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) {
+status node_shard_backups::upload_empty_shard(const shard_restore_request& request) {
+  const auto view = host_.shard_view();
+  if (auto wrong = check_holder(view.get()))
+    return wrong;
+  const auto* keyspace = view->map->find(request.keyspace);
+  if (keyspace == nullptr)
+    return failure{errc::no_such_keyspace, "there is no keyspace " + quoted(request.keyspace)};
+  const auto& settings = keyspace->settings;
+  if (*request.empty_shard >= settings.shards())
+    return failure{errc::invalid_command, "the keyspace " + quoted(request.keyspace) +
+                                              " has the shards 0 to " +
+                                              std::to_string(settings.shards() - 1)};
+  if (uploads_.is_finished(request.upload))
+    return {};
+  wire::SnapshotHead head;
+  head.mutable_founding()->set_machine(settings.machine());
+  head.mutable_epoch()->set_protocol(settings.protocol());
+  *head.mutable_epoch()->mutable_options() = settings.options();
+  head.set_keyspace(settings.name());
+  head.set_keyspace_id(identity_of(settings));
+  head.set_shard(*request.empty_shard);
+  head.set_shards(settings.shards());
+  const auto pieces = write_empty_snapshot(head);
+  std::string file;
+  for (auto more = true; more;) {
+    std::string piece;
+    more = pieces(piece);
+    file += piece;
+  }
+  return uploads_.write(request.upload, 0, file);
+}
+
+std::variant<shards::Command, failure> node_shard_backups::prepare(const shard_restore_request& request) {
+  if (auto failed = request.empty_shard ? upload_empty_shard(request) : std::nullopt)
+    return std::move(*failed);
+  const auto id = request.upload;
+  const auto replicas = request.replicas;
   auto finished = uploads_.finish(id);
   if (auto* failed = std::get_if<failure>(&finished))
     return std::move(*failed);
@@ -97,9 +191,11 @@ node_shard_backups::prepare_restore(const std::string& keyspace, std::uint64_t i
   shards::Command command;
   auto& restore = *command.mutable_restore();
   auto& settings = *restore.mutable_keyspace();
-  settings.set_name(keyspace);
+  settings.set_name(request.keyspace);
   settings.set_shards(head.shards());
   settings.set_replicas(replicas != 0 ? replicas : static_cast<std::uint32_t>(head.epoch().members_size()));
+  if (settings.replicas() == 0)
+    settings.set_replicas(1);
   settings.set_machine(head.founding().machine());
   settings.set_protocol(head.epoch().protocol());
   *settings.mutable_options() = head.epoch().options();
@@ -109,9 +205,8 @@ node_shard_backups::prepare_restore(const std::string& keyspace, std::uint64_t i
   const auto* self = wrong ? nullptr : find_disk(*view->record, storage_.disk->disk());
   if (self != nullptr)
     wrong = check_snapshot_runs(head, *self, *view->record);
-  // The executor decides. Refusing here frees the disk at once.
   if (!wrong)
-    wrong = check_restorable(*view->map, *view->record, settings, head.shard());
+    wrong = judge_restore(*view, head, request.into, restore);
   if (wrong || self == nullptr) {
     uploads_.remove(id);
     return wrong.value_or(failure{});
@@ -121,8 +216,6 @@ node_shard_backups::prepare_restore(const std::string& keyspace, std::uint64_t i
   restore.set_upload(id);
   restore.set_epoch(head.epoch().number() + 1);
   restore.set_start(shard_uploads::start_of(head).value);
-  // In microseconds, as after a forced recovery.
-  restore.set_numbers_from(wall_clock_ms() * 1'000);
   return command;
 }
 

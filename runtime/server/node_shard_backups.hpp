@@ -12,8 +12,8 @@ namespace quorate {
 class node_shard_backups final : public shard_backups {
 public:
   /// Both must outlive the object.
-  node_shard_backups(const node_host& host, const node_storage& storage)
-      : host_(host), storage_(storage), uploads_(storage.disk->shards_path()) {}
+  node_shard_backups(const node_host& host, const node_storage& storage, std::uint64_t disk_reserve = 0)
+      : host_(host), storage_(storage), uploads_(storage.disk->shards_path(), disk_reserve) {}
 
   [[nodiscard]] std::variant<std::function<bool(std::string&)>, failure>
   snapshot(const shards::Shard& row, wire::SnapshotHead& head) const override;
@@ -21,13 +21,18 @@ public:
   [[nodiscard]] bool holds(const shards::Shard& row) const override;
   [[nodiscard]] status upload(std::uint64_t id, std::uint64_t offset, std::string_view piece) override;
   [[nodiscard]] std::variant<shards::Command, failure>
-  prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) override;
+  prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) override {
+    return prepare({keyspace, id, replicas});
+  }
+  [[nodiscard]] std::variant<shards::Command, failure> prepare(const shard_restore_request& request) override;
 
 private:
   /// Nothing if the group does not run here or is quarantined.
   [[nodiscard]] std::optional<replica_stats> healthy_replica(group_id group) const;
   /// Fails if this node cannot be the first replica of a restored shard.
   [[nodiscard]] status check_holder(const shard_view* view) const;
+  /// Writes the upload that makes a shard empty.
+  [[nodiscard]] status upload_empty_shard(const shard_restore_request& request);
 
   const node_host& host_;
   const node_storage& storage_;

@@ -10,6 +10,7 @@
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/recovery/node_return.hpp"
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
@@ -23,6 +24,7 @@
 #include "runtime/server/node_data.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/peer_addresses.hpp"
+#include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/logger_release.hpp"
@@ -115,6 +117,7 @@ private:
   std::unique_ptr<grpc_server> grpc_;  ///< null unless the node serves the etcd API
   std::unique_ptr<etcd::gateway> etcd_;
   std::unique_ptr<http_gateway> http_;
+  std::unique_ptr<join_watch> join_watch_;
 };
 
 status running_node::assembly::guarded(const std::function<status()>& step) {
@@ -158,6 +161,10 @@ status running_node::assembly::start_parts() {
 
   const auto options = gateway_options();
   start_roles(options);
+  if (!history_->fence().empty())
+    show_stopped_replicas(
+        storage, node_of_spec(spec, boot_.self, storage.disk->disk(), storage.disk->boot(), setup_.machine),
+        host_->idle_shard_board(), log_);
   watch_disks();
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
@@ -181,6 +188,9 @@ status running_node::assembly::start_parts() {
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
                    ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
+  if (!failed && boot_.join_undecided)
+    join_watch_ = std::make_unique<join_watch>(storage, *boot_.join_undecided,
+                                               [this] { request_restart("restarting to join the cluster"); });
   return failed;
 }
 
@@ -412,6 +422,7 @@ void running_node::assembly::stop() {
   // First, because clients of other nodes would also wait for a leader that is gone.
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
+  join_watch_.reset();
   if (grpc_)
     grpc_->stop();
   if (http_)

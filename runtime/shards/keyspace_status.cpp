@@ -2,6 +2,7 @@
 #include "runtime/shards/keyspace_status.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/shards/map_claims.hpp"
 
 #include <algorithm>
 
@@ -66,8 +67,7 @@ public:
   /// Empty if the shard is stable.
   [[nodiscard]] std::string obstacle() const {
     if (row_.lost())
-      return "it has no replicas after a forced recovery or a restore; restore the keyspace from a backup, "
-             "or drop it with force=true";
+      return why_lost(row_, nodes_);
     if (row_.dropping())
       return row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending";
     if (!is_stable(row_))

@@ -6,6 +6,7 @@
 #include "actors/wording.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
+#include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_editor.hpp"
 #include "runtime/shards/map_restore.hpp"
 
@@ -48,8 +49,7 @@ status create_keyspace(map_editor& editor, const shards::Command::Create& comman
     return outdated_map();
   if (static_cast<std::uint32_t>(command.targets_size()) != settings.shards())
     return failure{errc::invalid_command, "a new keyspace needs a list of nodes for each shard"};
-  settings.set_dropping(false);
-  settings.set_created(editor.version());
+  settings = editor.new_keyspace(std::move(settings));
   editor.put(settings);
   std::uint32_t shard = 0;
   for (const auto& target : command.targets()) {
@@ -185,8 +185,10 @@ status apply_plan(map_editor& editor, const shards::Command::Plan& plan) {
 }
 
 void apply_report(map_editor& editor, const shards::Report& report) {
+  if (report.has_claim())
+    return take_claim(editor, report.claim());
   const auto before = editor.map().find(group_id{report.group()});
-  if (!before || before->lost())
+  if (!before || (before->lost() && before->target().empty()))
     return;
   // An earlier plan's epoch may already be sealed by the current plan, whose nodes must stay holders.
   const auto finished = report.plan() == before->plan() && !is_stable(*before);
@@ -201,6 +203,9 @@ void apply_report(map_editor& editor, const shards::Report& report) {
     row.clear_stable_members();
     for (const auto& node : row.target())
       row.add_stable_members(node.id());
+    if (row.lost())
+      row.set_votes_from(report.epoch());
+    row.set_lost(false);
   }
   row.set_ended(row.ended() || ended);
   editor.put(std::move(row));
@@ -293,7 +298,7 @@ map_result execute_map_command(const shard_map& map, std::string_view command, c
   shards::Command parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return {errc::invalid_command, "this change of the shard map cannot be read"};
-  map_editor editor{map, record, index.next().value};
+  map_editor editor{map, record, version_at(map, index)};
   if (auto wrong = dispatch_map_command(editor, parsed))
     return {wrong->code, std::move(wrong->message)};
   map_result result{errc::ok, {}, std::move(editor).finish(writes)};
@@ -339,7 +344,7 @@ shared_map forget_departed_nodes(const shard_map& map, const wire::Epoch& record
                                  store_batch& writes) {
   if (map.head().draining().empty())
     return nullptr;
-  map_editor editor{map, record, index.next().value};
+  map_editor editor{map, record, version_at(map, index)};
   google::protobuf::RepeatedPtrField<shards::Head::Draining> present;
   for (const auto& one : map.head().draining())
     if (editor.nodes().contains(node_id{one.node()}))

@@ -32,6 +32,7 @@ struct map_result {
 
 /// Marks every row as lost after a forced recovery or a restore of group 0. The lost history may have moved
 /// any shard, and a node that a row lists may have an empty disk, so no replica may start from these rows.
+/// Surviving replicas bring their shards back; see map_claims.hpp.
 void lose_all_shards(const shard_map& map, const wire::Epoch& record, store_batch& writes);
 
 }  // namespace quorate

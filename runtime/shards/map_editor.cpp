@@ -3,6 +3,7 @@
 
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
+#include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_keys.hpp"
 
 #include <algorithm>
@@ -106,7 +107,77 @@ shards::Shard map_editor::new_row(const shards::Keyspace& keyspace, std::uint32_
   first.set_level(row.level());
   first.set_lag_max(record_.lag_max());
   first.set_plan(version_);
+  if (record_.level() >= keyspace_identity_level) {
+    row.set_keyspace_id(identity_of(keyspace));
+    first.set_numbers_from(keyspace.numbers_from());
+  }
   return row;
+}
+
+shards::Keyspace map_editor::new_keyspace(shards::Keyspace settings) const {
+  settings.set_dropping(false);
+  settings.set_created(version_);
+  if (record_.level() < keyspace_identity_level)
+    return settings;
+  // Disk IDs are random, so no other cluster computes the same number.
+  auto id = hash_bytes(version_ ^ hash_bytes(map_.history(), "keyspace"), settings.name());
+  for (const auto& member : record_.members())
+    id = hash_bytes(id ^ member.disk(), member.name());
+  settings.set_id(id | 1);
+  // A lost history may have used any name.
+  if (!map_.was_used(settings.name()) && map_.history() == 0)
+    settings.clear_numbers_from();
+  else if (settings.numbers_from() == 0)
+    settings.set_numbers_from(record_.numbers_from());
+  return settings;
+}
+
+void map_editor::put_without_data(const shards::Keyspace& settings) {
+  put(settings);
+  for (std::uint32_t shard = 0; shard < settings.shards(); ++shard) {
+    auto row = new_row(settings, shard, {});
+    row.set_lost(true);
+    put(std::move(row));
+  }
+}
+
+void map_editor::adopt_group(group_id group) {
+  auto& ranges = *edit_head().mutable_groups();
+  // The last range must remain the one that this history continues.
+  for (int i = 0; i < ranges.size(); ++i) {
+    auto& range = ranges[i];
+    if (range.from() <= group.value && group.value < range.to())
+      return;
+    if (i + 1 < ranges.size() && range.to() == group.value)
+      return range.set_to(group.value + 1);
+  }
+  auto& added = *ranges.Add();
+  added.set_from(group.value);
+  added.set_to(group.value + 1);
+  std::rotate(ranges.pointer_begin(), ranges.pointer_end() - 1, ranges.pointer_end());
+}
+
+void map_editor::disown_group(group_id group) {
+  edit_past().replaced.erase(group);
+  writes_.erase(map_keys::of(map_keys::replaced, group));
+  google::protobuf::RepeatedPtrField<shards::Head::Groups> kept;
+  const auto keep = [&](std::uint32_t from, std::uint32_t to) {
+    if (from >= to)
+      return;
+    auto& range = *kept.Add();
+    range.set_from(from);
+    range.set_to(to);
+  };
+  for (const auto& range : map_.head().groups()) {
+    keep(range.from(), std::min(range.to(), group.value));
+    keep(std::max(range.from(), group.value + 1), range.to());
+  }
+  *edit_head().mutable_groups() = std::move(kept);
+}
+
+void map_editor::skip_versions(std::uint64_t count) {
+  version_ += count;
+  edit_head().set_version_offset(map_.head().version_offset() + count);
 }
 
 shard_map::past& map_editor::edit_past() {

@@ -8,6 +8,11 @@
 
 namespace quorate {
 
+/// The version that a change in the batch at `index` gives the map.
+[[nodiscard]] inline std::uint64_t version_at(const shard_map& map, log_index index) {
+  return index.next().value + map.head().version_offset();
+}
+
 /// The steps that the map's commands are made of. Nothing reaches the store before `finish`, so a command
 /// that fails halfway changes nothing.
 /// Invariant: after `finish`, loading the store yields the returned map.
@@ -32,6 +37,11 @@ public:
   [[nodiscard]] shards::Shard new_row(const shards::Keyspace& keyspace, std::uint32_t shard,
                                       std::span<const wire::Member> members);
 
+  /// Returns the settings of a keyspace that this change creates.
+  [[nodiscard]] shards::Keyspace new_keyspace(shards::Keyspace settings) const;
+  /// Adds a keyspace whose rows are all lost placeholders.
+  void put_without_data(const shards::Keyspace& settings);
+
   /// Adds a keyspace or replaces its settings. A new one needs a `put` for each of its rows.
   void put(const shards::Keyspace& settings);
   /// Stores the row with this change's version. If its shard had another group, that group counts as
@@ -41,6 +51,13 @@ public:
   void erase(const std::string& keyspace);
   /// The head, to be changed.
   [[nodiscard]] shards::Head& edit_head();
+
+  /// Counts a group of another history as given out, so that it counts as removed once it has no row.
+  void adopt_group(group_id group);
+  /// Makes a replaced group unknown to the map, so that its replicas stay and can claim it.
+  void disown_group(group_id group);
+  /// Raises the version of this change and of all later ones.
+  void skip_versions(std::uint64_t count);
 
   /// Plans that were made from earlier versions stay valid after this change.
   void keep_plans_valid() { invalidates_plans_ = false; }

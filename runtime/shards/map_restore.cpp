@@ -3,7 +3,9 @@
 
 #include "actors/wording.hpp"
 #include "runtime/shards/keyspace_status.hpp"
+#include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_commands.hpp"
+#include "runtime/shards/map_identity.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,21 +18,44 @@ namespace {
 /// The group's ID, shifted by this, separates its session IDs from those of the groups that it replaces.
 constexpr unsigned session_offset_shift = 18;
 
-void create_without_data(map_editor& editor, shards::Keyspace settings) {
-  settings.set_dropping(false);
-  settings.set_created(editor.version());
-  editor.put(settings);
-  for (std::uint32_t shard = 0; shard < settings.shards(); ++shard) {
-    auto row = editor.new_row(settings, shard, {});
-    row.set_lost(true);
-    editor.put(std::move(row));
-  }
+/// Whether the keyspace is still the one that the command was prepared for. One that did not exist then may have been
+/// created by the restore of another shard of the same backup.
+bool is_prepared_for(const keyspace_entry* existing, const shards::Keyspace& wanted) {
+  if (wanted.id() != 0)
+    return existing != nullptr && identity_of(existing->settings) == wanted.id();
+  return existing == nullptr || existing->settings.restored_from() == wanted.restored_from();
+}
+
+status check_restore(const map_editor& editor, const shards::Command::Restore& command) {
+  const auto& backup = command.keyspace();
+  const auto& map = editor.map();
+  if (editor.record().level() < judged_restore_level)
+    return check_restorable(map, editor.record(), backup, command.shard());
+  const auto* existing = map.find(backup.name());
+  if (!is_prepared_for(existing, backup))
+    return failure{errc::keyspace_exists,
+                   "the keyspace " + quoted(backup.name()) +
+                       " was dropped or created during the restore; repeat the restore"};
+  if (command.replaces() == 0)
+    return check_restorable(map, editor.record(), backup, command.shard());
+  const auto judged = map.find(group_id{command.replaces()});
+  const auto still_holds = judged && judged->keyspace() == backup.name() &&
+                           judged->shard() == command.shard() && judged->lost() == command.was_lost();
+  return check_restorable(map, backup, command.shard(), !still_holds);
 }
 
 }  // namespace
 
 status check_restorable(const shard_map& map, const wire::Epoch& record, const shards::Keyspace& backup,
                         std::uint32_t shard) {
+  const auto* existing = map.find(backup.name());
+  return check_restorable(map, backup, shard,
+                          existing != nullptr && shard < existing->shards.size() &&
+                              status_of(*existing, map, record).shards[shard].available);
+}
+
+status check_restorable(const shard_map& map, const shards::Keyspace& backup, std::uint32_t shard,
+                        bool serves) {
   const auto* existing = map.find(backup.name());
   const auto name = "the keyspace " + quoted(backup.name());
   if (existing == nullptr) {
@@ -47,7 +72,7 @@ status check_restorable(const shard_map& map, const wire::Epoch& record, const s
     return failure{errc::keyspace_exists,
                    name + " has another number of shards or another machine than the backup; "
                           "drop it first, or restore under another name"};
-  if (status_of(*existing, map, record).shards[shard].available)
+  if (serves)
     return failure{
         errc::precondition_failed,
         "shard " + std::to_string(shard) + " of " + name +
@@ -66,7 +91,7 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   if (existing != nullptr && command.shard() < existing->shards.size() &&
       existing->shards[command.shard()]->upload() == command.upload())
     return {};
-  if (auto wrong = check_restorable(editor.map(), editor.record(), backup, command.shard()))
+  if (auto wrong = check_restore(editor, command))
     return wrong;
   const auto members = editor.resolve(std::array{command.node()});
   if (const auto* wrong = std::get_if<failure>(&members))
@@ -82,8 +107,9 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
                        std::to_string(limits::replicas_of_node_max) +
                        " shard replicas, which is the limit; add nodes, and repeat the restore"};
   if (existing == nullptr)
-    create_without_data(editor, backup);
+    editor.put_without_data(editor.new_keyspace(backup));
 
+  const auto before = editor.map().find(backup.name())->shards[command.shard()];
   auto row =
       editor.new_row(editor.map().find(backup.name())->settings, command.shard(), std::get<0>(members));
   auto& first = *row.mutable_first();
@@ -97,6 +123,10 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   row.set_stable_epoch(first.number());
   row.set_upload(command.upload());
   editor.put(std::move(row));
+  // Nobody could tell the operator what this discards. So replicas that return later keep their data in view.
+  if (editor.record().level() >= shard_claims_level && before->lost() && before->holders().empty() &&
+      !is_placeholder(*before))
+    editor.disown_group(group_id{before->group()});
   return {};
 }
 

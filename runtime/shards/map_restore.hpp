@@ -12,6 +12,13 @@ namespace quorate {
 [[nodiscard]] status check_restorable(const shard_map& map, const wire::Epoch& record,
                                       const shards::Keyspace& backup, std::uint32_t shard);
 
+/// The feature level from which the node that prepares a restore judges whether the shard serves.
+inline constexpr std::uint32_t judged_restore_level = 6;
+
+/// The same check, but `serves` says whether the shard must stay.
+[[nodiscard]] status check_restorable(const shard_map& map, const shards::Keyspace& backup,
+                                      std::uint32_t shard, bool serves);
+
 /// Gives the shard a new group, whose first epoch has only the node with the uploaded snapshot. A keyspace
 /// that does not exist is created, with all its other shards lost.
 [[nodiscard]] status restore_shard(map_editor& editor, const shards::Command::Restore& command);

@@ -43,7 +43,7 @@ public:
   [[nodiscard]] static shard_map of(std::uint64_t version, std::vector<keyspace_entry> keyspaces,
                                     std::uint64_t history = 0);
 
-  /// One more than the index of the batch that last changed the map; 0 if none has.
+  /// Rises with each batch that changes the map (see `version_at`); 0 if none has.
   [[nodiscard]] std::uint64_t version() const { return head_.version(); }
   [[nodiscard]] const std::map<std::string, keyspace_entry, std::less<>>& keyspaces() const {
     return keyspaces_;

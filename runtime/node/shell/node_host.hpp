@@ -85,6 +85,8 @@ public:
   [[nodiscard]] shared_view shard_view() const { return shard_board_->view(); }
   /// The same view, with the figures of this node's shard replicas. From any thread.
   [[nodiscard]] shard_board::contents shard_figures() const { return shard_board_->get(); }
+  /// For a fenced node, where no role writes to it.
+  [[nodiscard]] shard_board& idle_shard_board() { return *shard_board_; }
   /// Hands an operator's wishes to the node's replica. From any thread.
   void change(std::vector<change_request> requests);
   /// Another balancing policy from now on, for what this node's clients send. Fails with errc::not_founded

@@ -103,6 +103,12 @@ fault read_node_body(std::string_view body, member& out) {
                                  out.purpose = observer_purpose::permanent;
                                return std::nullopt;
                              }
+                             if (name == "id") {
+                               if (!value.is_number_unsigned() || value.get<std::uint64_t>() > UINT32_MAX)
+                                 return wrong(name, "a node ID");
+                               out.id = node_id{value.get<std::uint32_t>()};
+                               return std::nullopt;
+                             }
                              if (name != "disk")
                                return unknown;
                              std::string text;

@@ -8,6 +8,8 @@
 #include "runtime/edges/shard_backups.hpp"
 #include "runtime/shards/shard_position.hpp"
 
+#include <charconv>
+
 namespace quorate::pages {
 
 namespace {
@@ -80,6 +82,25 @@ std::optional<http_answer> read_upload_id(const page_request& asked, const edge_
   return std::nullopt;
 }
 
+/// Returns the response if a parameter is wrong.
+std::optional<http_answer> read_restore_options(const page_request& asked, shard_restore_request& out) {
+  std::uint64_t number = 0;
+  if (const auto fault = asked.query.read("replicas", 1, limits::members_max, number))
+    return bad_parameter(*fault);
+  out.replicas = static_cast<std::uint32_t>(number);
+  if (asked.query.find("empty") != nullptr) {
+    if (const auto fault = asked.query.read("empty", 0, limits::shards_max - 1, number))
+      return bad_parameter(*fault);
+    out.empty_shard = static_cast<std::uint32_t>(number);
+  }
+  if (const auto* id = asked.query.find("into")) {
+    const auto* end = id->data() + id->size();
+    if (std::from_chars(id->data(), end, out.into, 16).ptr != end || out.into == 0)
+      return bad_parameter("The parameter \"into\" must be the hexadecimal id of the keyspace.");
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 page_result get_shard_snapshot(const page_request& asked, const edge_backend& node) {
@@ -145,31 +166,29 @@ page_result put_shard_upload(const page_request& asked, const edge_backend& node
 }
 
 page_result post_shard_restore(const page_request& asked, const edge_backend& node) {
-  std::uint64_t id = 0;
-  std::uint64_t replicas = 0;
-  if (auto wrong = read_upload_id(asked, node, id))
+  shard_restore_request wanted{std::string{asked.keyspace}};
+  if (auto wrong = read_upload_id(asked, node, wanted.upload))
     return std::move(*wrong);
-  if (const auto fault = asked.query.read("replicas", 1, limits::members_max, replicas))
-    return bad_parameter(*fault);
+  if (auto wrong = read_restore_options(asked, wanted))
+    return std::move(*wrong);
   // The node checks the request against its view of the keyspace, which may have just been dropped.
   if (!asked.keyspace_lookup)
     return look_up_keyspaces{};
   if (asked.keyspace_lookup != errc::ok)
     return error_answer(*asked.keyspace_lookup, {});
-  return slow_page{
-      [backups = backups_of(node), name = std::string{asked.keyspace}, id, replicas]() -> slow_result {
-        const auto prepared = backups->prepare_restore(name, id, static_cast<std::uint32_t>(replicas));
-        if (const auto* failed = std::get_if<failure>(&prepared))
-          return error_answer(failed->code, failed->message);
-        const auto& command = std::get<shards::Command>(prepared);
-        client_request request;
-        request.body = payload{command.SerializeAsString()};
-        request.about_keyspaces = true;
-        return own_request{std::move(request), [shard = command.restore().shard()](std::string_view) {
-                             return http_answer{.body = R"({"status":"success","shard":)" +
-                                                        std::to_string(shard) + "}"};
-                           }};
-      }};
+  return slow_page{[backups = backups_of(node), wanted = std::move(wanted)]() -> slow_result {
+    const auto prepared = backups->prepare(wanted);
+    if (const auto* failed = std::get_if<failure>(&prepared))
+      return error_answer(failed->code, failed->message);
+    const auto& command = std::get<shards::Command>(prepared);
+    client_request request;
+    request.body = payload{command.SerializeAsString()};
+    request.about_keyspaces = true;
+    return own_request{std::move(request), [shard = command.restore().shard()](std::string_view) {
+                         return http_answer{.body = R"({"status":"success","shard":)" +
+                                                    std::to_string(shard) + "}"};
+                       }};
+  }};
 }
 
 }  // namespace quorate::pages

@@ -4,6 +4,10 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/members/feature_level.hpp"
+#include "runtime/observe/hexadecimal.hpp"
+#include "runtime/shards/map_identity.hpp"
+
+#include <nlohmann/json.hpp>
 
 namespace quorate::pages {
 
@@ -52,6 +56,20 @@ std::optional<http_answer> read_shard(const page_request& asked, const keyspace_
     return bad_parameter(*fault);
   shard = static_cast<std::uint32_t>(number);
   return std::nullopt;
+}
+
+void add_identities(const keyspace_entry& keyspace, nlohmann::ordered_json& description) {
+  description["id"] = hexadecimal(identity_of(keyspace.settings));
+  if (const auto source = keyspace.settings.restored_from(); source != 0)
+    description["restored_from"] = hexadecimal(source);
+  for (auto& shard : description["shards"]) {
+    const auto& row = *keyspace.shards[shard["shard"].get<std::size_t>()];
+    shard["group"] = is_placeholder(row) ? 0 : row.group();
+    if (row.lost())
+      shard["lost"] = true;
+    if (row.upload() != 0)
+      shard["restoring"] = true;
+  }
 }
 
 }  // namespace quorate::pages

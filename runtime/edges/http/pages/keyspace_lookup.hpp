@@ -5,6 +5,8 @@
 #include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/http_page.hpp"
 
+#include <nlohmann/json_fwd.hpp>
+
 namespace quorate::pages {
 
 struct found_keyspace {
@@ -23,5 +25,8 @@ struct found_keyspace {
 /// Stores the parameter "shard" in `shard` if it is present. Returns the response if it names no shard of the keyspace.
 [[nodiscard]] std::optional<http_answer> read_shard(const page_request& asked, const keyspace_entry& keyspace,
                                                     std::optional<std::uint32_t>& shard);
+
+/// Adds what backups and restores need to the description of a keyspace: its identity, and each listed shard's group.
+void add_identities(const keyspace_entry& keyspace, nlohmann::ordered_json& description);
 
 }  // namespace quorate::pages

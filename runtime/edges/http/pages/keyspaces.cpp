@@ -2,10 +2,12 @@
 // /keyspaces and /keyspaces/{keyspace}: creating, changing, describing and dropping keyspaces.
 #include "actors/limits.hpp"
 #include "actors/spelling.hpp"
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/members/revision_floor.hpp"
 #include "runtime/observe/shard_pages.hpp"
 #include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/shard_scope.hpp"
@@ -102,6 +104,7 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
   if (described.dropping)
     out["dropping"] = true;
   out["shards"] = std::move(list);
+  add_identities(entry, out);
   return out;
 }
 
@@ -170,6 +173,8 @@ page_result get_keyspaces(const page_request& asked, const edge_backend& node) {
   for (const auto& [name, entry] : view->map->keyspaces())
     list.push_back(keyspace_json(entry, *view));
   nlohmann::ordered_json body{{"keyspaces", std::move(list)}};
+  if (view->map->version() > 0)
+    body["version"] = view->map->version();
   for (const auto& [settings, why] : node.data->waiting_keyspaces(*view))
     body["waiting"].push_back({{"name", settings.name()},
                                {"machine", settings.machine()},
@@ -204,6 +209,7 @@ page_result put_keyspace(const page_request& asked, const edge_backend& node) {
   keyspace_change change;
   change.request.what = keyspace_admin::action::put;
   change.request.keyspace.set_name(std::string{asked.keyspace});
+  change.request.keyspace.set_numbers_from(revision_floor(wall_clock_ms()));
   if (auto wrong = read_keyspace_body(asked.body, change.request.keyspace))
     return std::move(*wrong);
   change.answer = [name = std::string{asked.keyspace}, &node](const client_reply& reply) {

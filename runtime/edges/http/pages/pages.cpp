@@ -49,7 +49,8 @@ constexpr std::array<std::string_view, 3> drop_parameters{"force", "timeout_ms",
 constexpr std::array<std::string_view, 4> shard_snapshot_parameters{"shard", "consistency", "timeout_ms",
                                                                     "wait"};
 constexpr std::array<std::string_view, 2> upload_parameters{"upload", "offset"};
-constexpr std::array<std::string_view, 4> restore_parameters{"upload", "replicas", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 6> restore_parameters{"upload", "replicas",   "into",
+                                                             "empty",  "timeout_ms", "wait"};
 
 constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},

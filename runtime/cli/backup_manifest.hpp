@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The directory of a keyspace's backup: its manifest and its lock.
+#pragma once
+
+#include "runtime/cli/descriptors.hpp"
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace quorate::cli {
+
+/// A keyspace's identity as GET /keyspaces shows it.
+[[nodiscard]] std::string keyspace_id_text(std::uint64_t id);
+
+/// The index of a backup. It is written last, so it always lists complete files. All functions throw std::runtime_error.
+struct backup_manifest {
+  struct shard {
+    std::string file;         ///< empty if the shard could not be saved
+    std::uint32_t group = 0;  ///< 0 if unknown, and `index` is then too
+    std::uint64_t index = 0;
+  };
+
+  std::string keyspace;
+  std::string id;  ///< of the keyspace; empty if the backup or its nodes are older than version 0.3.0
+  std::string machine;
+  std::uint32_t replicas = 0;
+  std::vector<shard> shards = {};
+
+  [[nodiscard]] static bool exists_in(const std::filesystem::path& directory);
+  [[nodiscard]] static backup_manifest read(const std::filesystem::path& directory);
+  void write(const std::filesystem::path& directory) const;
+
+  /// Whether this is a backup of the keyspace with these properties, or of the one from which that was restored. Without
+  /// identities, the name decides.
+  [[nodiscard]] bool is_of(const std::string& name, const std::string& keyspace_id,
+                           const std::string& restored_from) const;
+
+  /// These two do not throw.
+  void remove_files(const std::filesystem::path& directory) const;
+  /// Removes the files that interrupted backups have left. \pre the directory is locked for writing
+  void remove_unlisted_files(const std::filesystem::path& directory) const;
+};
+
+/// Keeps other backups out of a directory, and with `writes` also restores.
+class backup_lock {
+public:
+  /// Throws std::runtime_error if the directory is in use or cannot be opened.
+  backup_lock(const std::filesystem::path& directory, bool writes);
+
+  /// False on a file system that has no locks.
+  [[nodiscard]] bool is_held() const { return held_; }
+
+private:
+  owned_descriptor directory_;
+  bool held_ = false;
+};
+
+}  // namespace quorate::cli

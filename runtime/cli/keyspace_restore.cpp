@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The subcommands that bring back shards: from a backup, from a surviving replica, or empty.
+#include "actors/wording.hpp"
+#include "runtime/cli/backup_manifest.hpp"
+#include "runtime/cli/keyspace_backup.hpp"
+#include "runtime/cli/shard_replacer.hpp"
+#include "runtime/cli/verbs.hpp"
+#include "runtime/shards/map_identity.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <numeric>
+
+namespace quorate::cli {
+
+namespace {
+
+using nlohmann::json;
+
+std::string shard_label(std::uint32_t shard) {
+  return "shard " + std::to_string(shard) + ": ";
+}
+
+/// The shard's nodes that do not respond. Their replicas may have any writes.
+std::vector<std::string> silent_holders(const shard_replacer& cluster, std::uint32_t shard) {
+  const auto& placed = cluster.keyspace()->info.shards[shard];
+  auto names = placed.members.empty() ? placed.target : placed.members;
+  std::erase_if(names, [&](const std::string& name) {
+    return std::ranges::any_of(
+        cluster.nodes(), [&](const node_report& node) { return node.responded() && node.name() == name; });
+  });
+  return names;
+}
+
+// --- restore -------------------------------------------------------------------------------------
+
+/// Below level 6, a keyspace does not record the backup that created it. But no data is replaced if none has served yet.
+bool may_continue_restore(const shard_replacer& cluster, const std::vector<std::uint32_t>& shards) {
+  const auto records_source = [](const node_report& node) {
+    return node.responded() && node.view.value("level", 0U) >= keyspace_identity_level;
+  };
+  return std::ranges::none_of(cluster.nodes(), records_source) &&
+         std::ranges::all_of(shards, [&](std::uint32_t shard) {
+           const auto& one = cluster.keyspace()->shards[shard];
+           return one.restoring || one.group == 0U;
+         });
+}
+
+/// Returns all shards if the keyspace does not exist, and otherwise those that cannot serve.
+std::vector<std::uint32_t> shards_to_restore(const invocation& args, const shard_replacer& cluster,
+                                             const backup_manifest& backup) {
+  if (!cluster.keyspace()) {
+    std::vector<std::uint32_t> all(backup.shards.size());
+    std::iota(all.begin(), all.end(), 0U);
+    return all;
+  }
+  const auto& keyspace = *cluster.keyspace();
+  const auto& name = keyspace.info.name;
+  const auto remedy = "; restore under another name";
+  if (keyspace.shards.size() != backup.shards.size() || keyspace.info.machine != backup.machine)
+    throw std::runtime_error{"the keyspace " + name +
+                             " has another number of shards or another machine than the backup" + remedy};
+  auto shards = cluster.restorable_shards();
+  if (shards.empty())
+    throw std::runtime_error{"nothing was restored: every shard of the keyspace " + name + " has a majority" +
+                             remedy + ", or drop it first if its data is not needed"};
+  if (!backup.is_of(name, keyspace.id, keyspace.restored_from) && !args.has("--other-keyspace") &&
+      !may_continue_restore(cluster, shards))
+    throw std::runtime_error{"nothing was restored: " + args.text("directory") + " is a backup of " +
+                             (backup.keyspace == name ? "another keyspace named " : "the keyspace ") +
+                             backup.keyspace + ", not of this one" + remedy +
+                             ", or add --other-keyspace to put its data into " + name};
+  return shards;
+}
+
+/// Returns the file's summary.
+json verify_shard_file(const std::filesystem::path& path, std::uint32_t shard,
+                       const backup_manifest& backup) {
+  auto summary = inspect_snapshot_file(path);
+  const auto id = text_of(summary, "keyspace_id");
+  const auto group = backup.shards[shard].group;
+  if (text_of(summary, "keyspace") != backup.keyspace || text_of(summary, "shard") != std::to_string(shard) ||
+      text_of(summary, "shards") != std::to_string(backup.shards.size()) ||
+      (!id.empty() && !backup.id.empty() && id != backup.id) ||
+      (group != 0 && summary.value("group", group) != group))
+    throw std::runtime_error{path.string() + " is not the snapshot of shard " + std::to_string(shard) +
+                             " that the manifest lists"};
+  return summary;
+}
+
+/// Describes the writes that a restore from the summarized file could discard; empty if no replica can have any.
+std::string loss_by_restore(const shard_replacer& cluster, const shard_sources& sources, std::uint32_t shard,
+                            const json& file) {
+  if (cluster.keyspace()->shards[shard].restoring)
+    return {};
+  const auto lead = shard_label(shard) + "the writes since the backup" +
+                    (file.contains("taken") ? " of " + text_of(file, "taken") : "") + " will be lost; ";
+  const auto same_group = file.value("group", std::uint32_t{0}) == sources.group_of(shard);
+  const auto saved = same_group ? file.at("index").get<std::uint64_t>() : 0;
+  if (const auto replicas = sources.of(shard); !replicas.empty() && replicas.front().applied > saved)
+    return lead + replicas.front().node->name() + " has a replica at index " +
+           std::to_string(replicas.front().applied) +
+           (same_group ? ", the backup is at " + std::to_string(saved) : "") +
+           ", and quorate keyspace recover would continue from that replica";
+  const auto silent = silent_holders(cluster, shard);
+  return silent.empty() ? "" : lead + "they may still be on " + listed(silent) + ", which cannot be reached";
+}
+
+int run_keyspace_restore(const invocation& args) {
+  const std::filesystem::path directory = args.text("directory");
+  // Without a manifest, its error is the clearer one.
+  const auto lock =
+      backup_manifest::exists_in(directory) ? std::optional{backup_lock{directory, false}} : std::nullopt;
+  const auto backup = backup_manifest::read(directory);
+  shard_replacer cluster{args};
+  auto shards = shards_to_restore(args, cluster, backup);
+  const auto lacking =
+      std::erase_if(shards, [&](std::uint32_t shard) { return backup.shards[shard].file.empty(); });
+  std::optional<shard_sources> sources;
+  if (cluster.keyspace())
+    sources.emplace(args.settings(), *cluster.keyspace(), cluster.nodes(), true);
+  std::vector<std::string> losses;
+  for (const auto shard : shards) {
+    const auto file = verify_shard_file(directory / backup.shards[shard].file, shard, backup);
+    if (auto loss = sources ? loss_by_restore(cluster, *sources, shard, file) : ""; !loss.empty())
+      losses.push_back(std::move(loss));
+  }
+  cluster.confirm(losses);
+  for (const auto shard : shards)
+    cluster.replace(shard, directory / backup.shards[shard].file, backup.replicas);
+  cluster.finish(lacking == 0);
+  if (lacking == 0)
+    return done;
+  print_note("still unavailable, because the backup lacks them: " + count_text(lacking, "shard") +
+             "; if no copy is left, run quorate keyspace recover " + args.text("name") + " --empty");
+  return failed;
+}
+
+// --- recover -------------------------------------------------------------------------------------
+
+/// A private directory under TMPDIR that is removed with its content.
+class scratch_directory {
+public:
+  scratch_directory() : path_((std::filesystem::temp_directory_path() / "quorate-recover-XXXXXX").string()) {
+    if (::mkdtemp(path_.data()) == nullptr)
+      throw_system_error(path_ + " cannot be created (set TMPDIR)");
+  }
+  ~scratch_directory() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+  }
+  scratch_directory(const scratch_directory&) = delete;
+  scratch_directory& operator=(const scratch_directory&) = delete;
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+private:
+  std::string path_;
+};
+
+std::string loss_by_recovery(const shard_replacer& cluster, const shard_sources& sources,
+                             std::uint32_t shard) {
+  const auto replicas = sources.of(shard);
+  const auto silent = silent_holders(cluster, shard);
+  return shard_label(shard) +
+         (replicas.empty()
+              ? "it becomes empty, and all its data will be lost"
+              : "it continues from the replica on " + replicas.front().node->name() + " at index " +
+                    std::to_string(replicas.front().applied) + ", and any later writes will be lost") +
+         (silent.empty() ? "" : "; they may still be on " + listed(silent) + ", which cannot be reached");
+}
+
+int run_keyspace_recover(const invocation& args) {
+  const auto name = args.text("name");
+  shard_replacer cluster{args};
+  if (!cluster.keyspace())
+    throw refusal(404, "the keyspace " + name +
+                           " does not exist; quorate keyspace restore creates it from a backup");
+  shard_sources sources{args.settings(), *cluster.keyspace(), cluster.nodes(), true};
+  std::vector<std::pair<std::uint32_t, bool>> has_replica;
+  std::vector<std::string> losses;
+  std::size_t lacking = 0;
+  for (const auto shard : cluster.restorable_shards()) {
+    const auto survives = !sources.of(shard).empty();
+    if (!survives && !args.has("--empty")) {
+      ++lacking;
+      continue;
+    }
+    has_replica.emplace_back(shard, survives);
+    losses.push_back(loss_by_recovery(cluster, sources, shard));
+  }
+  if (has_replica.empty() && lacking == 0)
+    print_note("every shard of the keyspace " + name + " has a majority");
+  cluster.confirm(losses);
+  for (const auto& [shard, survives] : has_replica) {
+    const scratch_directory scratch;
+    const auto file = survives ? scratch.path() + "/shard-" + std::to_string(shard) + ".snapshot" : "";
+    if (survives)
+      sources.save(shard, file);
+    cluster.replace(shard, file, cluster.keyspace()->info.replicas);
+  }
+  cluster.finish(lacking == 0);
+  if (lacking == 0)
+    return done;
+  print_note(
+      "still unavailable, because no node that responds has a replica: " + count_text(lacking, "shard") +
+      "; start their nodes, name fenced ones in --endpoints, restore a backup, or give up their data with "
+      "--empty");
+  return failed;
+}
+
+}  // namespace
+
+void add_keyspace_restore_commands(command& keyspace) {
+  const auto name = text_value("name", "Name of the keyspace").required();
+  const auto replicas =
+      number_value("--replicas", "Replicas of each shard (default: the keyspace's, or else the backup's)")
+          .between(1, 9);
+  const auto yes = flag("--yes", "Do not ask before writes are lost");
+  const auto wait =
+      duration_value("--wait", "Wait this long until the shards serve; then exit with 4. 0: do not wait")
+          .between(0, 31'536'000'000)
+          .by_default("10m");
+  keyspace.add("restore", "Create a keyspace from a backup, or replace its shards that have no majority",
+               "quorate keyspace restore users backups/users",
+               {name, text_value("directory", "Directory of the backup").required(), replicas, yes,
+                flag("--other-keyspace", "Allow the backup of another keyspace"), wait},
+               run_keyspace_restore);
+  keyspace.add(
+      "recover", "Rebuild each shard that has no majority from its most advanced surviving replica",
+      "quorate keyspace recover users",
+      {name, flag("--empty", "Declare the shards empty that have no replica left"), replicas, yes, wait},
+      run_keyspace_recover);
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the replicas of a keyspace's shards, and downloads their snapshots.
+#pragma once
+
+#include "runtime/cli/cluster_survey.hpp"
+
+#include <optional>
+
+namespace quorate::cli {
+
+/// A keyspace with what identifies its data.
+struct keyspace_layout {
+  struct shard {
+    /// 0 if the shard has never had a replica. Unset if the node is older than version 0.3.0, as is `id`.
+    std::optional<std::uint32_t> group;
+    bool lost = false;
+    bool restoring = false;
+    bool restorable = false;
+  };
+
+  keyspace_info info;
+  std::string id;
+  std::string restored_from;
+  std::vector<shard> shards;
+
+  /// Reads the response to GET /keyspaces/NAME.
+  [[nodiscard]] static keyspace_layout parse(const nlohmann::json& keyspace);
+};
+
+/// Returns the keyspace as the newest map shows it, among those of the first responding node's history. Throws
+/// std::runtime_error if that map lacks it.
+[[nodiscard]] keyspace_layout newest_layout(const std::vector<node_report>& nodes, const std::string& name);
+
+[[nodiscard]] endpoints endpoint_of(common settings, const node_report& node);
+/// A random odd number.
+[[nodiscard]] std::uint64_t random_upload_id();
+
+/// The replicas of one keyspace. Invariant: it never returns a snapshot of another group than the layout's.
+class shard_sources {
+public:
+  struct source {
+    const node_report* node = nullptr;  ///< valid until the next `save`
+    std::uint64_t applied = 0;
+  };
+
+  /// With `local`, any replica with data counts, and a snapshot needs no majority.
+  shard_sources(common settings, keyspace_layout layout, std::vector<node_report> nodes, bool local);
+
+  /// 0 if no replica was ever seen.
+  [[nodiscard]] std::uint32_t group_of(std::uint32_t shard) const { return groups_.at(shard); }
+  /// The usable replicas on nodes that respond, the most advanced first.
+  [[nodiscard]] std::vector<source> of(std::uint32_t shard) const;
+  /// Saves a verified snapshot and returns its summary. Throws std::runtime_error.
+  nlohmann::json save(std::uint32_t shard, const std::string& path);
+
+private:
+  [[nodiscard]] std::uint32_t find_group(std::uint32_t shard) const;
+  [[nodiscard]] nlohmann::json download(const node_report& node, std::uint32_t shard,
+                                        const std::string& path) const;
+
+  common settings_;
+  keyspace_layout layout_;
+  std::vector<node_report> nodes_;
+  bool local_;
+  std::vector<std::uint32_t> groups_;  ///< by shard; fixed at construction
+};
+
+}  // namespace quorate::cli
