@@ -59,7 +59,7 @@ class RunningCluster(Commands):
         self.assertEqual([len(shard["members"]) for shard in described["shards"]], [3, 3, 3])
         self.assertEqual(self.get(n2, "copy", KEYS[1]), large)
         self.assertEqual(self.get(n2, "copy", KEYS[2]), b"saved")
-        self.assertGreater(self.put(n2, "copy", KEYS[2], "new"), later)
+        self.assertIn(self.put(n2, "copy", KEYS[2], "new"), range(later + 1, 10**14))
         self.put(n2, "copy", KEYS[0], "in a shard that was empty")
         self.assertEqual(self.get(n2, "users", KEYS[2]), b"later")
         self.assertEqual(list(self.cluster.path.glob("n*/shards/uploads/*")), [])
@@ -117,7 +117,8 @@ class RunningCluster(Commands):
         self.fails("no backup was saved", "keyspace", "backup", "single", "single")
         self.fails("lacks this shard", "keyspace", "backup", "single", "rest", "--local")
 
-        restored = json.loads(self.cli("keyspace", "restore", "single", "single").stdout)["restored"]
+        self.fails("may still be on n3", "keyspace", "restore", "single", "single")
+        restored = json.loads(self.cli("keyspace", "restore", "single", "single", "--yes").stdout)["restored"]
         self.assertEqual([one["shard"] for one in restored], [lost])
         expected = [b"saved" if shard == lost else b"later" for shard in range(3)]
         self.assertEqual([self.get(n2, "single", key) for key in KEYS], expected)
@@ -143,7 +144,7 @@ class Disasters(Commands):
         n5.wipe()
         wait_until("the loss",
                    lambda: "available" in n1.ok("GET", "/keyspaces/users").json()["shards"][lost[0]])
-        restored = json.loads(self.cli("keyspace", "restore", "users", "saved").stdout)["restored"]
+        restored = json.loads(self.cli("keyspace", "restore", "users", "saved", "--yes").stdout)["restored"]
         self.assertEqual([one["shard"] for one in restored], lost)
         self.assertEqual([self.get(n1, "users", key).decode() for key in keys], keys)
 
@@ -166,7 +167,7 @@ class Disasters(Commands):
         self.assertEqual(n1.request("GET", "/keyspaces/users/kv/a").status, 503)
 
         # One node cannot hold three replicas, so the restored shards wait.
-        self.cli("keyspace", "restore", "users", "saved", "--wait=0")
+        self.cli("keyspace", "restore", "users", "saved", "--wait=0", "--yes")
         self.assertEqual(n1.request("PUT", "/keyspaces/users/kv/a", "early").status, 503)
         n1.kill().start().wait_until_ready()
         n1.ok("PUT", "/keyspaces/users" + WAIT, {"replicas": 1})
