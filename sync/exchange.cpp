@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "sync/exchange.hpp"
 
+#include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 
 #include <algorithm>
@@ -26,9 +27,11 @@ exchange::exchange(sync_setup setup)
     : setup_(std::move(setup)),
       chunk_bytes_max_(setup_.memory.of("sync.chunk_bytes_max", limits::chunk_bytes_max)),
       part_bytes_max_(setup_.memory.of("sync.part_bytes_max", limits::state_part_bytes_max)),
-      chunk_bytes_min_(std::min(one_piece, chunk_bytes_max_)), leaves_(leaf_sizes::of(setup_.memory)) {}
+      chunk_bytes_min_(std::min(one_piece, chunk_bytes_max_)), leaves_(leaf_sizes::of(setup_.memory)),
+      spool_(setup_.self, setup_.boot), slices_(setup_.memory, setup_.again / 4) {}
 
 void exchange::start(out& o) {
+  spool_.discard(o);
   o.set_timer(tick, setup_.again);
 }
 
@@ -44,7 +47,7 @@ void exchange::adopt(const epoch_view& newest, out& o) {
       o.note(severity::warning, "option sources lists " + name + ", which is not a node of this cluster");
   // Members hear of batches from their protocol.
   if (getting_ && getting_->follow && !has_no_vote())
-    getting_.reset();
+    end_transfer(o);
 }
 
 void exchange::on(timer_tag tag, out& o) {
@@ -53,8 +56,22 @@ void exchange::on(timer_tag tag, out& o) {
     ask_for_news(o);
   } else if (tag == throttle_ends) {
     resume(o);
+  } else if (tag == spool_due) {
+    poll_spool(o);
+  } else if (tag == read_on) {
+    reading_ = false;
+    slices_.slice_ended(o.now());
+    for (auto& [peer, s] : serving_)
+      if (s.answers && !s.waits)
+        send_parts(peer, s, true, o);
+    if (getting_ && getting_->copy && getting_->copy->comparing())
+      advance_copy(o);
   } else if (tag == hash_on && hashing_) {
-    if (!hashing_->go_on(std::clamp(hashing_->seen() / hashed_share, hashed_first, hashed_most))) {
+    auto bytes = std::clamp(hashing_->seen() / hashed_share, hashed_first, hashed_most);
+    // The receiver of a snapshot must not wait long for this role.
+    if (std::ranges::any_of(serving_, [](const auto& one) { return one.second.answers != nullptr; }))
+      bytes = std::min(bytes, slices_.bytes());
+    if (!hashing_->go_on(bytes)) {
       o.set_timer(hash_on, hash_pause);
       hashing_rested_ += hash_pause;
       return;
@@ -69,6 +86,7 @@ void exchange::on(timer_tag tag, out& o) {
     ticked_ = o.now();
     if (getting_ && was_busy)
       getting_->heard = o.now();
+    tend_snapshot(o);
     mind_silence(o);
     tell_figures(o);
   }
@@ -85,8 +103,11 @@ void exchange::on(node_id, const hash_state& msg, out& o) {
 
 void exchange::tell_figures(out& o) {
   const auto source = getting_ ? getting_->peers[getting_->peer] : node_id{};
-  if (!figures_changed_ && figures_.served == serving_.size() && figures_.source == source)
+  auto snapshot = getting_ && getting_->snapshot ? getting_->snapshot->progress : snapshot_progress{};
+  if (!figures_changed_ && figures_.served == serving_.size() && figures_.source == source &&
+      figures_.snapshot == snapshot)
     return;
+  figures_.snapshot = std::move(snapshot);
   figures_changed_ = false;
   figures_.served = serving_.size();
   figures_.source = source;
@@ -96,8 +117,10 @@ void exchange::tell_figures(out& o) {
 void exchange::verify() const {
   if (getting_)
     verify_getting(*getting_);
-  for (const auto& [peer, s] : serving_)
-    verify_serving(peer, s);
+  ENSURE(getting_ || !spool_.fetches(), "sync " + text(setup_.self) + " spools the log without a transfer");
+  for (const auto* all : {&serving_, &beside_})
+    for (const auto& [peer, s] : *all)
+      verify_serving(peer, s);
 }
 
 }  // namespace quorate::sync

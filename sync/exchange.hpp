@@ -3,8 +3,11 @@
 #pragma once
 
 #include "sync/contract.hpp"
+#include "sync/copy_meter.hpp"
+#include "sync/log_spool.hpp"
 #include "sync/options.hpp"
 #include "sync/rate_limit.hpp"
+#include "sync/read_pace.hpp"
 #include "sync/state_copy.hpp"
 
 #include <deque>
@@ -31,6 +34,7 @@ public:
 
   explicit exchange(sync_setup setup);
 
+  void recover(const journal_view& saved) { spool_.recover(saved); }
   void start(out& o);
   void adopt(const epoch_view& newest, out& o);
   void on(timer_tag tag, out& o);
@@ -42,6 +46,7 @@ public:
   void on(node_id from, const wire::NothingNewer& msg, out& o);
   void on(node_id from, const came_to& msg, out& o);
   void on(node_id from, const other_begun& msg, out& o);
+  void on(const journal_rows& rows, out& o);
 
   // As the one ahead:
   void on(node_id from, const wire::Pull& msg, out& o);
@@ -59,6 +64,21 @@ public:
 protected:
   friend struct testing::spoil<exchange>;
 
+  /// A snapshot, from its first offer until it is installed. It outlasts views, peers and a lack of space.
+  struct snapshot_transfer {
+    explicit snapshot_transfer(time_point now) : meter(now), offered_at(now), saved_at(now) {}
+
+    copy_meter meter;
+    wire::SnapshotPart offer;  ///< of the current view
+    time_point offered_at;
+    std::shared_ptr<other_state> staged;  ///< the store keeps its rows while this exists
+    time_point saved_at;                  ///< when the staged rows were last settled
+    std::uint64_t saved_bytes = 0;        ///< done by then
+    bool ran_out = false;                 ///< of space, at any time
+    std::optional<time_point> retry_at;   ///< set while it waits for space
+    std::optional<time_point> warned_at;  ///< of the lack of space
+    snapshot_progress progress;
+  };
   /// What this node is getting.
   struct transfer {
     token id;
@@ -86,8 +106,17 @@ protected:
     time_point heard{};
     std::uint32_t silences = 0;
     std::size_t given_up = 0;   ///< peers so far
-    std::uint32_t late = 0;     ///< answers of them, since the last whole one
+    std::uint32_t late = 0;     ///< how often they responded after all; each time doubles the timeout
     bool question_due = false;  ///< the next question waits for the rate limit
+    time_point silent_since{};
+    token given_up_id;            ///< the last token that was given up
+    token late_id;                ///< responses up to this token do not add to `late`
+    std::uint32_t questions = 0;  ///< under this token
+    std::optional<snapshot_transfer> snapshot;
+    spool_check may_spool;
+    std::uint32_t restarts = 0;          ///< since the replica was last up to date
+    bool installed = false;              ///< a snapshot, since then
+    std::optional<log_index> replaying;  ///< from where the spool was last read for the replica
   };
   /// What another node is getting from this one.
   struct serving {
@@ -111,6 +140,12 @@ protected:
     std::deque<with_payload<wire::SnapshotPart>> kept;
     bool ended = false;  ///< the last part is made
     time_point heard{};
+    bool beside = false;  ///< for the peer's spool
+    std::uint64_t history = 0;
+    state_size size = {};
+    time_point reported_at{};  ///< when the question came, or the last part was made
+    bool has_read = false;     ///< since then
+    time_point held_at{};      ///< when the replica was last told to keep the log
   };
 
   /// Whether this node follows the log without a vote.
@@ -136,6 +171,9 @@ private:
   [[nodiscard]] std::vector<node_id> sources(const catch_up& msg) const;
   [[nodiscard]] bool is_from_source(node_id from, std::uint64_t id) const;
   void mind_silence(out& o);
+  /// How long the current peer may be silent before the transfer turns to another one.
+  [[nodiscard]] duration silence_max(const transfer& t, time_point now) const;
+  void count_if_late(std::uint64_t id, out& o);
   void give_up_peer(transfer& t) const;
   /// Under a new token, so that parts of what was before do not count.
   void begin_anew(transfer& t);
@@ -157,14 +195,45 @@ private:
     return t.question > 0 ? credits_max : entries_max;
   }
   void take_entries(node_id from, const with_payload<wire::Entries>& msg, out& o);
-  void take_part(node_id from, const with_payload<wire::SnapshotPart>& msg, out& o);
-  void state_offered(const wire::SnapshotPart& msg, out& o);
-  void refuse_part(node_id from, const std::string& why, out& o);
+  /// Counts and logs a chunk that is damaged.
+  [[nodiscard]] bool is_intact(node_id from, const with_payload<wire::Entries>& msg, out& o);
+  void end_transfer(out& o);
+  /// After a snapshot: replays the spool, and requests the rest of the log once that is used up.
+  void continue_with_log(out& o);
   void verify_getting(const transfer& t) const;
 
+  // --- getting_snapshot.cpp
+  void state_offered(const wire::SnapshotPart& msg, out& o);
+  void request_staging(out& o);
+  void begin_view(bool same_rows, out& o);
+  void take_part(node_id from, const with_payload<wire::SnapshotPart>& msg, out& o);
+  void refuse_part(node_id from, const std::string& why, out& o);
+  /// After an answer: compares a slice of this node's rows, asks the next question, or completes the snapshot.
+  void advance_copy(out& o);
+  /// Returns whether `result` is a success. A lack of space interrupts the copy, and any other failure stops the node.
+  [[nodiscard]] bool staging_succeeded(const status& result, out& o);
+  void wait_for_space(const other_begun& msg, out& o);
+  void count_restart(const std::string& what, out& o);
+  /// At each tick: retries, keeps the peer's view alive, saves the staged rows and logs the progress.
+  void tend_snapshot(out& o);
+  /// Tells the peer that its view is still needed, or with `done` that it no longer is.
+  void tell_peer_of_view(bool done, out& o) const;
+  void poll_spool(out& o);
+  [[nodiscard]] bool spool_may_grow() const;
+  void forget_snapshot(out& o);
+
   // --- serving.cpp
+  /// The map that has this transfer, if either does.
+  [[nodiscard]] std::map<node_id, serving>& servings_with(node_id peer, token id);
   void pump(node_id peer, serving& s, out& o);
+  /// Reads at most one slice, and sends the parts that are ready.
+  void send_parts(node_id peer, serving& s, bool may_read, out& o);
   void send_part(node_id peer, serving& s, out& o);
+  /// The head that all parts of this view share. By itself, it is the offer.
+  [[nodiscard]] static with_payload<wire::SnapshotPart> part_of_view(const serving& s);
+  void hold_log(node_id peer, serving& s, out& o) const;
+  /// Continues reading after the messages that are waiting.
+  void read_soon(out& o);
   void send_entries(node_id peer, serving& s, const log_part& msg, out& o);
   void tell_news(const log_part& msg, out& o);
   void ask_for_news(out& o);
@@ -179,6 +248,8 @@ private:
   }
 
   static constexpr timer_tag throttle_ends{4};
+  static constexpr timer_tag read_on{5};
+  static constexpr timer_tag spool_due{6};
   static constexpr std::uint32_t credits_max = 16;  ///< chunks on their way at once
   static constexpr std::uint32_t entries_max = 4;   ///< of them chunks of log entries, which are larger
 
@@ -198,10 +269,16 @@ private:
   std::uint64_t transfers_ = 0;
   rate_limit rate_;  ///< see catch_up
   time_point ticked_{};
-  log_index stands_;                 ///< the replica, as it last said
-  std::optional<catch_up> offered_;  ///< by one who was not asked
+  log_index stands_;                           ///< the replica, as it last said
+  std::optional<catch_up> offered_;            ///< by one who was not asked
+  std::optional<std::vector<node_id>> alive_;  ///< see catch_up
+  time_point alive_at_{};
+  log_spool spool_;
+  read_pace slices_;
+  bool reading_ = false;  ///< `read_on` is set
 
   std::map<node_id, serving> serving_;
+  std::map<node_id, serving> beside_;  ///< entries for the spools of nodes that copy a snapshot
   std::uint64_t views_ = 0;
   bool serves_ = true;
   bool news_asked_ = false;  ///< the replica is to say when there is more for those that have all

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The one behind: what a node gets from others.
-#include "actors/crc32c.hpp"
 #include "actors/ensure.hpp"
-#include "actors/fatal_storage_error.hpp"
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
+#include "sync/early_chunks.hpp"
 #include "sync/exchange.hpp"
 
 #include <algorithm>
 #include <bit>
-#include <iterator>
 
 namespace quorate::sync {
 
@@ -18,22 +16,26 @@ namespace {
 
 constexpr int behind_batches_max = 10;  // so many times the silence after which is asked again
 constexpr std::uint64_t quiet_batches = 1'000;
+/// The longest wait for a peer whose snapshot is being copied, unless peers have responded even later.
+constexpr duration view_silence_max = std::chrono::minutes{1};
+constexpr std::uint32_t late_max = 12;
+/// A replica that is stuck reports the live nodes about once a second.
+constexpr duration alive_valid_for = std::chrono::seconds{3};
 
-/// Keeps a chunk that overtook the one that is wanted. No more can be on their way than there are credits.
-template <class Chunk>
-void hold(std::map<std::uint64_t, Chunk>& early, std::uint64_t place, const Chunk& chunk, std::size_t max) {
-  early.emplace(place, chunk);
-  // Of too many the furthest goes: the nearer ones are wanted first.
-  if (early.size() > max)
-    early.erase(std::prev(early.end()));
-}
-
-/// The chunk that is wanted now, where it came early; those before it are of no use any more.
-template <class Chunk>
-std::optional<Chunk> take_early(std::map<std::uint64_t, Chunk>& early, std::uint64_t wanted) {
-  early.erase(early.begin(), early.lower_bound(wanted));
-  const auto found = early.extract(wanted);
-  return found ? std::optional{std::move(found.mapped())} : std::nullopt;
+/// Nothing if the sizes in the heads do not match the payload.
+std::optional<apply_entries> entries_in(const with_payload<wire::Entries>& msg) {
+  apply_entries entries;
+  entries.from = log_index{msg.head.from()};
+  auto rest = msg.body.view();
+  for (const auto& head : msg.head.heads()) {
+    if (head.bytes() > rest.size())
+      return std::nullopt;
+    batch value{{node_id{head.batch().node()}, boot_id{head.batch().boot()}, head.batch().number()},
+                msg.body.slice(rest.substr(0, head.bytes()))};
+    rest.remove_prefix(head.bytes());
+    entries.entries.push_back({epoch_id{head.epoch()}, cursor{head.cursor()}, std::move(value)});
+  }
+  return rest.empty() ? std::optional{std::move(entries)} : std::nullopt;
 }
 
 }  // namespace
@@ -78,8 +80,10 @@ void exchange::on(node_id, const catch_up& msg, out& o) {
   stands_ = std::max(stands_, msg.next);
   burdens_ = msg.burdens;
   rate_.set(msg.bytes_per_second);
+  alive_ = msg.alive;
+  alive_at_ = o.now();
   if (getting_ && msg.whole && !getting_->whole)
-    getting_.reset();  // what it brings would go into a state that is wrong
+    end_transfer(o);  // what it brings would go into a state that is wrong
   if (getting_)
     again_ = msg;
   else
@@ -99,6 +103,7 @@ void exchange::begin(const catch_up& msg, out& o) {
   t.window = quick ? entries_max : 1;
   t.chunk_bytes = quick ? chunk_bytes_max_ : chunk_bytes_min_;
   begin_anew(t);
+  t.late_id = token{t.id.value - 1};
   t.next = t.applied = msg.next;
   const auto follow = t.follow;
   getting_ = std::move(t);
@@ -118,6 +123,7 @@ void exchange::begin_anew(transfer& t) {
   t.window = std::min(t.window, entries_max);
   t.id = token{(setup_.boot.value << 24) | ++transfers_};
   t.question = 0;
+  t.questions = 0;
   t.part = 0;
   t.view = 0;
   t.with_replica = 0;  // what it still says of the earlier token does not count
@@ -150,12 +156,15 @@ void exchange::ask(out& o) {
     msg.set_prints(q.prints);
   }
   o.send(t.peers[t.peer], std::move(msg));
+  // An older peer reads a whole answer in one step, and then drops the view unless a message is already waiting.
+  if (t.question > 0 && !t.snapshot->offer.serves_beside())
+    tell_peer_of_view(false, o);
 }
 
 void exchange::ask_about_state(out& o) {
   auto& t = *getting_;
   t.question_due = false;
-  ++t.question;
+  t.question = ++t.questions;
   if (t.window >= entries_max)
     t.window = credits_max;
   getting_->part = 0;
@@ -171,16 +180,39 @@ duration exchange::patience(node_id peer) const {
                    chunks * setup_.account->round_trip(peer)});
 }
 
+/// A slow peer cannot be told from a lost one by its silence. Leaving it costs a pass over the state, so the replica's knowledge
+/// of the peer decides, and the time that was invested.
+duration exchange::silence_max(const transfer& t, time_point now) const {
+  const auto peer = t.peers[t.peer];
+  const auto known = alive_ && now - alive_at_ < alive_valid_for;
+  const auto alive = known && std::ranges::find(*alive_, peer) != alive_->end();
+  const auto learned = t.late == 0 || (known && !alive) ? duration{0} : patience(peer) * (2 << t.late);
+  if (t.question == 0)
+    return learned;
+  const auto invested = t.silent_since - t.snapshot->offered_at;
+  return std::max(learned, alive ? view_silence_max : std::min(invested / 4, view_silence_max));
+}
+
+void exchange::count_if_late(std::uint64_t id, out& o) {
+  if (!getting_ || id <= getting_->late_id.value || id > getting_->given_up_id.value)
+    return;
+  rare(o, "sync: has given up a peer that answers after all");
+  getting_->late_id = getting_->given_up_id;
+  getting_->late = std::min(getting_->late + 1, late_max);
+}
+
 void exchange::mind_silence(out& o) {
   // While our own replica is at work it is not the peer who is silent.
   if (!getting_ || getting_->with_replica > 0 || throttled(o))
     return;
   auto& t = *getting_;
+  if (t.replaying || (t.copy && t.copy->comparing()) || (t.snapshot && t.snapshot->retry_at))
+    return;
   const auto peer = t.peers[t.peer];
-  // Before it answers about a state, it reads a stretch of it. Where answers have come too late, the next ones get more time.
-  constexpr std::uint32_t doubled_max = 2;
-  const auto reads = t.question > 0 && t.part == 0;
-  if (o.now() - t.heard < patience(peer) * (reads ? 1 << std::min(t.late, doubled_max) : 1))
+  // A slow peer has to work through all repetitions.
+  constexpr std::uint32_t backoffs_max = 3;
+  const auto backoffs = std::min(std::max(t.silences, 1U) - 1, backoffs_max);
+  if (o.now() - t.heard < patience(peer) * (1 << backoffs))
     return;
   // Nor is who has sent us everything.
   const auto has_all = t.follow && t.question == 0 && t.end > log_index{} && t.applied >= t.end;
@@ -194,9 +226,12 @@ void exchange::mind_silence(out& o) {
   // Nor where it waits behind batches for the same link.
   if (setup_.account->arriving(peer) && o.now() - t.heard < setup_.again * behind_batches_max)
     return;
-  // Once of the same peer, since only an answer may be lost; then of the next one, from the beginning.
-  if (++t.silences > 1) {
+  // At least once of the same peer, since only an answer may be lost; then of the next one.
+  if (++t.silences == 1)
+    t.silent_since = t.heard;
+  if (t.silences > 1 && o.now() - t.silent_since >= silence_max(t, o.now())) {
     rare(o, "sync: gives up a peer that is silent");
+    t.given_up_id = t.id;
     silent_ = peer;
     give_up_peer(t);
     begin_anew(t);
@@ -253,7 +288,7 @@ void exchange::resume(out& o) {
   getting_->heard = o.now();
   if (getting_->question_due)
     ask_about_state(o);
-  else if (!getting_->finished)
+  else if (!getting_->finished && !getting_->replaying)
     give_credit(o);
 }
 
@@ -283,13 +318,19 @@ bool exchange::is_from_source(node_id from, std::uint64_t id) const {
 }
 
 void exchange::on(node_id from, const with_payload<wire::Entries>& msg, out& o) {
+  if (spool_.owns(msg.head.token())) {
+    if (is_intact(from, msg, o))
+      spool_.take(from, msg, spool_may_grow(), o);
+    return;
+  }
+  count_if_late(msg.head.token(), o);
   if (msg.head.token() == 0 && !getting_) {
     rare(o, "sync: is sent entries that it has not asked for");
     offered_ = catch_up{stands_, {from}, log_index{msg.head.end()}};
     take_entries(from, msg, o);
     return;
   }
-  if (!is_from_source(from, msg.head.token()) || getting_->question > 0)
+  if (!is_from_source(from, msg.head.token()) || getting_->view > 0)
     return;
   auto& t = *getting_;
   // Behind a lost chunk nothing fits: the silence that follows makes us ask again.
@@ -304,30 +345,23 @@ void exchange::on(node_id from, const with_payload<wire::Entries>& msg, out& o) 
     take_entries(from, *next, o);
 }
 
-void exchange::take_entries(node_id from, const with_payload<wire::Entries>& msg, out& o) {
-  if (checksum_of_entries(msg.body) != msg.head.checksum()) {
-    ++figures_.wrong_parts;
-    figures_changed_ = true;
-    o.note(severity::warning,
-           "a chunk of log entries from " + name_of(from, setup_.members, observers_) + " is damaged");
-    return;
-  }
-  apply_entries entries;
-  entries.from = log_index{msg.head.from()};
-  auto rest = msg.body.view();
-  std::size_t size = 0;
-  for (const auto& head : msg.head.heads())
-    size += head.bytes();
-  if (size != rest.size())
-    return;
-  for (const auto& head : msg.head.heads()) {
-    batch value{{node_id{head.batch().node()}, boot_id{head.batch().boot()}, head.batch().number()},
-                msg.body.slice(rest.substr(0, head.bytes()))};
-    rest.remove_prefix(head.bytes());
-    entries.entries.push_back({epoch_id{head.epoch()}, cursor{head.cursor()}, std::move(value)});
-  }
-  figures_.received_bytes += msg.body.size();
+bool exchange::is_intact(node_id from, const with_payload<wire::Entries>& msg, out& o) {
   figures_changed_ = true;
+  if (checksum_of_entries(msg.body) == msg.head.checksum()) {
+    figures_.received_bytes += msg.body.size();
+    return true;
+  }
+  ++figures_.wrong_parts;
+  o.note(severity::warning,
+         "a chunk of log entries from " + name_of(from, setup_.members, observers_) + " is damaged");
+  return false;
+}
+
+void exchange::take_entries(node_id from, const with_payload<wire::Entries>& msg, out& o) {
+  auto decoded = is_intact(from, msg, o) ? entries_in(msg) : std::nullopt;
+  if (!decoded)
+    return;
+  auto& entries = *decoded;
   rate_.charge(msg.body.size(), o.now());
   if (getting_) {
     auto& t = *getting_;
@@ -346,10 +380,11 @@ void exchange::on(node_id from, const with_payload<wire::SnapshotPart>& msg, out
     begin({stands_, {from}, log_index{msg.head.at()}}, o);
     return;
   }
-  if (getting_ && getting_->id.value != msg.head.token() && msg.head.question() > 0 && msg.head.part() == 0) {
-    rare(o, "sync: has given up a peer that answers after all");
-    ++getting_->late;
+  if (spool_.owns(msg.head.token())) {
+    spool_.truncated_at(from);
+    return;
   }
+  count_if_late(msg.head.token(), o);
   if (!is_from_source(from, msg.head.token()) || getting_->finished)
     return;
   auto& t = *getting_;
@@ -358,7 +393,7 @@ void exchange::on(node_id from, const with_payload<wire::SnapshotPart>& msg, out
     state_offered(msg.head, o);
     return;
   }
-  if (msg.head.question() != t.question)
+  if (msg.head.question() != t.question || t.question_due || t.copy->comparing())
     return;
   if (msg.head.part() > t.part) {
     rare(o, "sync: holds a part of an answer that came early");
@@ -369,105 +404,29 @@ void exchange::on(node_id from, const with_payload<wire::SnapshotPart>& msg, out
   take_part(from, msg, o);
   while (getting_) {
     const auto next = take_early(t.early_parts, t.part);
-    if (!next || next->head.question() != t.question)
+    if (!next || next->head.question() != t.question || t.question_due || t.copy->comparing())
       return;
     take_part(from, *next, o);
   }
 }
 
-/// The peer's log has been cut, and it holds a frozen state for us.
-void exchange::state_offered(const wire::SnapshotPart& msg, out& o) {
-  auto& t = *getting_;
-  // Said twice, or long ago.
-  if (msg.view() <= t.view)
-    return;
-  if (msg.at() <= t.applied.value && !t.whole) {
-    finish(o);
-    return;
-  }
-  t.at = log_index{msg.at()};
-  t.view = msg.view();
-  t.heard = o.now();
-  if (!t.copy) {
-    if (!t.begun) {
-      t.begun = true;
-      ++t.with_replica;
-      o.send(setup_.self, begin_other{t.id});
-    }
-    return;
-  }
-  rare(o, "sync: goes on with the state of another node, or of another place");
-  if (const auto failed = t.copy->begin_pass())
-    fatal_storage_error(failed->message);
-  ask_about_state(o);
-}
-
-void exchange::on(node_id, const other_begun& msg, out& o) {
-  if (!getting_ || getting_->id != msg.transfer || !getting_->begun || getting_->copy)
-    return;
-  auto& t = *getting_;
-  t.with_replica -= std::min(t.with_replica, 1U);
-  if (msg.keep)
-    o.note(severity::warning, msg.keep());
-  t.copy = std::make_shared<state_copy>(msg.other, msg.own);
-  if (const auto failed = t.copy->begin_pass())
-    fatal_storage_error(failed->message);
-  ask_about_state(o);
-}
-
-void exchange::refuse_part(node_id from, const std::string& why, out& o) {
-  ++figures_.wrong_parts;
-  figures_changed_ = true;
-  o.note(severity::warning, "a snapshot chunk from " + name_of(from, setup_.members, observers_) +
-                                " is damaged (" + why + "); trying another node");
-  give_up_peer(*getting_);
-  begin_anew(*getting_);
-  ask(o);
-}
-
-void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& msg, out& o) {
-  auto& t = *getting_;
-  if (crc32c(msg.body.view()) != msg.head.checksum()) {
-    refuse_part(from, "checksum mismatch", o);
-    return;
-  }
-  figures_.received_bytes += msg.body.size();
-  figures_changed_ = true;
-  rate_.charge(msg.body.size(), o.now());
-  t.heard = o.now();
-  pace(t, from);
-  ++t.part;
-  if (const auto failed = t.copy->take(msg.body.view(), msg.head.last(), msg.head.digest())) {
-    if (failed->code != errc::corrupt)
-      fatal_storage_error(failed->message);
-    refuse_part(from, failed->message, o);
-    return;
-  }
-  if (msg.head.last())
-    t.late = 0;
-  if (!msg.head.last()) {
-    give_credit(o);
-  } else if (!t.copy->whole()) {
-    t.question_due = true;
-    resume(o);
-  } else {
-    if (const auto failed = t.copy->state()->settle())
-      fatal_storage_error(failed->message);
-    t.finished = true;
-    ++t.with_replica;
-    o.send(setup_.self, other_whole{t.id, t.copy->state(), t.at, t.copy->hash()});
-    t.copy.reset();
-    t.question = 0;
-    t.part = 0;
-  }
-}
-
 void exchange::on(node_id from, const wire::NothingNewer& msg, out& o) {
+  if (spool_.owns(msg.token())) {
+    spool_.nothing_newer(from);
+    return;
+  }
+  count_if_late(msg.token(), o);
   if (!is_from_source(from, msg.token()))
+    return;
+  // A delayed response from before the offer says nothing about the snapshot.
+  if (getting_->view > 0)
     return;
   if (getting_->follow) {
     getting_->heard = o.now();
     getting_->end = std::max(getting_->end, getting_->applied);
+    getting_->installed = false;
+    if (!getting_->copy)
+      forget_snapshot(o);
     return;
   }
   finish(o);
@@ -476,11 +435,16 @@ void exchange::on(node_id from, const wire::NothingNewer& msg, out& o) {
 /// Whatever was asked for meanwhile and did not come with it is asked for now, once: there may be nobody who says so again.
 void exchange::finish(out& o) {
   const auto at = getting_->applied;
-  getting_.reset();
+  end_transfer(o);
   if (auto next = std::exchange(again_, std::nullopt); next && next->until > at) {
     next->next = std::max(next->next, at);
     begin(*next, o);
   }
+}
+
+void exchange::end_transfer(out& o) {
+  spool_.discard(o);
+  getting_.reset();
 }
 
 void exchange::on(node_id, const came_to& msg, out& o) {
@@ -503,15 +467,59 @@ void exchange::on(node_id, const came_to& msg, out& o) {
     // The rest of the way by entries.
     t.whole = false;
     t.begun = false;
+    t.installed = true;
+    t.snapshot.reset();
     begin_anew(t);
-    ask(o);
-  } else if (t.question == 0 && t.applied >= t.end && !t.follow) {
-    o.note(t.told ? severity::info : severity::debug,
-           "caught up to index " + std::to_string(t.applied.value));
-    finish(o);
-  } else {
-    give_credit(o);
+    continue_with_log(o);
+    return;
   }
+  if (t.replaying) {
+    if (t.with_replica == 0)
+      continue_with_log(o);
+    return;
+  }
+  if (t.view == 0 && t.applied >= t.end) {
+    // Another peer's log may have made a snapshot unnecessary.
+    forget_snapshot(o);
+    t.installed = false;
+    t.restarts = 0;
+    t.late = 0;
+    if (!t.follow) {
+      o.note(t.told ? severity::info : severity::debug,
+             "caught up to index " + std::to_string(t.applied.value));
+      finish(o);
+      return;
+    }
+  }
+  give_credit(o);
+}
+
+void exchange::continue_with_log(out& o) {
+  auto& t = *getting_;
+  // If the last entries have not advanced the replica, they do not fit its history.
+  if (spool_.has(t.applied) && t.replaying != t.applied) {
+    t.replaying = t.applied;
+    spool_.read(t.applied, entries_max * chunk_bytes_max_, o);
+    return;
+  }
+  t.replaying.reset();
+  spool_.discard(o);
+  ask(o);
+}
+
+void exchange::on(const journal_rows& rows, out& o) {
+  const auto chunks = getting_ && getting_->replaying ? spool_.chunks_in(rows) : std::nullopt;
+  if (!chunks)
+    return;
+  auto& t = *getting_;
+  for (const auto& chunk : *chunks)
+    if (auto entries = entries_in(chunk)) {
+      entries->transfer = t.id;
+      ++t.with_replica;
+      o.send(setup_.self, std::move(*entries));
+    }
+  if (t.with_replica == 0)
+    continue_with_log(o);
 }
 
 void exchange::verify_getting(const transfer& t) const {
@@ -535,6 +543,10 @@ void exchange::verify_getting(const transfer& t) const {
          who() + "is wanted as part " + std::to_string(t.part) + ", is there, and was not taken");
   ENSURE(t.question == 0 || (t.copy && !t.copy->whole()), who() + "is an answer, and nothing is written");
   ENSURE(t.part == 0 || t.question > 0, who() + "is part of an answer, and nothing was asked");
+  ENSURE(t.snapshot || (!t.copy && !t.begun && t.view == 0), who() + "is a snapshot that was never offered");
+  ENSURE(!t.replaying || !t.snapshot, who() + "is replayed from the spool before the snapshot is installed");
+  ENSURE(!t.copy || !t.copy->comparing() || reading_,
+         who() + "has to be compared, and no timer is set for that");
   ENSURE(!t.finished || t.with_replica > 0,
          who() + "is a whole state, and the replica will not say what became of it");
 }

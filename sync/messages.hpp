@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/command.hpp"
+#include "actors/disk_backed.hpp"
 #include "actors/limits.hpp"
 #include "actors/message.hpp"
 #include "actors/store.hpp"
@@ -12,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace quorate {
 
@@ -33,6 +35,8 @@ struct catch_up {
   std::map<node_id, std::uint32_t> burdens = {};
   bool whole = false;  ///< this replica's state is wrong: a whole one is wanted, whatever the logs have
   std::uint64_t bytes_per_second = 0;  ///< limits the transfer from now on; 0: no limit
+  /// The nodes that have just reported to this replica, and that serve; nothing: unknown.
+  std::optional<std::vector<node_id>> alive = std::nullopt;
 };
 
 /// replica -> sync: this one has told that it stands there, and has not moved since it last did.
@@ -49,8 +53,10 @@ struct fetch_log {
   token transfer;
   log_index from;
   std::size_t bytes_max = limits::chunk_bytes_max;  ///< of its answer, where one entry has no more
-  bool wait = false;   ///< where there is nothing yet: answer when there is. One at a time waits.
-  bool state = false;  ///< a view of the state is wanted, whatever the log has
+  bool wait = false;    ///< where there is nothing yet: answer when there is. One at a time waits.
+  bool state = false;   ///< a view of the state is wanted, whatever the log has
+  bool beside = false;  ///< for the peer's spool: if the log is truncated, no snapshot follows
+  bool hold = false;    ///< the peer still copies a view at `from`, so keep the log; there is no response
 };
 
 /// replica -> sync: this. Empty where the asked is no older than the log's end.
@@ -69,7 +75,9 @@ struct log_gone {
   node_id peer;
   token transfer;
   std::shared_ptr<const store_view> view;
-  log_index at;  ///< batches that the view has applied
+  log_index at;                           ///< batches that the view has applied
+  std::uint64_t history = 0;              ///< see wire::SnapshotPart
+  std::function<state_size()> size = {};  ///< empty: unknown
 };
 
 /// sync -> replica: batches from `from` on, from a peer. Answered by `came_to`.
@@ -84,7 +92,13 @@ struct apply_entries {
 struct begin_other {
   static constexpr std::string_view name = "begin_other";
   token transfer;
+  log_index at = {};             ///< the snapshot's index
+  std::uint64_t disk_bytes = 0;  ///< its size at the peer; 0: unknown
+  bool ran_out = false;          ///< this transfer has already run out of space once
 };
+
+/// Whether a spool of this many bytes may grow. Until the snapshot is `installed`, the rest of it needs space too.
+using spool_check = std::function<bool(std::uint64_t bytes, bool installed)>;
 
 /// replica -> sync: write it here; much of it may be in the present one.
 struct other_begun {
@@ -94,6 +108,11 @@ struct other_begun {
   std::shared_ptr<const store_view> own;
   /// Keeps the present state aside, for people to look at, and says what came of it; empty: there is no need to.
   std::function<std::string()> keep = {};
+  spool_check may_spool = {};       ///< empty: the replica has no use for a spool
+  bool state_dropped = false;       ///< the replica has erased its state to make room, and needs a snapshot
+  std::uint64_t missing_bytes = 0;  ///< if not 0, the snapshot does not fit, and nothing may be written yet
+  std::string obstacle = {};        ///< the cause and remedy of that; empty while space is being freed
+  log_index next = {};              ///< where the replica stands
 };
 
 /// sync -> replica: the other state is whole, settled, and nobody's but the replica's from now on. Answered by `came_to`.
@@ -139,6 +158,20 @@ struct state_hashed {
   duration rested{};  ///< of the time that it took
 };
 
+/// The state of the snapshot transfer that a replica receives.
+struct snapshot_progress {
+  bool active = false;
+  std::uint64_t done_bytes = 0;   ///< of keys and values that were copied or compared
+  std::uint64_t total_bytes = 0;  ///< an estimate; 0: unknown
+  std::optional<std::chrono::seconds> left = std::nullopt;  ///< an estimate
+  std::uint32_t restarts = 0;       ///< how often the transfer had to continue from another snapshot
+  std::uint64_t missing_bytes = 0;  ///< of disk space; if not 0, the transfer waits
+  std::string obstacle = {};        ///< see other_begun
+  bool state_dropped = false;
+
+  bool operator==(const snapshot_progress&) const = default;
+};
+
 /// sync -> node: what has come of it since the start, for its status page.
 struct sync_stats {
   static constexpr std::string_view name = "sync_stats";
@@ -147,6 +180,7 @@ struct sync_stats {
   std::uint64_t wrong_parts = 0;  ///< damaged, and asked of another node
   std::size_t served = 0;         ///< nodes now
   node_id source;                 ///< whom this node gets from now; 0: nobody
+  snapshot_progress snapshot = {};
 };
 
 QUORATE_LOCAL_MESSAGE(stop_serving, sync)

@@ -14,6 +14,9 @@ namespace quorate::sync {
 namespace {
 
 constexpr std::uint64_t serving_idle_max_ms = 10'000;
+/// A view that is being copied is kept this many times as long, since losing it costs a pass over the state.
+constexpr int copied_view_idle_factor = 12;
+constexpr duration hold_renewed_every = std::chrono::seconds{1};
 constexpr token news{UINT64_MAX};  // the transfer of those that have all there is
 
 with_payload<wire::Entries> chunk_of(const log_part& msg, std::size_t skip) {
@@ -43,6 +46,7 @@ void exchange::on(node_id, const stop_serving&, out&) {
   // Silence makes those who ask turn to another.
   serves_ = false;
   serving_.clear();
+  beside_.clear();
   news_asked_ = false;
 }
 
@@ -53,21 +57,28 @@ void exchange::on(node_id, const serve_again&, out&) {
 void exchange::on(node_id from, const wire::Pull& msg, out& o) {
   if (!serves_)
     return;
-  auto& s = serving_[from];
-  const auto about_state = s.id.value == msg.token() && s.answers && msg.question() > 0;
+  auto& s = (msg.beside() ? beside_ : serving_)[from];
+  // A delayed request of an earlier transfer must not cost the view. The upper bits of a token are the boot.
+  if (s.answers && msg.token() < s.id.value && msg.token() >> 24 == s.id.value >> 24)
+    return;
+  const auto about_state = s.id.value == msg.token() && s.answers;
   if (about_state && msg.question() < s.question)
     return;  // it is further by now
   if (!about_state) {
     s = {};
     s.id = token{msg.token()};
     s.next = log_index{msg.from()};
-    s.follow = msg.follow();
+    s.beside = msg.beside();
+    s.follow = msg.follow() && !s.beside;
     // Who asks about a view that this node does not have any more is told of another one.
     s.state = msg.state() || msg.question() > 0;
+  } else if (msg.question() == 0) {
+    o.send(from, part_of_view(s));
   } else if (msg.question() > s.question) {
     s.question = msg.question();
     s.part = s.made = 0;
     s.kept.clear();
+    s.reported_at = o.now();
     s.ended = !s.answers->ask({static_cast<state_question::kind>(msg.what()), msg.key(), msg.prints()});
   } else if (msg.part() + s.kept.size() >= s.made && msg.part() <= s.made) {
     rare(o, "sync: sends a part of an answer again");
@@ -76,22 +87,51 @@ void exchange::on(node_id from, const wire::Pull& msg, out& o) {
   s.credits = std::min(msg.credits(), credits_max);
   s.chunk_bytes = wanted(msg.bytes());
   s.heard = o.now();
-  // What it asked for before would go twice.
-  s.waits = setup_.account->background_on_its_way(from);
+  hold_log(from, s, o);
+  // What it asked for before would go twice. The link does not tell a snapshot's parts from the spool's entries.
+  const auto may_repeat = s.answers ? s.part < s.made && !beside_.contains(from) : !s.beside;
+  s.waits = may_repeat && setup_.account->background_on_its_way(from);
+  if (s.waits)
+    return;
+  if (s.answers)
+    send_parts(from, s, true, o);
+  else
+    pump(from, s, o);
+}
+
+std::map<node_id, exchange::serving>& exchange::servings_with(node_id peer, token id) {
+  const auto found = beside_.find(peer);
+  return found != beside_.end() && found->second.id == id ? beside_ : serving_;
+}
+
+void exchange::on(node_id from, const wire::Credit& msg, out& o) {
+  auto& all = servings_with(from, token{msg.token()});
+  const auto found = all.find(from);
+  if (found == all.end() || found->second.id.value != msg.token())
+    return;
+  if (msg.done()) {
+    all.erase(found);
+    return;
+  }
+  auto& s = found->second;
+  if (s.credits == 0)
+    s.reported_at = o.now();  // it was not this node that kept the other waiting
+  s.credits = std::min(s.credits + msg.chunks(), credits_max);
+  s.chunk_bytes = wanted(msg.bytes());
+  s.heard = o.now();
+  hold_log(from, s, o);
   if (!s.waits)
     pump(from, s, o);
 }
 
-void exchange::on(node_id from, const wire::Credit& msg, out& o) {
-  const auto found = serving_.find(from);
-  if (found == serving_.end() || found->second.id.value != msg.token())
+/// This also keeps a shard awake, whose timers would otherwise stop.
+void exchange::hold_log(node_id peer, serving& s, out& o) const {
+  if (!s.answers || o.now() - s.held_at < hold_renewed_every)
     return;
-  auto& s = found->second;
-  s.credits = std::min(s.credits + msg.chunks(), credits_max);
-  s.chunk_bytes = wanted(msg.bytes());
-  s.heard = o.now();
-  if (!s.waits)
-    pump(from, s, o);
+  s.held_at = o.now();
+  fetch_log renewal{peer, s.id, s.at};
+  renewal.hold = true;
+  o.send(setup_.self, renewal);
 }
 
 void exchange::offer(node_id to, log_index next, out& o) {
@@ -112,11 +152,11 @@ std::size_t exchange::wanted(std::uint64_t bytes) const {
 
 void exchange::pump(node_id peer, serving& s, out& o) {
   if (s.answers) {
-    while (s.question > 0 && s.credits > 0 && (s.part < s.made || !s.ended))
-      send_part(peer, s, o);
+    // On a slow disk, a slice for each waiting credit would keep all other messages waiting.
+    send_parts(peer, s, !reading_ || slices_.is_fastest(), o);
   } else if (s.credits > 0 && !s.fetching && !s.awaits) {
     s.fetching = s.next;
-    o.send(setup_.self, fetch_log{peer, s.id, s.next, s.chunk_bytes, false, s.state});
+    o.send(setup_.self, fetch_log{peer, s.id, s.next, s.chunk_bytes, false, s.state, s.beside});
   }
 }
 
@@ -127,8 +167,9 @@ void exchange::on(node_id, const log_part& msg, out& o) {
     tell_news(msg, o);
     return;
   }
-  const auto found = serving_.find(msg.peer);
-  if (found == serving_.end() || found->second.id != msg.transfer || !found->second.fetching)
+  auto& all = servings_with(msg.peer, msg.transfer);
+  const auto found = all.find(msg.peer);
+  if (found == all.end() || found->second.id != msg.transfer || !found->second.fetching)
     return;
   auto& s = found->second;
   // Asked again meanwhile: that has made a read of its own, and two at a time would never become one again.
@@ -157,7 +198,7 @@ void exchange::on(node_id, const log_part& msg, out& o) {
     s.awaits = s.credits > 0;
     ask_for_news(o);
   } else {
-    serving_.erase(found);
+    all.erase(found);
   }
 }
 
@@ -231,36 +272,73 @@ void exchange::on(node_id, const log_gone& msg, out& o) {
         pump(peer, s, o);
     return;
   }
-  const auto found = serving_.find(msg.peer);
-  if (found == serving_.end() || found->second.id != msg.transfer || !found->second.fetching)
+  auto& all = servings_with(msg.peer, msg.transfer);
+  const auto found = all.find(msg.peer);
+  if (found == all.end() || found->second.id != msg.transfer || !found->second.fetching)
     return;
   auto& s = found->second;
   s.fetching.reset();
-  with_payload<wire::SnapshotPart> offered;
-  offered.head.set_token(s.id.value);
-  offered.head.set_at(msg.at.value);
-  offered.head.set_view((setup_.boot.value << 24) | ++views_);
-  if (s.unasked) {
-    serving_.erase(found);
-  } else {
-    s.answers = std::make_shared<state_answers>(msg.view, leaves_);
-    s.at = msg.at;
-    s.view = offered.head.view();
-    o.note(severity::info, "created a snapshot at index " + std::to_string(msg.at.value) + " for " +
-                               name_of(msg.peer, setup_.members, observers_));
+  s.at = msg.at;
+  s.view = (setup_.boot.value << 24) | ++views_;
+  if (s.unasked || s.beside) {
+    o.send(msg.peer, part_of_view(s));
+    all.erase(found);
+    return;
   }
-  o.send(msg.peer, std::move(offered));
+  s.answers = std::make_shared<state_answers>(msg.view, leaves_);
+  s.history = msg.history;
+  s.size = msg.size ? msg.size() : state_size{};
+  s.held_at = o.now();
+  o.note(severity::info, "created a snapshot at index " + std::to_string(msg.at.value) + " for " +
+                             name_of(msg.peer, setup_.members, observers_));
+  o.send(msg.peer, part_of_view(s));
+}
+
+with_payload<wire::SnapshotPart> exchange::part_of_view(const serving& s) {
+  with_payload<wire::SnapshotPart> part;
+  part.head.set_token(s.id.value);
+  part.head.set_at(s.at.value);
+  part.head.set_view(s.view);
+  part.head.set_disk_bytes(s.size.disk_bytes);
+  part.head.set_row_bytes(s.size.row_bytes);
+  part.head.set_history(s.history);
+  part.head.set_serves_beside(true);
+  return part;
+}
+
+void exchange::send_parts(node_id peer, serving& s, bool may_read, out& o) {
+  if (s.question == 0 || s.credits == 0)
+    return;
+  const auto has_part = [&] { return s.answers->has_part(part_bytes(s.chunk_bytes)); };
+  if (s.part == s.made && !s.ended && !has_part()) {
+    // A short or empty part reports progress. Messages leave when the step ends, so that step does not read.
+    if (s.has_read && o.now() - s.reported_at >= setup_.again / 4) {
+      send_part(peer, s, o);
+    } else if (may_read && s.answers->read(slices_.bytes())) {
+      s.has_read = true;
+      slices_.slice_began(o.now());
+      read_soon(o);
+    }
+  }
+  while (s.credits > 0 && (s.part < s.made || (!s.ended && has_part())))
+    send_part(peer, s, o);
+  if (s.credits > 0 && !s.ended)
+    read_soon(o);
+}
+
+void exchange::read_soon(out& o) {
+  if (!std::exchange(reading_, true))
+    o.set_timer(read_on, duration{0});
 }
 
 void exchange::send_part(node_id peer, serving& s, out& o) {
   if (s.part == s.made) {
-    auto made = s.answers->next(part_bytes(s.chunk_bytes));
-    with_payload<wire::SnapshotPart> part;
-    part.head.set_token(s.id.value);
+    auto made = s.answers->take(part_bytes(s.chunk_bytes));
+    s.reported_at = o.now();
+    s.has_read = false;
+    auto part = part_of_view(s);
     part.head.set_question(s.question);
     part.head.set_part(s.made);
-    part.head.set_at(s.at.value);
-    part.head.set_view(s.view);
     part.head.set_last(made.last);
     part.head.set_digest(made.digest);
     part.head.set_checksum(crc32c(made.bytes));
@@ -287,8 +365,10 @@ void exchange::forget_the_silent(out& o) {
   // Who has all there is has nothing to say.
   const auto silent = [&](const auto& one) {
     const auto& [peer, s] = one;
-    return !s.awaits && o.now() - s.heard > idle_max && !setup_.account->background_on_its_way(peer);
+    return !s.awaits && o.now() - s.heard > idle_max * (s.question > 0 ? copied_view_idle_factor : 1) &&
+           !setup_.account->background_on_its_way(peer);
   };
+  std::erase_if(beside_, silent);
   if (std::erase_if(serving_, silent) > 0)
     rare(o, "sync: gives up one that asks no more");
   for (auto& [peer, s] : serving_)
@@ -308,7 +388,7 @@ void exchange::verify_serving(node_id peer, const serving& s) const {
     ENSURE(!s.fetching && !s.awaits, who() + "is a state, and the log is read for it");
     ENSURE(s.part <= s.made && s.made - s.part <= s.kept.size(),
            who() + "has no part " + std::to_string(s.part));
-    ENSURE(s.waits || s.credits == 0 || s.question == 0 || (s.ended && s.part == s.made),
+    ENSURE(s.waits || s.credits == 0 || s.question == 0 || (s.part == s.made && (s.ended || reading_)),
            who() + "is wanted, and is not sent");
   } else {
     ENSURE(s.made == 0 && s.kept.empty() && s.question == 0,

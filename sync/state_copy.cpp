@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "sync/state_copy.hpp"
 
+#include "actors/ensure.hpp"
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -19,47 +21,73 @@ failure wrong(std::string_view what) {
 
 }  // namespace
 
-status state_copy::begin_pass() {
-  if (!at_.empty() || whole_ || written_) {
-    if (auto failed = other_->settle())
-      return failed;
-    all_written_ = all_written_ || whole_;
-    written_below_ = std::max(written_below_, at_);
-    written_ = other_->view();
-  }
-  at_.clear();
-  hash_ = 0;
-  whole_ = false;
+state_copy::state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const store_view> own)
+    : other_(std::move(other)), base_(std::move(own)) {
+  if (const auto last = other_->last({}, "\xff"))
+    at_ = key_after(last->first);
+  other_->scan(std::string{at_}, {}, [this](std::string_view key, std::string_view) {
+    at_ = key_after(key);
+    return true;
+  });
+}
+
+status state_copy::begin_pass(bool same_rows) {
   stretch_.reset();
+  if (std::exchange(whole_, false)) {
+    same_rows = false;
+    if (auto failed = rewind())
+      return failed;
+  }
+  if (!same_rows) {
+    began_ = at_;
+    wrapped_ = false;
+    hash_ = 0;
+    matched_bytes_ = 0;
+  }
   ask();
   return std::nullopt;
 }
 
-void state_copy::scan_base(
-    std::string_view from,
-    const std::function<bool(std::string_view, std::string_view, bool written)>& pair) const {
-  auto more = true;
-  if (written_ && (all_written_ || from < written_below_))
-    written_->scan(
-        from, all_written_ ? std::string_view{} : written_below_,
-        [&](std::string_view key, std::string_view value) { return more = pair(key, value, true); });
-  if (own_ && more && !all_written_)
-    own_->scan(std::max<std::string_view>(from, written_below_), {},
-               [&](std::string_view key, std::string_view value) { return pair(key, value, false); });
+status state_copy::rewind() {
+  if (auto failed = other_->settle())
+    return failed;
+  base_ = other_->view();
+  base_is_written_ = true;
+  at_.clear();
+  return std::nullopt;
+}
+
+status state_copy::advance(bool at_last_key) {
+  whole_ = wrapped_ ? at_last_key || at_ >= began_ : at_last_key && began_.empty();
+  if (whole_)
+    return std::nullopt;
+  if (at_last_key) {
+    wrapped_ = true;
+    if (auto failed = rewind())
+      return failed;
+  }
+  ask();
+  return std::nullopt;
 }
 
 void state_copy::ask() {
   answer_.clear();
   sum_ = 0;
   auto has_some = false;
-  scan_base(at_, [&](auto, auto, auto) {
-    has_some = true;
-    return false;
-  });
+  if (base_)
+    base_->scan(at_, {}, [&](auto, auto) {
+      has_some = true;
+      return false;
+    });
   asked_ = {has_some ? state_question::kind::leaves : state_question::kind::rows, at_, {}};
 }
 
 status state_copy::take(std::string_view bytes, bool last, std::uint64_t digest) {
+  const auto failed = receive(bytes, last, digest);
+  return failed || !comparing() ? failed : compare(SIZE_MAX);
+}
+
+status state_copy::receive(std::string_view bytes, bool last, std::uint64_t digest) {
   answer_ += bytes;
   if (asked_.what == state_question::kind::rows)
     return take_rows(last, digest);
@@ -69,7 +97,7 @@ status state_copy::take(std::string_view bytes, bool last, std::uint64_t digest)
     return wrong("the received data does not match the sender's digest");
   if (asked_.what == state_question::kind::leaves) {
     auto list = decode_leaves(answer_);
-    return list ? compare(std::move(*list)) : wrong("a list of hashes cannot be read");
+    return list ? begin_stretch(std::move(*list)) : wrong("a list of hashes cannot be read");
   }
   auto found = decode_differences(answer_);
   return found ? take_differences(std::move(*found)) : wrong("a list of differences cannot be read");
@@ -81,7 +109,10 @@ status state_copy::take_rows(bool last, std::uint64_t digest) {
   while (auto row = take_row(rest)) {
     if (row->key < at_)
       return wrong("its keys are out of order");
-    sum_ += hash_of_row(row->key, row->value);
+    const auto hash = hash_of_row(row->key, row->value);
+    sum_ += hash;
+    hash_ += hash;
+    matched_bytes_ += row->key.size() + row->value.size();
     at_ = row->key;
     at_.push_back('\0');
     changes.put(std::move(row->key), std::move(row->value));
@@ -91,59 +122,76 @@ status state_copy::take_rows(bool last, std::uint64_t digest) {
     return failed;
   if (!last)
     return std::nullopt;
-  hash_ += sum_;
-  whole_ = true;
-  return answer_.empty() && sum_ == digest
-             ? std::nullopt
-             : status{wrong("the received data does not match the sender's digest")};
+  if (!answer_.empty() || sum_ != digest)
+    return wrong("the received data does not match the sender's digest");
+  return advance(true);
 }
 
-status state_copy::compare(leaf_list list) {
+status state_copy::begin_stretch(leaf_list list) {
   if (!list.leaves.empty() && list.leaves.front().last < at_)
     return wrong("it contains hashes of a range that was not requested");
   stretch s;
   s.list = std::move(list);
-  const auto& leaves = s.list.leaves;
-  s.rows.resize(leaves.size() + 1);
-  std::size_t place = 0;
-  std::size_t offered = 0;
-  std::size_t count = 0;
-  auto whole_below = leaves.size();  // all of this node's pairs in these leaves are in `s`
-  scan_base(at_, [&](std::string_view key, std::string_view value, bool written) {
-    while (place < leaves.size() && key > leaves[place].last)
-      ++place;
-    if (place == leaves.size() && !s.list.to_the_end)
+  s.rows.resize(s.list.leaves.size() + 1);
+  s.whole_below = s.list.leaves.size();
+  s.next_key = at_;
+  stretch_ = std::move(s);
+  return std::nullopt;
+}
+
+status state_copy::compare(std::size_t bytes) {
+  ENSURE(comparing() && base_, "a state copy compares rows without a list of hashes");
+  const auto from = *std::exchange(stretch_->next_key, std::nullopt);
+  std::size_t seen = 0;
+  base_->scan(from, {}, [&](std::string_view key, std::string_view value) {
+    if (!add_base_row(key, value))
       return false;
-    if (!written) {
-      // What is behind the last leaf is not in the other state, and need not be taken away from it.
-      if (place == leaves.size())
-        return false;
-      offered += key.size() + value.size();
-      if (offered > offered_bytes_max || ++count > offered_rows_max) {
-        whole_below = place;
-        return false;
-      }
-    }
-    s.rows[place].push_back(
-        {std::string{key}, written ? std::string{} : std::string{value}, hash_of_row(key, value), written});
-    return true;
+    seen += key.size() + value.size();
+    if (seen >= bytes)
+      stretch_->next_key = key_after(key);
+    return !comparing();
   });
-  for (std::size_t i = 0; i < leaves.size(); ++i) {
+  return comparing() ? std::nullopt : ask_for_differences();
+}
+
+bool state_copy::add_base_row(std::string_view key, std::string_view value) {
+  auto& s = *stretch_;
+  const auto& leaves = s.list.leaves;
+  while (s.place < leaves.size() && key > leaves[s.place].last)
+    ++s.place;
+  // After the view's last key, rows must be erased from the other state. This node's own are just not copied.
+  if (s.place == leaves.size() && !(s.list.to_the_end && base_is_written_))
+    return false;
+  const auto bytes = key.size() + value.size();
+  if (!base_is_written_) {
+    s.held_bytes += bytes;
+    if (s.held_bytes > offered_bytes_max || ++s.held_rows > offered_rows_max) {
+      s.whole_below = s.place;
+      return false;
+    }
+  }
+  s.rows[s.place].push_back({std::string{key}, std::string{base_is_written_ ? std::string_view{} : value},
+                             hash_of_row(key, value), bytes});
+  return true;
+}
+
+status state_copy::ask_for_differences() {
+  auto& s = *stretch_;
+  for (std::size_t i = 0; i < s.list.leaves.size(); ++i) {
     std::uint64_t sum = 0;
     leaf_prints prints{static_cast<std::uint16_t>(i), {}};
     for (const auto& r : s.rows[i]) {
       sum += r.hash;
       prints.rows.push_back(r.hash);
     }
-    if (sum != leaves[i].hash || i >= whole_below)
+    if (sum != s.list.leaves[i].hash || i >= s.whole_below)
       s.asked.push_back(std::move(prints));
   }
-  stretch_ = std::move(s);
-  if (stretch_->asked.empty())
+  if (s.asked.empty())
     return end_stretch({});
   answer_.clear();
   asked_.what = state_question::kind::differences;
-  asked_.prints = encode(stretch_->asked);
+  asked_.prints = encode(s.asked);
   return std::nullopt;
 }
 
@@ -178,14 +226,21 @@ status state_copy::end_stretch(std::vector<leaf_difference> found) {
     for (auto& r : s.rows[i]) {
       const auto right = !behind_all && (difference == nullptr || difference->right[print]);
       ++print;
-      if (!right && r.written)
+      // The last stretch can reach into the rows that were counted before the copy wrapped around.
+      if (wrapped_ && r.key >= began_)
+        hash_ -= r.hash;
+      else if (right)
+        matched_bytes_ += r.bytes;
+      if (!right && base_is_written_)
         rows.emplace(std::move(r.key), std::nullopt);
-      else if (right && !r.written)
+      else if (right && !base_is_written_)
         rows.emplace(std::move(r.key), std::move(r.value));
     }
     if (difference != nullptr)
-      for (auto& r : difference->rows)
+      for (auto& r : difference->rows) {
+        matched_bytes_ += r.key.size() + r.value.size();
         rows.insert_or_assign(std::move(r.key), std::move(r.value));
+      }
     while (!rows.empty()) {
       auto row = rows.extract(rows.begin());
       if (row.mapped())
@@ -196,17 +251,13 @@ status state_copy::end_stretch(std::vector<leaf_difference> found) {
     if (!behind_all)
       hash_ += s.list.leaves[i].hash;
   }
-  if (!s.list.leaves.empty()) {
-    at_ = s.list.leaves.back().last;
-    at_.push_back('\0');
-  }
-  whole_ = s.list.to_the_end;
+  if (!s.list.leaves.empty())
+    at_ = key_after(s.list.leaves.back().last);
+  const auto at_last_key = s.list.to_the_end;
   stretch_.reset();
   if (auto failed = other_->fill(changes))
     return failed;
-  if (!whole_)
-    ask();
-  return std::nullopt;
+  return advance(at_last_key);
 }
 
 }  // namespace quorate::sync

@@ -5,20 +5,9 @@
 #include "actors/ensure.hpp"
 
 #include <algorithm>
-#include <unordered_map>
+#include <utility>
 
 namespace quorate::sync {
-
-namespace {
-
-/// The least key behind this one.
-std::string behind(std::string_view key) {
-  std::string out{key};
-  out.push_back('\0');
-  return out;
-}
-
-}  // namespace
 
 leaf_sizes leaf_sizes::of(const role_limits& memory) {
   leaf_sizes out;
@@ -160,37 +149,48 @@ std::optional<std::vector<leaf_difference>> decode_differences(std::string_view 
 
 bool state_answers::ask(state_question question) {
   asked_ = std::move(question);
+  scan_ = {};
   ready_.clear();
   taken_ = 0;
   digest_ = 0;
-  whole_ = true;
-  switch (asked_.what) {
-  case state_question::kind::rows:
-    whole_ = false;
+  auto valid = asked_.what == state_question::kind::rows || asked_.what == state_question::kind::leaves;
+  if (asked_.what == state_question::kind::differences)
+    if (auto prints = decode_prints(asked_.prints)) {
+      scan_.asked = std::move(*prints);
+      valid = true;
+    }
+  whole_ = !valid;
+  return valid;
+}
+
+bool state_answers::read(std::size_t bytes) {
+  if (whole_)
+    return false;
+  ready_.erase(0, std::exchange(taken_, 0));
+  std::size_t seen = 0;
+  std::optional<std::string> next_key;
+  view_->scan(asked_.from, {}, [&](std::string_view key, std::string_view value) {
+    if (!add_row(key, value))
+      return false;
+    seen += key.size() + value.size();
+    if (seen >= bytes)
+      next_key = key_after(key);
+    return !next_key;
+  });
+  if (next_key) {
+    asked_.from = std::move(*next_key);
     return true;
-  case state_question::kind::leaves:
-    ready_ = encode(list_leaves());
-    digest_ = digest_of(ready_);
-    return true;
-  case state_question::kind::differences: {
-    auto prints = decode_prints(asked_.prints);
-    if (prints)
-      ready_ = encode(find_differences(std::move(*prints)));
-    digest_ = digest_of(ready_);
-    return prints.has_value();
   }
+  whole_ = true;
+  if (asked_.what != state_question::kind::rows) {
+    ready_ = asked_.what == state_question::kind::leaves ? encode(scan_.list) : encode(scan_.differences);
+    digest_ = digest_of(ready_);
+    scan_ = {};
   }
   return false;
 }
 
-state_answers::part state_answers::next(std::size_t bytes_max) {
-  if (!whole_ && ready_.size() - taken_ <= bytes_max) {
-    ready_.erase(0, taken_);
-    taken_ = 0;
-    // Some parts at once: each look into the view seeks its place anew.
-    constexpr std::size_t ahead = 4;
-    read_rows(ahead * bytes_max);
-  }
+state_answers::part state_answers::take(std::size_t bytes_max) {
   part out;
   const auto size = std::min(ready_.size() - taken_, bytes_max);
   out.bytes = ready_.substr(taken_, size);
@@ -200,76 +200,62 @@ state_answers::part state_answers::next(std::size_t bytes_max) {
   return out;
 }
 
-void state_answers::read_rows(std::size_t bytes) {
-  std::string last;
-  whole_ = true;
-  view_->scan(asked_.from, {}, [&](std::string_view key, std::string_view value) {
-    if (ready_.size() > bytes) {
-      whole_ = false;
+state_answers::part state_answers::next(std::size_t bytes_max) {
+  // Some parts at once: each look into the view seeks its place anew.
+  constexpr std::size_t ahead = 4;
+  while (!has_part(bytes_max))
+    read(ahead * bytes_max);
+  return take(bytes_max);
+}
+
+bool state_answers::add_row(std::string_view key, std::string_view value) {
+  if (asked_.what == state_question::kind::leaves)
+    return add_to_leaves(key, value);
+  if (asked_.what == state_question::kind::differences)
+    return add_to_differences(key, value);
+  put_row(ready_, key, value);
+  digest_ += hash_of_row(key, value);
+  return true;
+}
+
+bool state_answers::add_to_leaves(std::string_view key, std::string_view value) {
+  auto& leaves = scan_.list.leaves;
+  if (scan_.rows % sizes_.rows == 0) {
+    if (leaves.size() == sizes_.leaves || scan_.bytes >= sizes_.bytes) {
+      scan_.list.to_the_end = false;
       return false;
     }
-    put_row(ready_, key, value);
-    digest_ += hash_of_row(key, value);
-    last = key;
-    return true;
-  });
-  if (!whole_)
-    asked_.from = behind(last);
+    leaves.emplace_back();
+  }
+  leaves.back().hash += hash_of_row(key, value);
+  leaves.back().last = key;
+  ++scan_.rows;
+  scan_.bytes += key.size() + value.size();
+  return true;
 }
 
-leaf_list state_answers::list_leaves() const {
-  leaf_list list;
-  list.to_the_end = true;
-  std::size_t rows = 0;
-  std::size_t bytes = 0;
-  view_->scan(asked_.from, {}, [&](std::string_view key, std::string_view value) {
-    if (rows % sizes_.rows == 0) {
-      if (list.leaves.size() == sizes_.leaves || bytes >= sizes_.bytes) {
-        list.to_the_end = false;
-        return false;
-      }
-      list.leaves.emplace_back();
-    }
-    auto& l = list.leaves.back();
-    l.hash += hash_of_row(key, value);
-    l.last = key;
-    ++rows;
-    bytes += key.size() + value.size();
+bool state_answers::add_to_differences(std::string_view key, std::string_view value) {
+  const auto place = scan_.rows / sizes_.rows;
+  const auto begins_leaf = scan_.rows++ % sizes_.rows == 0;
+  while (scan_.wanted < scan_.asked.size() && scan_.asked[scan_.wanted].place < place)
+    ++scan_.wanted;
+  if (scan_.wanted == scan_.asked.size())
+    return false;
+  const auto& wanted = scan_.asked[scan_.wanted];
+  if (wanted.place != place)
     return true;
-  });
-  return list;
-}
-
-std::vector<leaf_difference> state_answers::find_differences(std::vector<leaf_prints> asked) const {
-  std::vector<leaf_difference> out;
-  std::unordered_map<std::uint64_t, std::size_t> theirs;  // where each print is in the leaf that is looked at
-  auto wanted = asked.begin();
-  std::size_t rows = 0;
-  const auto begin_leaf = [&] {
-    theirs.clear();
-    for (std::size_t i = 0; i < wanted->rows.size(); ++i)
-      theirs.emplace(wanted->rows[i], i);
-    out.push_back({wanted->place, std::vector<bool>(wanted->rows.size()), {}});
-  };
-  view_->scan(asked_.from, {}, [&](std::string_view key, std::string_view value) {
-    const auto place = rows / sizes_.rows;
-    if (rows++ % sizes_.rows == 0) {
-      while (wanted != asked.end() && wanted->place < place)
-        ++wanted;
-      if (wanted == asked.end())
-        return false;
-      if (wanted->place == place)
-        begin_leaf();
-    }
-    if (wanted->place != place)
-      return true;
-    if (const auto found = theirs.find(hash_of_row(key, value)); found != theirs.end())
-      out.back().right[found->second] = true;
-    else
-      out.back().rows.push_back({std::string{key}, std::string{value}});
-    return true;
-  });
-  return out;
+  if (begins_leaf) {
+    scan_.prints.clear();
+    for (std::size_t i = 0; i < wanted.rows.size(); ++i)
+      scan_.prints.emplace(wanted.rows[i], i);
+    scan_.differences.push_back({wanted.place, std::vector<bool>(wanted.rows.size()), {}});
+  }
+  auto& difference = scan_.differences.back();
+  if (const auto found = scan_.prints.find(hash_of_row(key, value)); found != scan_.prints.end())
+    difference.right[found->second] = true;
+  else
+    difference.rows.push_back({std::string{key}, std::string{value}});
+  return true;
 }
 
 bool state_hash::go_on(std::size_t bytes) {
@@ -286,7 +272,7 @@ bool state_hash::go_on(std::size_t bytes) {
     return true;
   });
   if (more)
-    from_ = behind(last);
+    from_ = key_after(last);
   seen_ += seen;
   return !more;
 }

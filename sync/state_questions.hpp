@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace quorate::sync {
@@ -29,6 +30,11 @@ namespace quorate::sync {
 /// Of an answer that is no list of pairs.
 [[nodiscard]] inline std::uint64_t digest_of(std::string_view answer) {
   return hash_bytes(0x5175, answer);
+}
+
+/// The least key after this one.
+[[nodiscard]] inline std::string key_after(std::string_view key) {
+  return std::string{key} + '\0';
 }
 
 /// How a state is cut.
@@ -86,30 +92,52 @@ void put_row(std::string& out, std::string_view key, std::string_view value);
 [[nodiscard]] std::string encode(const std::vector<leaf_difference>& list);
 [[nodiscard]] std::optional<std::vector<leaf_difference>> decode_differences(std::string_view bytes);
 
-/// Answers questions about one frozen state, in parts of any size.
+/// Answers questions about one frozen state, in parts of any size. The state is read in slices, so that a slow disk does not
+/// keep the caller from other work.
 class state_answers {
 public:
   state_answers(std::shared_ptr<const store_view> view, const leaf_sizes& sizes)
       : view_(std::move(view)), sizes_(sizes) {}
 
-  /// Begins another answer. \returns false where the question cannot be read
+  /// Begins another answer, without reading. \returns false where the question cannot be read
   [[nodiscard]] bool ask(state_question question);
   struct part {
     std::string bytes;
     bool last = false;
     std::uint64_t digest = 0;  ///< with the last: the sum over all pairs of `rows`, else digest_of the answer
   };
-  /// The next `bytes_max` bytes of the answer. \pre the last has not been taken
+  /// Whether enough has been read for a full part of this size, or for the last one.
+  [[nodiscard]] bool has_part(std::size_t bytes_max) const {
+    return whole_ || ready_.size() - taken_ > bytes_max;
+  }
+  /// Reads at least one row, and stops after `bytes`. \returns whether there may be more to read
+  bool read(std::size_t bytes);
+  /// Takes up to `bytes_max` bytes of what has been read, possibly none. \pre the last part has not been taken
+  [[nodiscard]] part take(std::size_t bytes_max);
+  /// Reads as much as the next part needs, and takes it.
   [[nodiscard]] part next(std::size_t bytes_max);
 
 private:
-  void read_rows(std::size_t bytes);
-  [[nodiscard]] leaf_list list_leaves() const;
-  [[nodiscard]] std::vector<leaf_difference> find_differences(std::vector<leaf_prints> asked) const;
+  /// What the scan for a list of leaves or differences has found so far.
+  struct scan_state {
+    std::size_t rows = 0;
+    std::size_t bytes = 0;
+    leaf_list list = {true, {}};
+    std::vector<leaf_prints> asked = {};
+    std::size_t wanted = 0;  ///< the first of `asked` that is not finished
+    std::unordered_map<std::uint64_t, std::size_t> prints = {};  ///< of that leaf, with their positions
+    std::vector<leaf_difference> differences = {};
+  };
+
+  /// Each returns false if the answer ends before this row.
+  [[nodiscard]] bool add_row(std::string_view key, std::string_view value);
+  [[nodiscard]] bool add_to_leaves(std::string_view key, std::string_view value);
+  [[nodiscard]] bool add_to_differences(std::string_view key, std::string_view value);
 
   std::shared_ptr<const store_view> view_;
   leaf_sizes sizes_;
-  state_question asked_;
+  state_question asked_;  ///< `from` is the next key to read
+  scan_state scan_;
   std::string ready_;      ///< of the answer, and not taken yet
   std::size_t taken_ = 0;  ///< of `ready_`
   bool whole_ = false;     ///< nothing comes behind `ready_`

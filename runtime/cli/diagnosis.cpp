@@ -2,6 +2,7 @@
 #include "runtime/cli/diagnosis.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/cli/catch_up_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/shard_diagnosis.hpp"
 
@@ -49,6 +50,7 @@ public:
       check_state(*node);
       check_resources(*node);
     }
+    diagnose_catch_up(nodes_, findings_);
     check_versions();
     check_endpoints();
     if (reference_ != nullptr)

@@ -6,6 +6,7 @@
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
+#include "runtime/observe/snapshot_figures.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -153,6 +154,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   moved["sent_bytes"] = board.sync.sent_bytes;
   moved["wrong_parts"] = board.sync.wrong_parts;
   moved["serves"] = board.sync.served;
+  add_snapshot_json(moved, board.sync.snapshot);
   page["machine"] = facts.machine;
   page["majority"] = board.founded && board.peers.majority;
   std::uint64_t all_taken = 0;

@@ -8,6 +8,7 @@
 #include "runtime/observe/metric_names.hpp"
 #include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
+#include "runtime/observe/snapshot_figures.hpp"
 
 #include <prometheus/text_serializer.h>
 
@@ -236,6 +237,12 @@ void put_peers(page_writer& out, const metric_facts& f) {
   out.put("sync_received_bytes_total", static_cast<double>(f.board.sync.received_bytes));
   out.put("sync_sent_bytes_total", static_cast<double>(f.board.sync.sent_bytes));
   out.put("sync_wrong_parts_total", static_cast<double>(f.board.sync.wrong_parts));
+  const auto snapshots = all_snapshots(f.board.sync.snapshot, f.page.shards);
+  out.put("sync_snapshot_done_bytes", static_cast<double>(snapshots.done_bytes));
+  out.put("sync_snapshot_size_bytes", static_cast<double>(snapshots.total_bytes));
+  out.put("sync_snapshot_remaining_seconds", seconds(snapshots.left.value_or(std::chrono::seconds{0})));
+  out.put("sync_snapshot_restarts", snapshots.restarts);
+  out.put("sync_snapshot_missing_bytes", static_cast<double>(snapshots.missing_bytes));
   const auto given = [&](std::string_view name, auto value) {
     for (const auto& [node, one] : f.board.balancer.of)
       out.put(name, static_cast<double>(value(one)), {name_of(node, f.board.members)});

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/shard_pages.hpp"
 
+#include "runtime/observe/snapshot_figures.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -67,6 +69,7 @@ nlohmann::ordered_json local_shards_json(const shard_board::contents& shards) {
         {"quarantined", !local.replica.quarantine.empty()},
         {"copying_from", local.sync.source == node_id{} ? "" : holder_name(row.get(), local.sync.source)},
         {"received_bytes", local.sync.received_bytes}};
+    add_snapshot_json(ordered[{local.keyspace, local.shard, group}], local.sync.snapshot);
   }
   auto out = nlohmann::ordered_json::array();
   for (auto& [order, entry] : ordered)

@@ -54,10 +54,22 @@ void log_server::hold_for(node_id peer, log_index at, time_point now) {
   holds_[peer] = {at, now + hold_time_};
 }
 
+void log_server::renew_hold(node_id peer, log_index at, time_point now) {
+  holds_.try_emplace(peer, hold{at, now}).first->second.until = now + hold_time_;
+}
+
 void log_server::advance_hold(node_id peer, log_index from, time_point now) {
-  constexpr duration next_read_within = std::chrono::seconds{2};
   if (const auto found = holds_.find(peer); found != holds_.end() && from >= found->second.from)
-    found->second = {from, now + std::min(hold_time_, next_read_within)};
+    found->second = {from, now + hold_time_};
+}
+
+std::optional<log_index> log_server::held_from(log_index first, const peer_progress& peers,
+                                               time_point now) const {
+  std::optional<log_index> lowest;
+  for (const auto& [peer, held] : holds_)
+    if (const auto from = std::max(held.from, peers.durable_of(peer)); now < held.until && from >= first)
+      lowest = std::min(lowest.value_or(from), from);
+  return lowest;
 }
 
 std::map<node_id, log_index> log_server::with_holds(std::map<node_id, log_index> needed, time_point now) {

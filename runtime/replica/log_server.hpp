@@ -4,6 +4,7 @@
 
 #include "actors/outbox.hpp"
 #include "actors/role_limits.hpp"
+#include "runtime/replica/peer_progress.hpp"
 #include "runtime/replica/replica_log.hpp"
 #include "sync/messages.hpp"
 
@@ -38,10 +39,15 @@ public:
   [[nodiscard]] std::optional<fetch_log> news(log_index next);
 
   /// Keeps the log from `at` on for a peer that is sent a snapshot, which would otherwise need another one
-  /// afterwards. The hold ends after `replica.snapshot_holds_log_ms`, by default at once.
+  /// afterwards. The hold ends `replica.snapshot_holds_log_ms` after its last use, by default at once.
   void hold_for(node_id peer, log_index at, time_point now);
-  /// Moves a peer's hold, if it has one, to the index that it reads. The hold then ends soon.
+  /// The peer still copies the snapshot at `at`: extends its hold, or makes one.
+  void renew_hold(node_id peer, log_index at, time_point now);
+  /// Moves a peer's hold, if it has one, to the index that it reads, and extends it.
   void advance_hold(node_id peer, log_index from, time_point now);
+  /// The lowest index that is held, and that its peer has not passed durably. Holds below `first` cannot be served, and do not count.
+  [[nodiscard]] std::optional<log_index> held_from(log_index first, const peer_progress& peers,
+                                                   time_point now) const;
   /// Adds the holds to `needed`, the indices from which nodes need the log.
   [[nodiscard]] std::map<node_id, log_index> with_holds(std::map<node_id, log_index> needed, time_point now);
 

@@ -73,6 +73,16 @@ std::vector<node_id> peer_progress::ahead_of(log_index next) const {
   return ahead;
 }
 
+std::vector<node_id> peer_progress::alive(time_point now) const {
+  // An idle replica reports once a second.
+  constexpr duration reports_within = std::chrono::milliseconds{1'500};
+  std::vector<node_id> found;
+  for (const auto& [node, at] : heard_at_)
+    if (node != self_ && now - at < reports_within && !quarantined_.contains(node))
+      found.push_back(node);
+  return found;
+}
+
 bool peer_progress::lags(node_id node, log_index at, log_index own, time_point now) {
   const auto known = lagging_.find(node);
   if (at >= own || known == lagging_.end() || known->second.first != at) {

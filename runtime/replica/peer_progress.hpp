@@ -37,6 +37,9 @@ public:
   /// Other nodes that have more than this replica and serve, the one with the most first.
   [[nodiscard]] std::vector<node_id> ahead_of(log_index next) const;
 
+  /// Other nodes that serve, and whose regular reports still arrive.
+  [[nodiscard]] std::vector<node_id> alive(time_point now) const;
+
   /// A node has told that it stands there. \returns whether it has for a second, and lacks what this replica has; said once for
   /// each such time
   [[nodiscard]] bool lags(node_id node, log_index at, log_index own, time_point now);

@@ -6,6 +6,7 @@
 #include "actors/limits.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -27,9 +28,18 @@ void quarantine::recover(const journal_view& saved) {
   }
 }
 
-void quarantine::await_restore(log_index next, log_index lowest) {
+void quarantine::await_restore(log_index next, log_index lowest, bool dropped) {
   diverged_ = next;
   restore_from_ = lowest;
+  dropped_ = dropped;
+}
+
+void quarantine::state_dropped(log_index next) {
+  ENSURE(!restoring() && (!active() || may_leave()), "a state is dropped that no snapshot can replace");
+  was_sound_ = !active();
+  await_restore(diverged_.value_or(next), next, true);
+  still_votes_ = true;
+  agreed_ = {};
 }
 
 void quarantine::enter(log_index diverged, log_index agreed, effects& o) {
@@ -45,6 +55,13 @@ void quarantine::enter(log_index diverged, log_index agreed, effects& o) {
 }
 
 bool quarantine::leave(log_index next, std::optional<log_index> diverged_again, effects& o) {
+  restore_from_.reset();
+  dropped_ = still_votes_ = false;
+  if (std::exchange(was_sound_, false)) {
+    diverged_.reset();
+    o.note(severity::info, "has a state again at index " + std::to_string(next.value) + ", serving clients");
+    return true;
+  }
   ++repairs_;
   if (diverged_again) {
     diverged_ = diverged_again;
@@ -62,6 +79,10 @@ bool quarantine::leave(log_index next, std::optional<log_index> diverged_again, 
 std::string quarantine::reason() const {
   if (!diverged_)
     return {};
+  if (dropped_)
+    return "this node dropped its outdated state to make room for a snapshot from a peer: until that is "
+           "installed "
+           "it serves no clients";
   if (restoring())
     return "this node's state was damaged and is being restored from a peer: until then it neither votes nor "
            "serves clients";
@@ -83,7 +104,7 @@ std::optional<catch_up> quarantine::request_snapshot(log_index next, const peer_
     return std::nullopt;
   const auto until = peers.applied(sound.front());
   auto burdens = peers.burdens(sound, now);
-  return catch_up{next, std::move(sound), until, std::move(burdens), true};
+  return catch_up{next, std::move(sound), until, std::move(burdens), true, 0, peers.alive(now)};
 }
 
 void quarantine::begin_repair(token transfer, std::shared_ptr<other_state> state,
@@ -97,6 +118,8 @@ std::optional<quarantine::repair_result> quarantine::advance_repair(log_index ne
   if (!repair_ || repair_->reading)
     return std::nullopt;
   auto& replay = *repair_->replay;
+  if (still_votes_)
+    return end_repair(replay.point().next < *restore_from_ ? kind::abandoned : kind::replayed, o);
   if (restore_from_)
     return end_repair(replay.point().next < *restore_from_ ? kind::abandoned : kind::restored, o);
   // All nodes have the same log, so the local copy can advance a peer's state.

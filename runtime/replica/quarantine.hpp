@@ -34,12 +34,19 @@ public:
   /// Loads a saved quarantine from the replica's journal. An unreadable row is a fatal storage error.
   void recover(const journal_view& saved);
   /// Replaces `recover` if the store is a placeholder at `next`, which needs a state at `lowest` or later.
-  void await_restore(log_index next, log_index lowest);
+  void await_restore(log_index next, log_index lowest, bool dropped = false);
+  /// The running replica has replaced its state at `next` with a placeholder, to make room for a snapshot. Its protocol
+  /// roles go on, and the snapshot is installed without a restart. \pre !restoring() && (!active() || may_leave())
+  void state_dropped(log_index next);
+  /// Whether the placeholder was made for lack of space, and not because of damage.
+  [[nodiscard]] bool dropped() const { return dropped_; }
+  /// Whether the store is a placeholder since the start, so that the node restarts once it has a snapshot.
+  [[nodiscard]] bool restarts() const { return restoring() && !still_votes_; }
 
   /// The state differs from a majority's at `diverged`, and last matched it at `agreed`. \pre !active()
   void enter(log_index diverged, log_index agreed, effects& o);
   /// Whether a repaired state may still end the quarantine.
-  [[nodiscard]] bool may_leave() const { return active() && repairs_ < repairs_max; }
+  [[nodiscard]] bool may_leave() const { return active() && (repairs_ < repairs_max || was_sound_); }
   /// A repaired state has been installed at `next`. Ends the quarantine and returns true, unless the replay has
   /// diverged as well. \pre may_leave()
   [[nodiscard]] bool leave(log_index next, std::optional<log_index> diverged_again, effects& o);
@@ -106,6 +113,9 @@ private:
   std::optional<repair> repair_;
   std::size_t repairs_ = 0;  ///< since the process started
   time_point requested_at_{};
+  bool dropped_ = false;
+  bool still_votes_ = false;  ///< the state was dropped by this process
+  bool was_sound_ = false;    ///< and had not diverged
 };
 
 }  // namespace quorate

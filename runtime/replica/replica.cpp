@@ -84,7 +84,7 @@ void replica::recover(const journal_view& saved) {
     fatal_storage_error(failed->message);
   // The journal belongs to a later state than a placeholder, so it is neither read nor written.
   if (const auto lowest = state_restore::awaited_index(*setup_.state)) {
-    quarantine_.await_restore(next(), *lowest);
+    quarantine_.await_restore(next(), *lowest, state_restore::was_dropped(*setup_.state));
     epochs_.recover_without_roles(epoch());
     count_members();
     return;
@@ -177,6 +177,9 @@ void replica::on(node_id, const delivered& msg, out& o) {
     rare(o, "replica: is delivered what an epoch has ordered behind its end");
     return;
   }
+  // There is no state to apply it to. The fast-forward after the snapshot has it delivered again.
+  if (quarantine_.restoring())
+    return;
   // What was under way when a fast-forward overtook it has been applied already.
   if (msg.generation != generation_) {
     rare(o, "replica: is delivered what a fast-forward has overtaken");
@@ -367,8 +370,9 @@ void replica::trim(out& o) {
     if (last.epoch == epoch() && epochs_.is_open())
       o.send_now(to_epoch(), setup_.self, forget{last.at});
   }
-  const auto droppable = log_.droppable(setup_.state->flushed().value_or(log_index{0}),
-                                        log_server_.with_holds(peers_.durable(), o.now()));
+  const auto droppable = keep_for_snapshots(log_.droppable(setup_.state->flushed().value_or(log_index{0}),
+                                                           log_server_.with_holds(peers_.durable(), o.now())),
+                                            o.now());
   if (droppable > log_.first()) {
     // The rows that a start still needed to get to the forced epoch go with the first ones behind it.
     o.erase(std::exchange(forced_, false) ? std::string{log_rows::prefix} : log_rows::key(log_.first()),

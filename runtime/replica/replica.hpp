@@ -237,6 +237,15 @@ private:
   void take_other(log_index at, out& o);
   void trim(out& o);
   void ask_for_sync(out& o);
+  // --- snapshots and disk space (replica_staging.cpp)
+  /// Lowers `droppable` to what the receivers of snapshots still need, if there is room for that.
+  [[nodiscard]] log_index keep_for_snapshots(log_index droppable, time_point now);
+  /// Decides whether the snapshot fits, and drops this replica's state if that is necessary and safe.
+  void make_room(disk_backed& disk, const begin_other& msg, other_begun& answer, out& o);
+  /// Why this replica's state must not be dropped for a snapshot at `at`; empty if it may.
+  [[nodiscard]] std::string why_state_stays(log_index at, time_point now) const;
+  void drop_state(out& o);
+  void release_clients(out& o);
   void tell_news(out& o);
   /// Ends watches if this replica is stale, and lets waiting ones begin if it no longer is.
   void check_currency(out& o);
@@ -286,8 +295,11 @@ private:
   divergence_detector divergence_;
   hash_schedule hashes_;
   quorate::quarantine quarantine_;
-  log_index marked_;  ///< the log is durable up to here
-  log_index told_;    ///< last told to others as applied
+  std::weak_ptr<other_state> staged_;  ///< the snapshot that sync is copying
+  log_index staged_at_;
+  time_point dropped_at_{};  ///< when the state was dropped for it
+  log_index marked_;         ///< the log is durable up to here
+  log_index told_;           ///< last told to others as applied
   time_point told_at_{};
   log_index forgotten_;
   bool leftover_ = false;  ///< the journal has rows that the recovered log does not

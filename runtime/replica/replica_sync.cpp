@@ -4,6 +4,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
 #include "runtime/replica/log_rows.hpp"
@@ -13,8 +14,6 @@
 namespace quorate {
 
 namespace {
-
-constexpr std::size_t copies_max = 4;  // of states that have differed at the same index
 
 /// The top two bits of a read's token if the feed waits for it. The other bits are watch_state::barrier.
 constexpr std::uint64_t feed_read = std::uint64_t{1} << 62;
@@ -37,14 +36,18 @@ void replica::ask_for_sync(out& o) {
   auto ahead = peers_.ahead_of(next());
   const auto until = ahead.empty() ? log_index{} : peers_.applied(ahead.front());
   auto burdens = peers_.burdens(ahead, o.now());
-  o.send_now(setup_.self,
-             catch_up{next(), std::move(ahead), until, std::move(burdens), false, bytes_per_second});
+  o.send_now(setup_.self, catch_up{next(), std::move(ahead), until, std::move(burdens), false,
+                                   bytes_per_second, peers_.alive(o.now())});
 }
 
 void replica::on(node_id, const fetch_log& msg, out& o) {
   if (quarantine_.active())
     return;  // sync has been told
   keep_awake(shard_sleep::work::local, o);
+  if (msg.hold) {
+    log_server_.renew_hold(msg.peer, msg.from, o.now());
+    return;
+  }
   log_server_.advance_hold(msg.peer, msg.from, o.now());
   auto answer = log_server_.asked(msg, log_, next());
   if (auto* part = std::get_if<log_part>(&answer)) {
@@ -53,8 +56,14 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
     o.read(rows->id, rows->from, rows->to, rows->bytes_max);
   } else if (std::holds_alternative<log_server::cut>(answer)) {
     rare(o, "replica: is asked for what its log has lost");
-    log_server_.hold_for(msg.peer, next(), o.now());
-    o.send_now(setup_.self, log_gone{msg.peer, msg.transfer, setup_.state->view(), next()});
+    if (!msg.beside)
+      log_server_.hold_for(msg.peer, next(), o.now());
+    log_gone gone{msg.peer, msg.transfer, setup_.state->view(), next()};
+    // A forced epoch changes the state without a batch.
+    gone.history = hash_bytes(epoch().value, encode(executor_.point())) | 1;
+    if (const auto* disk = disk_backed::of(*setup_.state))
+      gone.size = [disk] { return disk->size(); };
+    o.send_now(setup_.self, std::move(gone));
   }
 }
 
@@ -138,6 +147,10 @@ void replica::on(node_id, const node_command& msg, out& o) {
 }
 
 void replica::hash_own_state(out& o) {
+  if (quarantine_.restoring()) {
+    hashes_.replaced();  // a placeholder's hash would look like a divergence
+    return;
+  }
   o.send_now(setup_.self, hash_state{hashes_.id(), setup_.state->view(), next()});
 }
 
@@ -192,28 +205,6 @@ void replica::pass_on(out& o) {
   ask_for_barrier(reads_.reopen(o.now()), o);  // a fast-forward voids it
 }
 
-void replica::on(node_id, const begin_other& msg, out& o) {
-  quarantine_.cancel_repair();
-  auto begun = setup_.state->begin_other();
-  if (const auto* failed = std::get_if<failure>(&begun))
-    fatal_storage_error(failed->message);
-  other_begun answer{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)),
-                     setup_.state->view()};
-  if (const auto diverged = quarantine_.diverged_at())
-    answer.keep = [state = setup_.state, name = "diverged-" + std::to_string(diverged->value)] {
-      // There may be one of the same index already: of a start that was cut off, or of another fault.
-      status failed;
-      for (std::size_t i = 1; i <= copies_max; ++i) {
-        const auto own = i == 1 ? name : name + "-" + std::to_string(i);
-        failed = state->keep_copy(own);
-        if (!failed)
-          return "the diverged state was saved as " + own;
-      }
-      return "the diverged state could not be saved: " + failed->message;
-    };
-  o.send_now(setup_.self, std::move(answer));
-}
-
 void replica::on(node_id, const other_whole& msg, out& o) {
   auto runs = std::make_unique<executor>(*setup_.machine, *msg.other, setup_.sessions);
   if (shard_)
@@ -240,6 +231,7 @@ void replica::on(node_id, const other_whole& msg, out& o) {
 
 void replica::take_other(log_index at, out& o) {
   const auto before = next();
+  const auto ignored_deliveries = quarantine_.restoring();
   auto failed = setup_.state->take_other(at);
   if (!failed)
     failed = executor_.load();
@@ -265,7 +257,7 @@ void replica::take_other(log_index at, out& o) {
     end_quarantine(o);
   }
   answer_from_sessions(o);
-  if (epochs_.has_begun(epoch()) && at != before)
+  if (epochs_.has_begun(epoch()) && (at != before || ignored_deliveries))
     pass_on(o);
   mind_seal(o);
   compare_states(o);
@@ -282,6 +274,10 @@ void replica::compare_states(out& o) {
 
 void replica::enter_quarantine(log_index diverged, out& o) {
   quarantine_.enter(diverged, divergence_.agreed(), o);
+  release_clients(o);
+}
+
+void replica::release_clients(out& o) {
   // These commands have been submitted, but this state's results cannot be trusted.
   auto left = waiting_.take_all(errc::unknown_outcome, payload{quarantine_.reason()});
   if (!left.clients.list.empty())

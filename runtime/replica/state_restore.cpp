@@ -10,6 +10,9 @@ namespace quorate::state_restore {
 
 namespace {
 
+/// Follows the index in the placeholder's row. Older versions read only the index.
+constexpr std::string_view dropped_mark = "dropped";
+
 std::optional<wire::Epoch> parse_epoch(const std::optional<std::string>& row) {
   wire::Epoch epoch;
   return row && epoch.ParseFromString(*row) ? std::optional{std::move(epoch)} : std::nullopt;
@@ -77,6 +80,22 @@ store_batch placeholder(log_index lowest, const wire::Epoch& epoch, const std::o
     if (key.starts_with(store_keys::access))
       out.put(key, value);
   return out;
+}
+
+store_batch dropping(const store_view& state, log_index next, const wire::Epoch& epoch) {
+  rows access;
+  state.scan(access_rows::all, access_rows::past,
+             [&](std::string_view key, std::string_view value) { return access.emplace(key, value).second; });
+  store_batch out;
+  out.erase_range({}, "\xff");  // every key begins with a letter
+  const auto kept = placeholder(next, epoch, std::optional{std::move(access)});
+  for (const auto& op : kept.ops())
+    out.put(op.key, op.key == store_keys::placeholder ? op.value + std::string{dropped_mark} : op.value);
+  return out;
+}
+
+bool was_dropped(const store_view& state) {
+  return state.get(store_keys::placeholder).value_or("").ends_with(dropped_mark);
 }
 
 std::optional<log_index> awaited_index(const store_view& state) {

@@ -31,6 +31,13 @@ using rows = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] store_batch placeholder(log_index lowest, const wire::Epoch& epoch,
                                       const std::optional<rows>& salvaged);
 
+/// The one write that turns a sound or diverged `state` at `next` into a placeholder, to make room for a snapshot.
+/// \pre next > 0
+[[nodiscard]] store_batch dropping(const store_view& state, log_index next, const wire::Epoch& epoch);
+
+/// Whether the store is a placeholder that `dropping` has made.
+[[nodiscard]] bool was_dropped(const store_view& state);
+
 /// The index that a placeholder waits for; nothing for a real state.
 [[nodiscard]] std::optional<log_index> awaited_index(const store_view& state);
 

@@ -2,6 +2,7 @@
 // A store that refuses changes once its node has failed.
 #pragma once
 
+#include "actors/disk_backed.hpp"
 #include "actors/store.hpp"
 #include "runtime/server/failure_latch.hpp"
 
@@ -9,10 +10,11 @@ namespace quorate {
 
 /// A state machine may catch the exception of a failed read and return a wrong result. A replica writes each batch before
 /// it replies, so refusing that write keeps the result off the disk and away from clients.
-class latched_store final : public store {
+class latched_store final : public store, public disk_backed {
 public:
   /// Both must outlive it.
-  latched_store(store& inner, const failure_latch& latch) : inner_(inner), latch_(latch) {}
+  latched_store(store& inner, const failure_latch& latch)
+      : inner_(inner), disk_(disk_backed::of(inner)), latch_(latch) {}
 
   [[nodiscard]] status write(const store_batch& changes, log_index index) override {
     return latch_.is_set() ? refusal() : inner_.write(changes, index);
@@ -42,10 +44,19 @@ public:
   [[nodiscard]] begun begin_other() override { return inner_.begin_other(); }
   [[nodiscard]] status keep_copy(const std::string& name) override { return inner_.keep_copy(name); }
 
+  [[nodiscard]] disk_space space() const override {
+    return disk_ != nullptr ? disk_->space() : disk_space{.free = INT64_MAX, .journal_free = INT64_MAX};
+  }
+  [[nodiscard]] state_size size() const override { return disk_ != nullptr ? disk_->size() : state_size{}; }
+  [[nodiscard]] begun resume_other(std::uint64_t floor) override {
+    return disk_ != nullptr ? disk_->resume_other(floor) : inner_.begin_other();
+  }
+
 private:
   [[nodiscard]] static status refusal() { return failure{errc::io_failed, "the node has failed"}; }
 
   store& inner_;
+  disk_backed* disk_;
   const failure_latch& latch_;
 };
 

@@ -97,7 +97,7 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.log.entries_max = spec.limits.log_entries;
   n.log.bytes_max = spec.limits.log_bytes;
   n.memory.set("replica.recent_bytes_max", spec.limits.store_memory / 4);
-  n.memory.set("replica.snapshot_holds_log_ms", 120'000);
+  n.memory.set("replica.snapshot_holds_log_ms", 30'000);
   n.shards = shards_of_spec(spec, self, n.make_machine);
   return n;
 }

@@ -10,14 +10,15 @@
 
 namespace quorate {
 
-/// See store::begin_other. What ascends is written into files that the database takes over whole, in one step: so it passes
-/// neither memtables nor compactions, and other writes wait for one moment only.
+/// See store::begin_other. What ascends is written into files that the database takes over whole: so it passes
+/// neither memtables nor compactions, and other writes wait for one moment only. The files are compressed like the last level.
+/// Durability: a file that the database has taken survives a crash, until the store drops the generation.
 class rocks_other : public other_state {
 public:
   /// `order`: held over each change of the database whose sequence number somebody looks at. `files`: a folder for files
-  /// under way, which exists, in the database's file system.
+  /// under way, which exists, in the database's file system. `floor`: see disk_backed::resume_other.
   rocks_other(std::shared_ptr<rocks_database> database, char generation, std::shared_ptr<std::mutex> order,
-              std::filesystem::path files);
+              std::filesystem::path files, std::uint64_t floor = 0);
   ~rocks_other() override;
   rocks_other(const rocks_other&) = delete;
   rocks_other& operator=(const rocks_other&) = delete;
@@ -41,8 +42,14 @@ public:
   [[nodiscard]] status settle() override;
 
 private:
-  [[nodiscard]] rocksdb::Status end_file();
-  [[nodiscard]] rocksdb::Status add(const store_batch::op& op);
+  [[nodiscard]] status add(const store_batch::op& op);
+  /// Looks at the free space once for each MiB. At the floor, it settles what has been written and fails with `disk_full`.
+  [[nodiscard]] status check_space(std::size_t bytes);
+  /// Deletes the unfinished file, and returns the failure.
+  [[nodiscard]] failure give_up_file(const rocksdb::Status& why);
+  [[nodiscard]] std::filesystem::path file_path() const {
+    return folder_ / (std::to_string(files_) + ".sst");
+  }
 
   std::shared_ptr<rocks_database> database_;
   char generation_;
@@ -52,9 +59,10 @@ private:
   generation_writer writer_;
   std::uint64_t file_bytes_max_;
   std::unique_ptr<rocksdb::SstFileWriter> file_;
-  std::string last_key_;            ///< in `file_`
-  std::vector<std::string> whole_;  ///< files that the database has not taken yet, in the order of their keys
+  std::string last_key_;  ///< in `file_`
   std::uint64_t files_ = 0;
+  std::uint64_t floor_;
+  std::size_t unchecked_bytes_ = 0;
 };
 
 }  // namespace quorate

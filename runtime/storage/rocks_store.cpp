@@ -5,6 +5,7 @@
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "runtime/storage/damaged_files.hpp"
+#include "runtime/storage/generation_size.hpp"
 #include "runtime/storage/rocks_other.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
 
@@ -94,6 +95,8 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   result->pacer_->watch(&result->database_->db());
   result->directory_ = directory;
   result->reserve_ = sizes.reserve;
+  result->keeps_staged_ = sizes.keeps_staged;
+  result->journal_ = sizes.journal;
   if (auto failed = result->load())
     return std::move(*failed);
   if (presence == database::read_only) {
@@ -106,7 +109,15 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
     result->reclaimer_ = std::make_unique<space_reclaimer>(
         *result->database_, directory, sizes.reserve, sizes.scale,
         shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>());
-  if (auto failed = result->drop_other_generation())
+  // An interrupted transfer may resume with these rows.
+  if (sizes.keeps_staged > duration{0})
+    if (auto failed = generation_reader{*result->database_, other(result->generation_), nullptr}.try_scan(
+            {}, {}, [&](auto, auto) {
+              result->other_begun_ = true;
+              return false;
+            }))
+      return std::move(*failed);
+  if (auto failed = result->other_begun_ ? std::nullopt : result->drop_other_generation())
     return std::move(*failed);
   if (on_damage)
     result->scrub_ = std::make_unique<table_scrub>(*result->database_, sizes.scrub,
@@ -315,7 +326,7 @@ status rocks_store::flush_and_wait() {
 
 void rocks_store::start_flush() {
   // A failure, here and below, comes back from the next write.
-  if (other_begun_ && other_.expired()) {
+  if (other_is_abandoned()) {
     // The transfer was abandoned: free its space, and pace the background work again.
     other_begun_ = false;
     pacer_->watch(&database_->db());
@@ -352,6 +363,10 @@ void rocks_store::reclaim_generation(char generation) {
 store::begun rocks_store::begin_other() {
   if (auto failed = drop_other_generation())
     return std::move(*failed);
+  return resume_other(0);
+}
+
+store::begun rocks_store::resume_other(std::uint64_t floor) {
   // A peer has offered a good state, so a damaged one is no longer the only copy.
   damaged_files{directory_}.discard_if_in_the_way(reserve_);
   // A folder for each: one that is void may still be in somebody's hands.
@@ -359,14 +374,45 @@ store::begun rocks_store::begin_other() {
   std::error_code error;
   std::filesystem::create_directories(folder, error);
   if (error)
-    return failure{errc::io_failed, folder.string() + " cannot be created: " + error.message()};
+    return failure{error == std::errc::no_space_on_device ? errc::disk_full : errc::io_failed,
+                   folder.string() + " cannot be created: " + error.message()};
   // A node that is being brought up serves nobody, and waits for flushes.
   pacer_->watch(nullptr);
   other_begun_ = true;
   std::shared_ptr<other_state> staged =
-      std::make_shared<rocks_other>(database_, other(generation_), order_, folder);
+      std::make_shared<rocks_other>(database_, other(generation_), order_, folder, floor);
   other_ = staged;
+  other_unused_since_.reset();
   return staged;
+}
+
+bool rocks_store::other_is_abandoned() const {
+  if (!other_begun_ || !other_.expired())
+    return false;
+  const auto now = std::chrono::steady_clock::now();
+  other_unused_since_ = other_unused_since_.value_or(now);
+  return now - *other_unused_since_ >= keeps_staged_;
+}
+
+disk_space rocks_store::space() const {
+  const auto free_in = [](const std::filesystem::path& directory) -> std::uint64_t {
+    std::error_code error;
+    const auto found = std::filesystem::space(directory, error);
+    return error ? INT64_MAX : found.available;  // the next write reports what is wrong
+  };
+  disk_space out;
+  out.free = free_in(directory_);
+  out.journal_free = journal_.empty() ? out.free : free_in(journal_);
+  out.reserve = reserve_;
+  const auto files = live_file_bytes(*database_);
+  out.headroom = delete_headroom(files);
+  out.staged = std::min(files, table_bytes_of(*database_, other(generation_)));
+  out.state = files - out.staged;
+  return out;
+}
+
+state_size rocks_store::size() const {
+  return estimate_state_size(*database_, table_bytes_of(*database_, other(generation_)));
 }
 
 status rocks_store::take_other(log_index index) {

@@ -2,6 +2,7 @@
 // The store on RocksDB.
 #pragma once
 
+#include "actors/disk_backed.hpp"
 #include "actors/store.hpp"
 #include "actors/time_counts.hpp"
 #include "runtime/messages/rocks_figures.hpp"
@@ -30,7 +31,7 @@ class space_reclaimer;
 /// two writes and installs them in order: what a crash leaves is a prefix of the writes.
 /// Durability: by flushes only, asked for or made by themselves when a memtable is full. A read that fails
 /// stops the process: there is no answer to give without it.
-class rocks_store : public store {
+class rocks_store : public store, public disk_backed {
 public:
   struct tuning {
     std::size_t memory = 16u << 20;  ///< bytes of writes before they go to a file; see memtables_max
@@ -42,6 +43,9 @@ public:
     scrub_pace scrub = {};
     /// Budgets and threads shared with other stores, in place of `cache`. Null: the store has its own.
     const store_resources* shared = nullptr;  ///< used only during `open`
+    /// How long the rows of an unfinished other state are kept for `resume_other`, also after a restart.
+    duration keeps_staged{};
+    std::filesystem::path journal = {};  ///< for `space`; empty: it is on the state's file system
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
@@ -79,6 +83,9 @@ public:
   /// From any thread.
   [[nodiscard]] std::optional<log_index> flushed() const override { return ledger_->durable(); }
   [[nodiscard]] begun begin_other() override;
+  [[nodiscard]] begun resume_other(std::uint64_t floor) override;
+  [[nodiscard]] disk_space space() const override;
+  [[nodiscard]] state_size size() const override;
   [[nodiscard]] status take_other(log_index index) override;
   /// As a database of its own beside the store's directory, which shares its files.
   [[nodiscard]] status keep_copy(const std::string& name) override;
@@ -107,6 +114,8 @@ private:
   rocks_store();
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
+  /// Whether an other state was begun, and nobody has used it for `keeps_staged` since this was first noticed.
+  [[nodiscard]] bool other_is_abandoned() const;
   void reclaim_generation(char generation);
   /// `index`: where these changes bring the store; nothing: they are not of its state.
   [[nodiscard]] status apply(rocksdb::WriteBatch& changes, std::optional<log_index> index = std::nullopt);
@@ -141,6 +150,9 @@ private:
   std::uint64_t reserve_ = 0;
   bool other_begun_ = false;
   std::weak_ptr<other_state> other_;
+  duration keeps_staged_{};
+  mutable std::optional<std::chrono::steady_clock::time_point> other_unused_since_;
+  std::filesystem::path journal_;
   std::uint64_t others_ = 0;
   std::uint64_t flush_asked_ = 0;  ///< the sequence number that the last flush asked for goes up to
   status failed_;                  ///< the first one: from then on nothing is written

@@ -40,6 +40,14 @@ struct sync_fixture : lone_role<push_pull> {
   std::shared_ptr<slow_account> account;
 };
 
+inline constexpr std::uint64_t read_timer = 5;
+
+/// Whether the last call has asked to continue reading a state.
+[[nodiscard]] inline bool reads_on(const sync_fixture& d) {
+  return std::ranges::any_of(d.wanted<timer_effect>(),
+                             [](const timer_effect& t) { return t.tag.value == read_timer; });
+}
+
 /// One behind, n1, and one ahead, n2, that serves it.
 struct pair_of_nodes {
   explicit pair_of_nodes(std::uint64_t ahead_by, std::uint64_t cut = 0) {
@@ -53,13 +61,19 @@ struct pair_of_nodes {
     std::vector<chunk> out;
     offered.clear();
     ahead.on(n1, msg);
+    auto reads = false;
     while (true) {
       for (auto& c : ahead.sent<chunk>())
         out.push_back(c);
       for (auto& o : ahead.sent<part>())
         offered.push_back(o);
+      reads = reads || reads_on(ahead);
       const auto fetch = ahead.sent<fetch_log>();
       const auto answer = fetch.empty() ? std::nullopt : replica.on(fetch.front());
+      if (!answer && std::exchange(reads, false)) {
+        ahead.tick(read_timer);
+        continue;
+      }
       if (!answer)
         return out;
       if (const auto* found = answer->get<log_part>())

@@ -316,13 +316,13 @@ TEST_CASE("where all peers need long for an answer, each is given more time than
     offer.head.set_token(pulls[0].token());
     offer.head.set_at(3);
     offer.head.set_view(++views);
+    offer.head.set_serves_beside(true);
     p.behind.on(peer, offer);
     question = p.behind.pulled();
     CHECK(question.question() > 0);
     waits = 0ms;
   }
-  CHECK(longest > 2s);
-  CHECK(longest < 5s);
+  CHECK(longest > 30s);
 }
 
 TEST_CASE("a replica that takes its time is not a peer that stays silent") {

@@ -50,8 +50,9 @@ struct copier {
   }
 
   /// Asks this peer at most so many questions and parts. \returns whether the state is whole
-  bool pass(const pairs& peer, std::size_t part_bytes, std::uint64_t steps_max = UINT64_MAX) {
-    REQUIRE(!copy->begin_pass());
+  bool pass(const pairs& peer, std::size_t part_bytes, std::uint64_t steps_max = UINT64_MAX,
+            bool same_rows = false) {
+    REQUIRE(!copy->begin_pass(same_rows));
     state_answers answers{view_of(peer), sizes};
     for (std::uint64_t steps = 0; !copy->whole();) {
       const auto& q = copy->question();
@@ -129,6 +130,67 @@ TEST_CASE("whatever a node has, and however often its peers change, it ends with
     REQUIRE(c.pass(peer, 1 + random.below(200)));
     REQUIRE(c.result() == peer);
     REQUIRE(c.copy->hash() == hash_of(peer));
+  }
+}
+
+TEST_CASE("another view continues at the key that was reached, and one with the same rows repeats nothing") {
+  prng random{11};
+  const auto first = draw_state(random, 2'000, 1'000'000, 200);
+  auto second = first;
+  for (const auto same_rows : {true, false}) {
+    CAPTURE(same_rows);
+    if (!same_rows)
+      change(second, random, 1, 200);
+    copier c{{}, {}};
+    REQUIRE(!c.pass(first, 1'000, 100));
+    const auto reached = c.result().rbegin()->first;
+    REQUIRE(!c.pass(second, 1'000, 0, same_rows));
+    CHECK(c.copy->question().from == key_after(reached));
+    CHECK((c.copy->matched_bytes() > 0) == same_rows);
+    REQUIRE(c.pass(second, 1'000, UINT64_MAX, true));
+    CHECK(c.result() == second);
+    CHECK(c.copy->hash() == hash_of(second));
+    copier at_once{{}, {}};
+    REQUIRE(at_once.pass(second, 1'000));
+    CHECK(c.bytes < at_once.bytes + (same_rows ? 1'000 : at_once.bytes / 10));
+  }
+}
+
+TEST_CASE(
+    "a copy that begins with any staged rows, and reads in slices of any size, ends with the peer's state") {
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    CAPTURE(seed);
+    prng random{seed};
+    const leaf_sizes sizes{1 + random.below(5), 1 + random.below(6), 1 + random.below(300)};
+    const auto peer = draw_state(random, random.below(60), 80, 40);
+    auto own = random.chance(30) ? pairs{} : peer;
+    auto staged = random.chance(50) ? draw_state(random, random.below(30), 80, 40) : peer;
+    change(own, random, 20, 40);
+    change(staged, random, 10, 40);
+    staged.erase(staged.lower_bound("k" + std::to_string(random.below(100))), staged.end());
+    memory_store store;
+    const auto other = std::get<std::shared_ptr<other_state>>(store.begin_other());
+    store_batch rows;
+    for (const auto& [key, value] : staged)
+      rows.put(key, value);
+    REQUIRE(!other->fill(rows));
+    state_copy copy{other, view_of(own)};
+    REQUIRE(!copy.begin_pass());
+    CHECK(copy.question().from == (staged.empty() ? "" : key_after(staged.rbegin()->first)));
+    state_answers answers{view_of(peer), sizes};
+    while (!copy.whole()) {
+      REQUIRE(answers.ask(copy.question()));
+      for (auto last = false; !last;) {
+        answers.read(random.below(100));
+        const auto part = answers.take(1 + random.below(100));
+        last = part.last;
+        REQUIRE(!copy.receive(part.bytes, part.last, part.digest));
+      }
+      while (copy.comparing())
+        REQUIRE(!copy.compare(random.below(100)));
+    }
+    REQUIRE(pairs_of(*other) == peer);
+    REQUIRE(copy.hash() == hash_of(peer));
   }
 }
 

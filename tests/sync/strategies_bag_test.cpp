@@ -4,6 +4,7 @@
 
 #include "actors/role.hpp"
 #include "tests/harness/core/lone_role.hpp"
+#include "tests/sync/toy_journal.hpp"
 #include "tests/sync/toy_replica.hpp"
 #include "tests/tier.hpp"
 
@@ -39,6 +40,8 @@ struct cluster {
     std::deque<box> to_sync;
     std::uint64_t boot = 0;
     bool mute = false;
+    toy_journal journal = {};
+    std::deque<journal_rows> rows = {};
   };
   struct letter {
     std::uint32_t from;
@@ -77,6 +80,8 @@ struct cluster {
     n.to_replica.clear();
     n.to_sync.clear();
     n.timers.clear();
+    n.journal = {};
+    n.rows.clear();
     n.role->start();
     take(i);
     n.role->adopt(all);
@@ -94,6 +99,8 @@ struct cluster {
             letters.push_back({i, to.value - 1, send->message});
       } else if (const auto* timer = std::get_if<timer_effect>(&e)) {
         n.timers[timer->tag.value] = now + timer->after;
+      } else if (auto rows = n.journal.run(e)) {
+        n.rows.push_back(std::move(*rows));
       }
     n.role->out().clear();
     n.role->verify();
@@ -152,6 +159,14 @@ struct cluster {
       else if (const auto* whole = message.get<other_whole>())
         n.to_sync.push_back(n.replica.on(*whole));
     }
+    if (!n.rows.empty() && random.chance(60)) {
+      n.role->out().set_now(now);
+      n.role->on_rows(std::move(n.rows.front()));
+      n.rows.pop_front();
+      take(i);
+    }
+    if (random.chance(60))
+      fire_timers(i);
     if (auto news = n.replica.news())
       n.to_sync.push_back(std::move(*news));
     if (!n.to_sync.empty() && random.chance(60)) {
@@ -163,19 +178,23 @@ struct cluster {
 
   void pass(duration time) { now += time; }
 
+  void fire_timers(std::uint32_t i) {
+    auto& n = nodes[i];
+    const auto timers = n.timers;
+    for (const auto& [tag, due] : timers)
+      if (due <= now) {
+        n.timers.erase(tag);
+        n.role->out().set_now(now);
+        n.role->out().set_prng(n.own);
+        n.role->on_timer(timer_tag{tag});
+        take(i);
+      }
+  }
+
   // What replicas do once in a while: notice that others are ahead.
   void ticks() {
     for (std::uint32_t i = 0; i < nodes.size(); ++i) {
-      auto& n = nodes[i];
-      const auto timers = n.timers;
-      for (const auto& [tag, due] : timers)
-        if (due <= now) {
-          n.timers.erase(tag);
-          n.role->out().set_now(now);
-          n.role->out().set_prng(n.own);
-          n.role->on_timer(timer_tag{tag});
-          take(i);
-        }
+      fire_timers(i);
       catch_up behind{nodes[i].replica.next(), {}};
       for (std::uint32_t other = 0; other < nodes.size(); ++other)
         if (nodes[other].replica.next() > behind.next)

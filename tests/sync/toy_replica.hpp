@@ -38,10 +38,12 @@ public:
   /// Its log begins here from now on.
   void cut_to(std::uint64_t first) { first_ = std::max(first_, std::min(first, next_)); }
 
-  /// What it answers, for its own sync role; nothing yet where that waits for news.
+  /// What it answers, for its own sync role; nothing yet where that waits for news. It never holds its log.
   [[nodiscard]] std::optional<box> on(const fetch_log& msg) {
+    if (msg.hold)
+      return std::nullopt;
     if (msg.state)
-      return box::of(log_gone{msg.peer, msg.transfer, store_.view(), next()});
+      return view_for(msg);
     if (msg.from.value >= next_ && msg.wait) {
       waiting_ = msg;
       return std::nullopt;
@@ -49,7 +51,7 @@ public:
     if (msg.from.value >= next_)
       return box::of(log_part{msg.peer, msg.transfer, msg.from, {}, next()});
     if (msg.from.value < first_)
-      return box::of(log_gone{msg.peer, msg.transfer, store_.view(), next()});
+      return view_for(msg);
     log_part part{msg.peer, msg.transfer, msg.from, {}, next()};
     for (auto i = msg.from.value; i < next_ && part.entries.size() < 3; ++i)
       part.entries.push_back(
@@ -78,8 +80,9 @@ public:
   }
   [[nodiscard]] box on(const begin_other& msg) {
     auto begun = store_.begin_other();
-    return box::of(
-        other_begun{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)), store_.view()});
+    other_begun answer{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)), store_.view()};
+    answer.may_spool = [](std::uint64_t, bool) { return true; };
+    return box::of(std::move(answer));
   }
   [[nodiscard]] box on(const other_whole& msg) {
     if (msg.at.value > next_) {
@@ -108,6 +111,11 @@ public:
   [[nodiscard]] std::uint64_t snapshots() const { return snapshots_; }
 
 private:
+  [[nodiscard]] box view_for(const fetch_log& msg) const {
+    const state_size size{0, next_ * (3 * large_ + 100) / 4};
+    return box::of(
+        log_gone{msg.peer, msg.transfer, store_.view(), next(), next_ + 1, [size] { return size; }});
+  }
   void apply(std::string bytes) {
     store_batch writes;
     writes.put("k" + ordered_key(next_), std::move(bytes));

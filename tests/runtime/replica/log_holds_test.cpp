@@ -21,8 +21,23 @@ TEST_CASE("the log is kept for the receiver of a snapshot until it stops reading
   SUBCASE("it reads on") {
     server.advance_hold(receiver, log_index{20}, 60s);
     server.advance_hold(node_id{5}, log_index{1}, 60s);
-    CHECK(server.with_holds({}, 61s) == needs{{receiver, log_index{20}}});
-    CHECK(server.with_holds({}, 62s).empty());
+    CHECK(server.with_holds({}, 119s) == needs{{receiver, log_index{20}}});
+    CHECK(server.with_holds({}, 120s).empty());
+  }
+  SUBCASE("it still copies, and its spool is further") {
+    server.advance_hold(receiver, log_index{20}, 2s);
+    server.renew_hold(receiver, log_index{10}, 60s);
+    CHECK(server.with_holds({}, 119s) == needs{{receiver, log_index{20}}});
+  }
+  SUBCASE(
+      "a hold that the log no longer reaches hides no other, and one that its peer has passed moves along") {
+    peer_progress peers{node_id{1}, {node_id{1}}};
+    server.hold_for(node_id{5}, log_index{30}, 1s);
+    CHECK(server.held_from(log_index{10}, peers, 2s) == log_index{10});
+    CHECK(server.held_from(log_index{11}, peers, 2s) == log_index{30});
+    peers.heard(receiver, log_index{25}, log_index{25}, false);
+    CHECK(server.held_from(log_index{10}, peers, 2s) == log_index{25});
+    CHECK(!server.held_from(log_index{10}, peers, 61s));
   }
 }
 

@@ -33,6 +33,8 @@ public:
     setup.state = &state;
     setup.limits = limits_;
     setup.account = account;
+    if (adjust)
+      adjust(setup);
     role_ = std::make_unique<lone_role<replica>>(std::move(setup));
     role_->role.recover(*journal.view(space));
     return done(role_->start());
@@ -114,6 +116,7 @@ public:
   }
 
   std::shared_ptr<state_machine> machine = std::make_shared<tally>();  ///< of the next start
+  std::function<void(replica_setup&)> adjust;  ///< from the next restart on
   memory_journal journal;
   std::shared_ptr<slow_account> account = std::make_shared<slow_account>();
   memory_store state;

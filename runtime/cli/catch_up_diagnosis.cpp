@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/catch_up_diagnosis.hpp"
+
+#include "runtime/cli/asking.hpp"
+
+namespace quorate::cli {
+
+namespace {
+
+/// `what` is empty for group 0, and otherwise names the shard.
+finding snapshot_finding(const std::string& node, const std::string& what, const std::string& source,
+                         const nlohmann::json& snapshot) {
+  if (const auto obstacle = text_of(snapshot, "obstacle"); !obstacle.empty())
+    return {"catch_up_space", node, node + " cannot catch up" + what + ": " + obstacle,
+            "It tries again every few seconds, and continues by itself once there is room."};
+  const auto restarts = snapshot.value("restarts", std::uint64_t{0});
+  const auto dropped = snapshot.value("state_dropped", false);
+  auto message = node + " is receiving a snapshot" + what + (source.empty() ? "" : " from " + source) + ": " +
+                 text_of(snapshot, "progress");
+  if (dropped)
+    message += "; it has dropped its outdated state to make room, and serves no clients meanwhile";
+  if (restarts > 1)
+    return {"catch_up", node, message + "; the transfer has restarted " + std::to_string(restarts) + " times",
+            "Look for peers that restart, an unstable network, or too little disk space to keep the log."};
+  return {"catch_up", node, message, "Wait for it, and keep the other nodes running.", !dropped};
+}
+
+}  // namespace
+
+void diagnose_catch_up(const std::vector<const node_report*>& nodes, std::vector<finding>& findings) {
+  for (const auto* node : nodes) {
+    const auto name = node->name();
+    const auto own = node->view.value("catching_up", nlohmann::json::object());
+    if (own.contains("snapshot")) {
+      if (own["snapshot"].value("state_dropped", false))
+        std::erase_if(findings, [&](const finding& f) {
+          return f.check == "diverged" && f.node == name && !f.is_warning;
+        });
+      findings.push_back(snapshot_finding(name, "", text_of(own, "from"), own["snapshot"]));
+    }
+    for (const auto& shard : list_of(node->view, "shards"))
+      if (shard.contains("snapshot")) {
+        const auto keyspace = text_of(shard, "keyspace");
+        const auto what = " for shard " + std::to_string(shard.value("shard", 0U)) + " of " + keyspace;
+        findings.push_back(snapshot_finding(name, what, text_of(shard, "copying_from"), shard["snapshot"]));
+        findings.back().keyspace = keyspace;
+      }
+  }
+}
+
+}  // namespace quorate::cli
