@@ -111,6 +111,7 @@ add_test(NAME upgrade_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" 4716c50
 set_tests_properties(upgrade_test PROPERTIES LABELS full RUN_SERIAL TRUE)
 add_test(NAME report_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/report_test.py")
 add_subdirectory(scenarios/actor_node)
+add_library(slow_reads MODULE preload/slow_reads.cpp)
 add_test(NAME scenarios_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}")
 
 # Minutes of faults against real processes, in namespaces of their own. Its slow disk is a library that is loaded

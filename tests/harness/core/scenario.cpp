@@ -306,6 +306,30 @@ void allow_for_state_copies(scenario& s, duration round_trip) {
   s.converge_within += time;
 }
 
+void draw_slow_reads(scenario& s) {
+  prng random{s.seed * 31 + s.members + 17'011};
+  s.read_per_kib = milliseconds(random.between(5, 200));
+  s.clients.value_bytes_max = std::min<std::uint64_t>(s.clients.value_bytes_max, 400);
+  s.clients.operations_max = std::min<std::uint64_t>(s.clients.operations_max, 60);
+  std::erase_if(s.faults, [](const fault& f) { return f.kind == fault_kind::flood; });
+  s.log.entries_max = random.between(1, 6);
+  s.timings.flush_every = milliseconds(random.between(20, 100));
+  s.memory.set("sync.read_bytes_min", random.between(16, 1'000));
+  s.memory.set("sync.serving_idle_max_ms", 10'000);
+  if (random.chance(50))
+    s.memory.set("replica.snapshot_holds_log_ms", 30'000);
+  const auto away = s.faults_for / static_cast<std::int64_t>(random.between(2, 4));
+  s.faults.push_back({away, away, random.chance(50) ? fault_kind::crash : fault_kind::cut_off,
+                      some_nodes(random, s.members, 1), 0});
+  std::ranges::stable_sort(s.faults, {}, &fault::at);
+  // A copy reads the state three times, each source also hashes it, and several nodes may need one.
+  const auto nodes = s.members + s.spares + s.observers;
+  const auto state_kib = 1 + nodes * s.clients.operations_max * (2 * s.clients.value_bytes_max + 200) / 1024;
+  const auto time = s.read_per_kib * static_cast<std::int64_t>(4 * state_kib) + std::chrono::seconds{10};
+  s.answer_within += time;
+  s.converge_within += time;
+}
+
 void draw_changes(scenario& s, std::size_t protocols) {
   prng random{s.seed * 31 + s.members + 9'001};
   s.spares = random.between(0, 3);

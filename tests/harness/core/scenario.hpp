@@ -115,6 +115,8 @@ struct scenario {
   network_conditions network;
   duration sync_min = std::chrono::microseconds(100);  ///< one sync of the journal
   duration sync_max = std::chrono::milliseconds(2);
+  /// How long sync, and a read of the log, take for one KiB of the disk. It stays so after the faults have ended.
+  duration read_per_kib{};
   duration local_max = std::chrono::microseconds(20);  ///< a message to a role of the same node takes so long
   double clock_drift = 0;                              ///< percent, at most, to either side
   client_plan clients;
@@ -164,6 +166,10 @@ void draw_limit(role_limits& out, std::string_view name, std::uint64_t least, st
 void fit_parts(scenario& s);
 /// Extends the final deadlines by the time that state copies need under tiny limits.
 void allow_for_state_copies(scenario& s, duration round_trip);
+
+/// Makes all disks so slow that one pass over a state can outlast the timeouts of sync, and lets members fall behind the log.
+/// It has a random stream of its own, so the rest of the seed's scenario stays as it is.
+void draw_slow_reads(scenario& s);
 
 /// Adds an operator who changes members and protocol while all else goes on, and spare nodes for it.
 void draw_changes(scenario& s, std::size_t protocols);

@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "tests/harness/core/transcript.hpp"
+#include "tests/harness/sim/metered_view.hpp"
 
 #include <map>
 
@@ -19,6 +20,13 @@ std::uint64_t digest_of_pair(std::string_view key, std::string_view value) {
 }
 
 }  // namespace
+
+std::shared_ptr<const store_view> watched_store::view() const {
+  auto rows = memory_store::view();
+  if (!read_bytes_)
+    return rows;
+  return std::make_shared<metered_view>(std::move(rows), read_bytes_);
+}
 
 void watched_store::sum_up() {
   sum_ = 0;

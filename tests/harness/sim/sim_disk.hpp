@@ -20,6 +20,9 @@ public:
 
   [[nodiscard]] status write(const store_batch& changes, log_index index) override;
   [[nodiscard]] status take_other(log_index index) override;
+  [[nodiscard]] std::shared_ptr<const store_view> view() const override;
+  /// From now on, scans of new views add the bytes that they visit to `bytes`.
+  void meter_reads(std::shared_ptr<std::uint64_t> bytes) { read_bytes_ = std::move(bytes); }
   /// Where it stands, flushed or not.
   [[nodiscard]] std::optional<log_index> index() const { return index_; }
   void crash();
@@ -29,6 +32,7 @@ private:
   [[nodiscard]] std::uint64_t changed(const store_batch& changes) const;
 
   watcher watcher_;
+  std::shared_ptr<std::uint64_t> read_bytes_;
   std::optional<log_index> index_;
   std::uint64_t sum_ = 0;  ///< of the digests of all pairs: their order does not matter
 };

@@ -175,6 +175,7 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   mailbox_last_.clear();
   unsynced_.clear();
   syncing_ = false;
+  reads_end_ = {};
   disk_broken_ = false;
   disk_->crash(prng_, survives);
   std::erase_if(assignment_writes_, [&](const auto& one) { return one.second > disk_->durable(); });
@@ -359,6 +360,8 @@ void sim_node::receive(const origin& from, const role_address& role, const box& 
 void sim_node::deliver(const origin& from, const role_address& to, const box& message) {
   if (dying_)
     return;
+  if (const auto wait = blocked_for(to); wait > duration{0})
+    return later(wait, [this, from, to, message] { deliver(from, to, message); });
   around_.log.mix(static_cast<std::uint64_t>(around_.events.now().count()));
   around_.log.mix((std::uint64_t{id().value} << 32) | static_cast<std::uint64_t>(to.role));
   around_.log.mix(std::string_view{message.type().name});
@@ -398,6 +401,7 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
   // The roles of the process have group 0, but what they exchange with a shard belongs to that shard's checks.
   tell(std::max(to.group, from.group), &check::taken, where, from.node, message);
   role->take(from, message);
+  charge_reads(to);
   mind_flush(to.group);
 }
 
@@ -427,8 +431,15 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
     check_assignment_is_durable(identity.at.group, effect.message);
   const auto to = address_of(effect.message.to(), identity.at, effect.at);
   tell(std::max(identity.at.group, to.group), &check::sent, by.where(), effect.to, effect.message);
+  // Messages leave when the step ends.
+  charge_reads(identity.at);
+  const auto blocked = blocked_for(identity.at);
   for (const auto n : effect.to) {
-    if (n != id()) {
+    if (n != id() && blocked > duration{0}) {
+      later(blocked, [this, from = identity.self, n, to, message = effect.message] {
+        cluster_.transmit(from, n, to, message);
+      });
+    } else if (n != id()) {
       cluster_.transmit(identity.self, n, to, effect.message);
     } else if (to.role == role_kind::client_service) {
       // Clients of other processes are not simulated.
@@ -436,7 +447,7 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
       const auto outside = to.role == role_kind::gateway;
       // What one actor sends another one arrives in order.
       auto& last = mailbox_last_[{to, identity.at.role}];
-      last = std::max(last, around_.events.now() + (outside ? short_while(1, 20) : local_wait()));
+      last = std::max(last, around_.events.now() + blocked + (outside ? short_while(1, 20) : local_wait()));
       if (effect.message.get<cluster_changed>() != nullptr)
         last = std::max(last, around_.events.now() + map_delay());
       if (outside) {
@@ -466,6 +477,8 @@ void sim_node::fire(const timer& due) {
   auto* role = find(due.role, due.serial);
   if (role == nullptr || dying_)
     return;
+  if (const auto wait = blocked_for(due.role); wait > duration{0})
+    return later(wait, [this, due] { fire(due); });
   if (auto* group = sleeps_with(due.role)) {
     const auto at = group->timer_clock.due_at(due.due);
     if (!at)
@@ -474,6 +487,7 @@ void sim_node::fire(const timer& due) {
       return later(*at - around_.events.now(), [this, due] { fire(due); });
   }
   role->fire(due.tag, due.generation);
+  charge_reads(due.role);
   mind_flush(due.role.group);
 }
 

@@ -217,6 +217,12 @@ private:
   [[nodiscard]] sim_role* find(const role_address& role, std::uint64_t serial);
   /// How long a message to a role of this node waits.
   [[nodiscard]] duration local_wait();
+  /// How long this many bytes take to read; see scenario::read_per_kib.
+  [[nodiscard]] duration read_time(std::uint64_t bytes) const;
+  /// How long a role is still blocked in reads. Only sync is slowed down, which has a thread of its own for all groups.
+  [[nodiscard]] duration blocked_for(const role_address& role) const;
+  /// Blocks the role for what it has read in the current step.
+  void charge_reads(const role_address& role);
   /// See shard_plan::map_delay_max.
   [[nodiscard]] duration map_delay();
   [[nodiscard]] duration short_while(std::uint64_t min_us, std::uint64_t max_us);
@@ -262,6 +268,8 @@ private:
   std::uint64_t serials_ = 0;
   double slowness_ = 1;
   duration sync_extra_{};
+  std::shared_ptr<std::uint64_t> read_bytes_ = std::make_shared<std::uint64_t>();  ///< in the current step
+  time_point reads_end_{};
   double clock_rate_ = 1;
   duration clock_offset_{};
   time_point clock_stands_until_{};  ///< in simulated time

@@ -15,6 +15,8 @@ void sim_node::watch_store(group_id group, watched_store& state) {
   auto& hosted = groups_[group];
   hosted.state = &state;
   hosted.stands = state.index();
+  if (around_.plan.read_per_kib > duration{0})
+    state.meter_reads(read_bytes_);
   state.watch([this, group](log_index index, std::optional<std::uint64_t> changes, std::uint64_t sum) {
     auto& own = groups_.at(group);
     const role_start where{id(), disk_->id(), setup_.boot, role_kind::replica, {}, group};
@@ -32,6 +34,20 @@ void sim_node::watch_store(group_id group, watched_store& state) {
     if (!changes)
       tell_durable();
   });
+}
+
+duration sim_node::read_time(std::uint64_t bytes) const {
+  return around_.plan.read_per_kib * static_cast<std::int64_t>(bytes) / 1024;
+}
+
+duration sim_node::blocked_for(const role_address& role) const {
+  return role.role == role_kind::sync ? std::max(reads_end_ - around_.events.now(), duration{0})
+                                      : duration{0};
+}
+
+void sim_node::charge_reads(const role_address& role) {
+  if (role.role == role_kind::sync && *read_bytes_ > 0)
+    reads_end_ = std::max(reads_end_, around_.events.now()) + read_time(std::exchange(*read_bytes_, 0));
 }
 
 void sim_node::mind_flush(group_id group) {
@@ -194,7 +210,8 @@ void sim_node::read(sim_role& by, read_effect&& effect) {
       return true;
     });
     // What was read may be out of date when the role gets it.
-    later(local_wait(), [this, space, serial, found = std::move(found)]() mutable {
+    const auto reading = space.role == role_kind::replica ? read_time(bytes) : duration{0};
+    later(local_wait() + reading, [this, space, serial, found = std::move(found)]() mutable {
       if (auto* role = find(space, serial); role != nullptr && !dying_)
         role->rows(std::move(found));
     });

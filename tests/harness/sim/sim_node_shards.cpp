@@ -138,6 +138,7 @@ sim_node::hosted_group* sim_node::sleeps_with(const role_address& role) {
 }
 
 time_point sim_node::begin_step(const role_address& role) {
+  *read_bytes_ = 0;
   if (around_.shards != nullptr)
     around_.shards->enter(role.group);
   const auto* group = sleeps_with(role);
