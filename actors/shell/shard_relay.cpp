@@ -64,6 +64,18 @@ void shard_relay::remove(const role_address& role) {
   roles_.erase(role);
 }
 
+void shard_relay::mute(group_id group, bool muted) {
+  const std::lock_guard lock{mutex_};
+  if (!muted) {
+    muted_.erase(group);
+    return;
+  }
+  muted_.insert(group);
+  for (const auto& one : held_)
+    held_bytes_ -= one.role.group == group ? one.bytes : 0;
+  std::erase_if(held_, [&](const held_message& one) { return one.role.group == group; });
+}
+
 void shard_relay::deliver(role_kind kind, caf::mailbox_element_ptr element, caf::execution_unit* context) {
   auto& content = element->content();
   if (content.size() != 2 || !content.match_element<origin>(0))
@@ -79,7 +91,8 @@ void shard_relay::deliver(role_kind kind, caf::mailbox_element_ptr element, caf:
 
   const std::lock_guard lock{mutex_};
   drop_expired();
-  if (const auto found = roles_.find(role); found != roles_.end()) {
+  const auto muted = muted_.contains(role.group);
+  if (const auto found = roles_.find(role); found != roles_.end() && !muted) {
     found->second->enqueue(std::move(element), context);
     return;
   }
@@ -87,7 +100,7 @@ void shard_relay::deliver(role_kind kind, caf::mailbox_element_ptr element, caf:
   // acknowledged twice, which only opens the sender's window early.
   const auto bytes = content_wire_size(content);
   links_->received(from.node, bytes);
-  if (held_.size() < held_messages_max && held_bytes_ + bytes <= held_bytes_max) {
+  if (!muted && held_.size() < held_messages_max && held_bytes_ + bytes <= held_bytes_max) {
     held_bytes_ += bytes;
     held_.push_back({role, std::move(element), bytes, now()});
   }

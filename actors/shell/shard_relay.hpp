@@ -11,6 +11,7 @@
 #include <array>
 #include <deque>
 #include <optional>
+#include <set>
 
 namespace quorate {
 
@@ -41,6 +42,8 @@ public:
   void add(const role_address& role, const caf::strong_actor_ptr& actor);
   /// Call it before the role is told to end, so that it still handles and acknowledges all that it was given.
   void remove(const role_address& role);
+  /// Messages for a muted group are dropped.
+  void mute(group_id group, bool muted);
 
 private:
   class entrance;
@@ -60,6 +63,7 @@ private:
   const std::shared_ptr<const links> links_;
   std::mutex mutex_;
   std::map<role_address, caf::strong_actor_ptr> roles_;
+  std::set<group_id> muted_;
   std::deque<held_message> held_;  ///< oldest first
   std::size_t held_bytes_ = 0;
 };

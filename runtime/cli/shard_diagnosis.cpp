@@ -80,6 +80,12 @@ public:
            "build or a faulty disk.");
     }
     keyspace_.clear();
+    if (node.view.contains("shard_capacity"))
+      if (const auto why = text_of(node.view.at("shard_capacity"), "why"); !why.empty())
+        warn("shard_capacity", name, name + " " + why,
+             why.find("ulimit") != std::string::npos
+                 ? "Raise its limit on open files and restart it, or add nodes."
+                 : "Free or enlarge its disk, or add nodes.");
     if (!is_in_cluster && !replicas.empty())
       warn("safe_to_stop", name,
            name + " is not safe to stop: it is outside the cluster, but still holds " +

@@ -115,6 +115,7 @@ void membership::choose_peers(out& o) {
 void membership::start(out& o) {
   for (auto& [node, meter] : meters_)
     meter.begin(o.now());
+  on(setup_.self, setup_.room, o);
   on(heartbeat, o);
 }
 
@@ -185,7 +186,7 @@ void membership::on(node_id, const replica_load& msg, out&) {
 }
 
 void membership::on(node_id, const disk_room& msg, out& o) {
-  reports_.set_room({msg.free_bytes, msg.replicas_max});
+  reports_.set_room({msg.free_bytes, msg.replicas_max, msg.excess_bytes});
   if (std::exchange(claims_[setup_.self].disk, msg.level) != msg.level)
     tell(o);
 }

@@ -40,6 +40,7 @@ struct membership_setup {
   epoch_view newest = {};
   bool reports_health = false;  ///< the node has a reconciler, which gets `health_changed`
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();  ///< gets the round trips
+  disk_room room = {};                                                              ///< at the start
 };
 
 /// Sends heartbeats to the other members, tells node and balancer whom it hears, and the edge what need not be tried. A

@@ -38,6 +38,8 @@ void encode_whole_report(node_id node, const node_report& report, wire::NodeRepo
     out.set_free_bytes(*report.room.free_bytes);
   if (report.room.replicas_max)
     out.set_replicas_max(*report.room.replicas_max);
+  if (report.room.excess_bytes)
+    out.set_excess_bytes(*report.room.excess_bytes);
 }
 
 /// Adds at most `left` replicas, and returns how many.
@@ -52,7 +54,10 @@ std::size_t encode_partial_report(node_id node, const node_report& report, std::
       encode_replica(group, replica, false, *out.add_replicas());
       ++added;
     }
-  if (added > 0)
+  // Any node may place a new keyspace.
+  if (report.room.replicas_max && *report.room.replicas_max < limits::replicas_of_node_max)
+    out.set_replicas_max(*report.room.replicas_max);
+  if (added > 0 || out.has_replicas_max())
     *all.add_nodes() = std::move(out);
   return added;
 }
@@ -64,6 +69,8 @@ node_report decode_report(const wire::NodeReport& in) {
     out.room.free_bytes = in.free_bytes();
   if (in.has_replicas_max())
     out.room.replicas_max = in.replicas_max();
+  if (in.has_excess_bytes())
+    out.room.excess_bytes = in.excess_bytes();
   for (const auto& one : in.replicas()) {
     auto& replica = out.replicas[group_id{one.group()}];
     // A state of a later version must neither count as serving nor allow a restore.
@@ -82,6 +89,7 @@ node_report decode_report(const wire::NodeReport& in) {
 /// Whether the reports differ at most in their figures.
 bool have_same_states(const node_report& a, const node_report& b) {
   return a.partial == b.partial && a.room.replicas_max == b.room.replicas_max &&
+         a.room.excess_bytes.has_value() == b.room.excess_bytes.has_value() &&
          std::ranges::equal(a.replicas, b.replicas, [](const auto& x, const auto& y) {
            return x.first == y.first && x.second.state == y.second.state &&
                   x.second.epoch == y.second.epoch && x.second.members == y.second.members;

@@ -74,6 +74,7 @@ struct disk_room {
   disk_level level = disk_level::roomy;
   std::optional<std::uint64_t> free_bytes = std::nullopt;  ///< see node_room
   std::optional<std::uint32_t> replicas_max = std::nullopt;
+  std::optional<std::uint64_t> excess_bytes = std::nullopt;
 };
 QUORATE_LOCAL_MESSAGE(disk_room, membership)
 

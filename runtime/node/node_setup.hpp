@@ -10,11 +10,13 @@
 #include "runtime/edges/edge_limits.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/answer_budget.hpp"
+#include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/node/shard_runner.hpp"
 #include "runtime/placement/planner_setup.hpp"
 #include "runtime/replica/reader_offload.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/shards/replica_messages.hpp"
 #include "runtime/shards/shard_settings.hpp"
 #include "sync/registry.hpp"
 
@@ -74,6 +76,9 @@ struct node_setup {
   /// Calls `replay` with a shard's stored state, and discards its writes. Does nothing if the state cannot be
   /// read. If empty, a shard's replay is checked only when the shard starts.
   std::function<void(group_id, const std::function<void(store&)>& replay)> with_scratch_state = {};
+  /// The state of the disks at the start, until their watcher reports.
+  disk_room room = {};
+  disk_measured measured = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

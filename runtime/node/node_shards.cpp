@@ -18,13 +18,16 @@ void node::run_shard_roles() {
                                                        setup_.clients, setup_.sessions.window, setup_.account,
                                                        setup_.answers}));
   run(std::make_unique<role_host<planner>>(planner_setup_of(setup_)));
-  run(std::make_unique<role_host<reconciler>>(reconciler_setup{setup_.self, setup_.shards.move_bytes}));
+  run(std::make_unique<role_host<reconciler>>(
+      reconciler_setup{setup_.self, setup_.shards.move_bytes, setup_.measured}));
 }
 
 void node::on(const start_shard& message) {
   const auto& row = *message.row;
   const group_id id{row.group()};
-  if (shards_.contains(id) || !setup_.shards.machines.contains(row.machine()))
+  if (shards_.contains(id))
+    return setup_.shard_host->set_paused(id, message.paused);
+  if (!setup_.shards.machines.contains(row.machine()))
     return;
   const auto& first = row.first();
   auto& state = setup_.shard_host->open_store(id);
@@ -38,6 +41,7 @@ void node::on(const start_shard& message) {
   setup.shard = group_setup::shard_parts{message.row, retired_below, &state, shard_starts_[id]++};
   identity_.learn(setup.known);
   shards_.try_emplace(id, setup_, std::move(setup), runner_).first->second.start(identity_);
+  setup_.shard_host->set_paused(id, message.paused);
 }
 
 void node::on(const erase_shard& message) {

@@ -20,6 +20,9 @@ public:
   /// and what they save lazily still reaches the journal. A group starts awake. Its feed never sleeps, because it
   /// sets timers only while it has rows to deliver.
   virtual void set_asleep(group_id group, bool asleep) = 0;
+  /// A paused group writes nothing: its clock stands as in sleep, whatever `set_asleep` says, and messages from other nodes
+  /// to its roles are dropped. A runner whose disk cannot fill up need not implement it.
+  virtual void set_paused(group_id /*group*/, bool /*paused*/) {}
 };
 
 }  // namespace quorate

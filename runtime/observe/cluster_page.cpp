@@ -7,6 +7,7 @@
 #include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
 #include "runtime/observe/snapshot_figures.hpp"
+#include "runtime/shards/capacity_status.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -185,6 +186,16 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["shards"] = local_shards_json(facts.shards);
   if (!facts.shards.replicas.empty())
     page["safe_to_stop"] = false;
+  if (const auto& view = facts.shards.view) {
+    const capacity_status capacity{*view};
+    const auto room = capacity.room_of(facts.self);
+    auto& entry = page["shard_capacity"];
+    entry["replicas_max"] = *room.replicas_max;
+    if (room.free_bytes)
+      entry["free_bytes"] = *room.free_bytes;
+    if (const auto why = capacity.why_node_is_limited(facts.self); !why.empty())
+      entry["why"] = why;
+  }
   auto& log = page["log"];
   log["applied"] = board.replica.next;
   log["durable"] = board.replica.durable;

@@ -9,6 +9,7 @@
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
 
@@ -67,6 +68,16 @@ std::string excuse_of(const node_state& node, const shards::Keyspace& keyspace, 
   if (!node.can_run(keyspace))
     return "lacks the machine or the protocol";
   return node.full ? "has a full disk" : "";
+}
+
+/// What may keep a node that takes replicas from taking all that it is offered; empty if nothing does.
+std::string limit_of(const node_state& node, std::uint64_t keyspace_bytes) {
+  const auto room = node.room();
+  if (room.free_bytes && keyspace_bytes > 0 && *room.free_bytes < space_for_copy(keyspace_bytes))
+    return "has disk space for only " + std::to_string(*room.free_bytes >> 20) + " MiB of replicas";
+  if (room.replicas_max && *room.replicas_max < limits::replicas_of_node_max)
+    return "holds at most " + counted(*room.replicas_max, "replica") + " (ulimit -n)";
+  return {};
 }
 
 /// The decisions for one request.
@@ -219,16 +230,31 @@ private:
         ++able;
       else if (excuses.size() < excuses_max)
         excuses.push_back(node.described->name() + " " + excuse);
+    std::uint64_t bytes = 0;
+    if (const auto* existing = map_.find(keyspace.name()))
+      for (const auto& row : existing->shards)
+        bytes += shard_bytes(*row, view_.reports);
+    auto limited = false;
+    for (const auto& node : nodes_)
+      if (const auto limit = limit_of(node, bytes);
+          able >= keyspace.replicas() && !limit.empty() && excuse_of(node, keyspace, map_).empty()) {
+        limited = true;
+        if (excuses.size() < excuses_max)
+          excuses.push_back(node.described->name() + " " + limit);
+      }
     auto why = lead + "the keyspace " + quoted(keyspace.name()) + " needs ";
     if (able < keyspace.replicas())
       why += counted(keyspace.replicas(), "node") + " for its replicas, but has " + std::to_string(able);
     else
       why += "room for " + counted(std::size_t{keyspace.shards()} * keyspace.replicas(), "replica") + " on " +
-             counted(able, "node") + ", but a node holds at most " +
-             std::to_string(limits::replicas_of_node_max) + " of all keyspaces";
+             counted(able, "node") +
+             (limited ? ", but these are short of resources"
+                      : ", but a node holds at most " + std::to_string(limits::replicas_of_node_max) +
+                            " of all keyspaces");
     if (!excuses.empty())
       why += " (" + listed(excuses) + ")";
     why += able < keyspace.replicas() ? "; add nodes, or use fewer replicas"
+           : limited                  ? "; give them more, add nodes, or use fewer shards"
                                       : "; add nodes, or use fewer shards";
     return {failure{errc::too_few_nodes, std::move(why)}, settling(true), true};
   }

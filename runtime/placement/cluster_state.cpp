@@ -3,6 +3,7 @@
 
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
 
@@ -57,6 +58,29 @@ std::uint32_t level_for(const shards::Shard& row, std::span<const node_id> targe
                                                                                 : record.level();
 }
 
+/// A stopped replica does not execute deletes. If its shard has shrunk to half, the only way to free the space is to erase
+/// the replica, which is allowed while a majority of the full number of replicas serves.
+std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std::uint32_t replicas,
+                                                   std::uint64_t bytes, std::span<const node_state> nodes,
+                                                   const reports_by_node& reports) {
+  std::map<node_id, std::uint64_t> savings;
+  std::uint32_t serving = 0;
+  for (const auto id : row.stable_members()) {
+    const auto node = std::ranges::lower_bound(nodes, node_id{id}, {}, &node_state::id);
+    const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
+    if (report == nullptr || node == nodes.end() || node->id.value != id ||
+        node->standing > node_standing::full)
+      continue;
+    if (report->state == replica_state::serving && is_target(row, node->id))
+      ++serving;
+    else if (report->state == replica_state::stopped && node->full && report->load.bytes > 2 * bytes)
+      savings.emplace(node->id, report->load.bytes - bytes);
+  }
+  if (serving < 2 || 2 * serving <= replicas)
+    savings.clear();
+  return savings;
+}
+
 }  // namespace
 
 bool node_state::can_run(const shards::Keyspace& keyspace) const {
@@ -78,6 +102,8 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
   for (const auto& [id, described] : nodes_in(*view.record)) {
     nodes.push_back({id, described, view.record->protocol(), joining.contains(id)});
     judge_health(nodes.back(), view, setup.self, at_member);
+    if (const auto report = view.reports.find(id); report != view.reports.end())
+      nodes.back().report = report->second;
   }
   // When this many are unheard, the network is a likelier cause than their disks, and copying would overload
   // the rest.
@@ -94,9 +120,13 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
 std::vector<placement_node> placement_nodes(std::span<const node_state> nodes) {
   std::vector<placement_node> out;
   out.reserve(nodes.size());
-  for (const auto& node : nodes)
-    out.push_back(
-        {node.id, node.is_described() ? node.described->zone() : node.described->name(), node.standing});
+  for (const auto& node : nodes) {
+    const auto room = node.room();
+    // A full node that does not say by how much sheds all that it can.
+    out.push_back({node.id, node.is_described() ? node.described->zone() : node.described->name(),
+                   node.standing, room.replicas_max.value_or(limits::replicas_of_node_max), room.free_bytes,
+                   node.full ? room.excess_bytes.value_or(UINT64_MAX) : 0});
+  }
   return out;
 }
 
@@ -111,6 +141,10 @@ placement_keyspace placement_of(const shards::Keyspace& keyspace, std::span<cons
 std::vector<placement_keyspace> placement_of(const shard_map& map, std::span<const node_state> nodes) {
   std::vector<placement_keyspace> out;
   out.reserve(map.keyspaces().size());
+  reports_by_node reports;
+  for (const auto& node : nodes)
+    if (node.report && !node.unheard)
+      reports.emplace_hint(reports.end(), node.id, node.report);
   for (const auto& [name, keyspace] : map.keyspaces()) {
     auto& list = out.emplace_back(placement_of(keyspace.settings, nodes)).shards;
     for (const auto& row : keyspace.shards) {
@@ -120,6 +154,8 @@ std::vector<placement_keyspace> placement_of(const shard_map& map, std::span<con
       for (const auto id : row->stable_members())
         shard.members.emplace_back(id);
       shard.fixed = row->lost() || row->dropping();
+      shard.bytes = shard_bytes(*row, reports);
+      shard.outdated = outdated_replicas(*row, keyspace.settings.replicas(), shard.bytes, nodes, reports);
     }
   }
   return out;
@@ -131,7 +167,8 @@ std::vector<std::string> features_for(const shards::Keyspace& keyspace, const wi
   return feature_entries(common_features(record));
 }
 
-std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span<const node_state> nodes) {
+std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span<const node_state> nodes,
+                                               const move_history& history) {
   const auto& map = *view.map;
   shards::Command::Plan plan;
   plan.set_expect(map.version());
@@ -144,7 +181,14 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   }
 
   auto placed = placement_of(map, nodes);
-  place_replicas(placement_nodes(nodes), placed);
+  for (auto& keyspace : placed)
+    for (const auto& row : map.find(keyspace.name)->shards)
+      keyspace.shards[row->shard()].barred = history.barred(group_id{row->group()});
+  auto candidates = placement_nodes(nodes);
+  for (auto& node : candidates)
+    if (history.is_erasing(node.id))
+      node.excess_bytes = 0;
+  place_replicas(candidates, placed);
   for (const auto& keyspace : placed) {
     const auto& rows = map.find(keyspace.name)->shards;
     for (std::size_t i = 0; i < rows.size() && plan.moves_size() < plan_moves_max; ++i) {

@@ -2,6 +2,7 @@
 // Turns a node's view of the cluster into the input of the placement function, and its output into a plan.
 #pragma once
 
+#include "runtime/placement/move_history.hpp"
 #include "runtime/placement/placement.hpp"
 #include "runtime/placement/planner_setup.hpp"
 #include "runtime/shards/shard_view.hpp"
@@ -18,11 +19,13 @@ struct node_state {
   bool full = false;
   bool unreachable = false;  ///< from this node only, or not for long enough to be unheard
   node_standing standing = node_standing::absent;
+  shared_report report = nullptr;  ///< its last one, if any
 
   /// Whether it has recorded its zone and its machines. A node does so shortly after it joins or the level
   /// reaches 5.
   [[nodiscard]] bool is_described() const { return !described->zone().empty(); }
   [[nodiscard]] bool can_run(const shards::Keyspace& keyspace) const;
+  [[nodiscard]] node_room room() const { return report ? report->room : node_room{}; }
 };
 
 /// For how long each unheard node has been so.
@@ -48,7 +51,7 @@ using unheard_durations = std::map<node_id, duration>;
 
 /// The moves and the changes of level, features and health that the map lacks, or nothing if it is as it
 /// should be.
-[[nodiscard]] std::optional<shards::Command::Plan> make_plan(const shard_view& view,
-                                                             std::span<const node_state> nodes);
+[[nodiscard]] std::optional<shards::Command::Plan>
+make_plan(const shard_view& view, std::span<const node_state> nodes, const move_history& history = {});
 
 }  // namespace quorate

@@ -4,7 +4,7 @@
 #include "actors/bytes.hpp"
 #include "actors/hash.hpp"
 #include "runtime/placement/first_places.hpp"
-#include "runtime/shards/shard_limits.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
 #include <map>
@@ -30,6 +30,11 @@ private:
     std::uint64_t hash = 0;
     std::size_t total = 0;  ///< replicas of all keyspaces
     std::size_t kind = 0;   ///< nodes of one kind can take the same shards, apart from those that they have
+    std::size_t replicas_max = limits::replicas_of_node_max;
+    std::optional<std::uint64_t> free_bytes = std::nullopt;
+    std::uint64_t excess_bytes = 0;
+    std::uint64_t incoming_bytes = 0;  ///< of the copies to it
+    bool barred = false;               ///< from any shard
   };
   struct keyspace;
   struct shard {
@@ -67,10 +72,19 @@ private:
   }
   [[nodiscard]] bool may_give(std::size_t n) const { return nodes_[n].standing <= node_standing::full; }
   [[nodiscard]] bool has_room(std::size_t n) const {
-    return nodes_[n].standing == node_standing::open && nodes_[n].total < limits::replicas_of_node_max;
+    return nodes_[n].standing == node_standing::open && nodes_[n].total < nodes_[n].replicas_max;
+  }
+  [[nodiscard]] bool has_space(std::size_t n, std::uint64_t bytes) const {
+    const auto& one = nodes_[n];
+    return !one.free_bytes || one.incoming_bytes + space_for_copy(bytes) <= *one.free_bytes;
+  }
+  /// A new shard has nothing to copy, and neither has a member.
+  [[nodiscard]] bool fits(const shard& s, std::size_t n) const {
+    return s.members.empty() || has(s.members, n) ||
+           (has_space(n, s.given->bytes) && !s.given->barred.contains(nodes_[n].id));
   }
   [[nodiscard]] bool may_take(const shard& s, std::size_t n) const {
-    return has_room(n) && !s.of->unable[n] && !has(s.target, n);
+    return has_room(n) && !s.of->unable[n] && !has(s.target, n) && fits(s, n);
   }
 
   void add(shard& s, std::size_t n);
@@ -81,6 +95,7 @@ private:
   void release(shard& s);
   void fill(shard& s);
   void spread(shard& s);
+  void shed(std::size_t n);
 
   // Balancing evens the replicas of the keyspace `only`, or those of all keyspaces if it is null.
   [[nodiscard]] std::size_t weight(std::size_t n, const keyspace* only) const {
@@ -98,6 +113,7 @@ private:
 
   std::vector<node> nodes_;
   std::vector<keyspace> keyspaces_;
+  std::uint64_t largest_shard_ = 0;  ///< in bytes
 };
 
 placer::placer(std::span<const placement_node> nodes, std::vector<placement_keyspace>& keyspaces)
@@ -114,6 +130,9 @@ placer::placer(std::span<const placement_node> nodes, std::vector<placement_keys
     const auto n = index_of(given.id);
     nodes_[n].zone = zones.try_emplace(given.zone, n).first->second;
     nodes_[n].standing = given.standing;
+    nodes_[n].replicas_max = std::min(given.replicas_max, limits::replicas_of_node_max);
+    nodes_[n].free_bytes = given.free_bytes;
+    nodes_[n].excess_bytes = given.excess_bytes;
   }
   for (std::size_t k = 0; k < keyspaces.size(); ++k)
     for (auto& given : keyspaces[k].shards) {
@@ -122,6 +141,9 @@ placer::placer(std::span<const placement_node> nodes, std::vector<placement_keys
       std::ranges::transform(given.target, std::back_inserter(s.target), index_of);
       std::ranges::transform(given.members, std::back_inserter(s.members), index_of);
       list.push_back(std::move(s));
+      largest_shard_ = std::max(largest_shard_, given.bytes);
+      for (const auto id : given.barred)
+        nodes_[index_of(id)].barred = true;
     }
   for (std::size_t k = 0; k < keyspaces.size(); ++k) {
     auto& space = keyspaces_[k];
@@ -159,12 +181,14 @@ void placer::add(shard& s, std::size_t n) {
   s.target.push_back(n);
   s.of->held[n].push_back(&s);
   ++nodes_[n].total;
+  nodes_[n].incoming_bytes += has(s.members, n) ? 0 : s.given->bytes;
 }
 
 void placer::remove(shard& s, std::size_t n) {
   std::erase(s.target, n);
   std::erase(s.of->held[n], &s);
   --nodes_[n].total;
+  nodes_[n].incoming_bytes -= has(s.members, n) ? 0 : s.given->bytes;
 }
 
 void placer::move(const hop& h) {
@@ -205,8 +229,9 @@ void placer::release(shard& s) {
   for (const auto n : std::vector{s.target}) {
     const auto is_member = has(s.members, n);
     const auto standing = nodes_[n].standing;
-    if (standing != node_standing::leaving && !s.of->unable[n] &&
-        (standing != node_standing::overdue || is_member))
+    const auto cannot_copy = standing == node_standing::overdue || standing == node_standing::full ||
+                             s.given->barred.contains(nodes_[n].id);
+    if (standing != node_standing::leaving && !s.of->unable[n] && (is_member || !cannot_copy))
       continue;
     remove(s, n);
     if (is_member)
@@ -225,7 +250,8 @@ void placer::fill(shard& s) {
   }
   for (const auto* fallback : {&s.retained, &s.members})
     for (const auto n : *fallback)
-      if (s.target.size() < s.of->replicas && !has(s.target, n))
+      if (s.target.size() < s.of->replicas && !has(s.target, n) &&
+          (fallback == &s.retained || !s.given->outdated.contains(nodes_[n].id)))
         add(s, n);
 }
 
@@ -246,6 +272,51 @@ void placer::spread(shard& s) {
       return;
     move({&s, from, *to});
   }
+}
+
+// --- one node ------------------------------------------------------------------------------------
+
+void placer::shed(std::size_t n) {
+  auto excess = nodes_[n].excess_bytes;
+  const auto is_overfull = [&] { return excess > 0 || nodes_[n].total > nodes_[n].replicas_max; };
+  if (!is_overfull() || !may_give(n))
+    return;
+  const auto saving = [&](const shard& s) {
+    const auto found = s.given->outdated.find(nodes_[n].id);
+    return found == s.given->outdated.end() ? 0 : found->second;
+  };
+  const auto leaves = [&](const shard& s) { excess -= std::min(excess, s.given->bytes + saving(s)); };
+  std::vector<shard*> held;
+  for (auto& space : keyspaces_)
+    for (auto& s : space.shards)
+      if (!s.given->fixed && has(s.target, n))
+        held.push_back(&s);
+      else if (!s.given->fixed && has(s.members, n))
+        leaves(s);
+  std::ranges::stable_sort(held, std::ranges::greater{}, [&](const shard* s) {
+    return std::tuple{!has(s->members, n), s->given->bytes + saving(*s), rendezvous(*s, n)};
+  });
+  std::vector<shard*> outdated;
+  std::uint64_t savings = 0;
+  for (auto* s : held) {
+    if (!is_overfull())
+      return;
+    // Its own zone is the best place for the successor.
+    remove(*s, n);
+    const auto limit = std::exchange(nodes_[n].replicas_max, 0);
+    const auto to = best_addition(*s);
+    nodes_[n].replicas_max = limit;
+    add(*s, to.value_or(n));
+    if (to) {
+      leaves(*s);
+    } else if (saving(*s) > 0) {
+      outdated.push_back(s);
+      savings += saving(*s);
+    }
+  }
+  for (auto* s : outdated)
+    if (excess > 0 && savings >= excess)
+      remove(*s, n);
 }
 
 // --- balance -------------------------------------------------------------------------------------
@@ -333,7 +404,8 @@ std::vector<std::size_t> placer::emptiest_of_each_kind(std::span<const std::size
   std::vector<bool> seen(nodes_.size());
   for (const auto n : order)
     if (has_room(n) && !seen[nodes_[n].kind]) {
-      seen[nodes_[n].kind] = true;
+      // A node that cannot take every shard does not stand for the others.
+      seen[nodes_[n].kind] = has_space(n, largest_shard_) && !nodes_[n].barred;
       found.push_back(n);
     }
   return found;
@@ -379,11 +451,17 @@ bool placer::even(keyspace* only) {
 }
 
 void placer::run() {
-  for (const auto step : {&placer::release, &placer::fill, &placer::spread})
+  const auto for_each_shard = [this](void (placer::*step)(shard&)) {
     for (auto& space : keyspaces_)
       for (auto& s : space.shards)
         if (!s.given->fixed)
           (this->*step)(s);
+  };
+  for_each_shard(&placer::release);
+  for_each_shard(&placer::fill);
+  for (std::size_t n = 0; n < nodes_.size(); ++n)
+    shed(n);
+  for_each_shard(&placer::spread);
   // Each move lowers the sum of the squared counts by keyspace, or keeps it and lowers that of the totals, so
   // this ends.
   for (auto moved = true; moved;) {

@@ -30,6 +30,8 @@ constexpr duration configured_retry_after = 2s;
 constexpr duration configured_retry_after_at_observer = 30s;
 /// Collects the changes that arrive together into one run of the placement function.
 constexpr duration plan_after_change = 20ms;
+/// Sizes change all the time, and must not keep the placement function running in a large cluster.
+constexpr duration plan_after_report_per_shard = 1ms;
 constexpr duration plan_retry_after = 200ms;
 constexpr duration takeover_per_rank = 2s;
 /// The node that took the operator's request removes a drained node at once, unless that request has timed
@@ -71,6 +73,8 @@ planner::planner(planner_setup setup) : setup_(std::move(setup)) {
 }
 
 void planner::on(node_id, const planner_view& msg, out& o) {
+  const auto only_reports = view_ && view_->map == msg.view->map && view_->record == msg.view->record &&
+                            view_->health == msg.view->health && view_->majority == msg.view->majority;
   view_ = msg.view;
   const auto is_unheard = [&](node_id node) {
     const auto health = view_->health.find(node);
@@ -81,7 +85,11 @@ void planner::on(node_id, const planner_view& msg, out& o) {
     if (health.unheard)
       unheard_since_.try_emplace(node, o.now());
   if (should_plan()) {
-    plan_later(plan_after_change, o);
+    if (!only_reports)
+      history_.observe(*view_, o.now());
+    plan_later(plan_after_change +
+                   plan_after_report_per_shard * (only_reports ? std::ssize(view_->map->rows()) : 0),
+               o);
   } else {
     due_.reset();
     remove_at_.clear();
@@ -377,7 +385,8 @@ void planner::plan(out& o) {
     return;
   const auto now = o.now();
   unheard_durations unheard_for;
-  auto next = time_point::max();
+  history_.observe_copies(*view_, now);
+  auto next = history_.expire(now);
   for (const auto& [node, since] : unheard_since_) {
     unheard_for.emplace(node, now - since);
     for (const auto limit : {setup_.replace_after, setup_.shards.give_up_after})
@@ -388,7 +397,7 @@ void planner::plan(out& o) {
   const auto delay = takeover_per_rank * planner_rank(nodes, *view_->record, setup_.self);
   next = std::min(next, remove_drained(nodes, delay, o));
 
-  if (auto wanted = make_plan(*view_, nodes)) {
+  if (auto wanted = make_plan(*view_, nodes, history_)) {
     const auto placed = view_->map->head().placed();
     if (!due_ || due_->second != placed)
       due_ = {now, placed};

@@ -99,6 +99,7 @@ private:
   std::optional<token> reporting_;
 
   std::map<node_id, time_point> unheard_since_;
+  move_history history_;
   std::optional<time_point> plan_at_;  ///< when the timer for planning fires
   std::optional<token> planning_;
   /// Since when a plan has been due, and shards::Head::placed at that time.

@@ -5,6 +5,7 @@
 #include "actors/fatal_storage_error.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -46,11 +47,13 @@ void reconciler::recover(const journal_view& saved) {
 }
 
 void reconciler::start(out& o) {
-  for (const auto& [group, held] : holdings_)
-    if (held.row)
-      o.send(setup_.self, start_shard{held.row, epoch_id{held.saved.retired_below()}});
-    else if (held.saved.phase() == shards::Assignment::ERASING)
+  for (auto& [group, held] : holdings_)
+    if (held.row) {
+      decide_pause(held);
+      run_replica(held, o);
+    } else if (held.saved.phase() == shards::Assignment::ERASING) {
       o.send(setup_.self, erase_shard{group, held.saved.set_aside()});
+    }
   update_peers(o);
   publish_replicas(o);
 }
@@ -76,7 +79,13 @@ void reconciler::on(node_id, const shard_progress& msg, out& o) {
   const auto held = holdings_.find(group);
   if (held == holdings_.end() || !held->second.row)
     return;
-  held->second.progress = msg;
+  auto& progress = held->second.progress;
+  if (progress)
+    progress->load = msg.load;
+  // Each busy shard reports its load once a second.
+  if (progress == msg)
+    return publish_replicas(o);
+  progress = msg;
   update_replicas(o);
   report(group, o);
 }
@@ -89,6 +98,11 @@ void reconciler::on(node_id, const shard_erased& msg, out& o) {
   save(msg.group, held->second, o);
   // The map may have given the shard back meanwhile, or removed it.
   follow_map(o);
+}
+
+void reconciler::on(node_id, const disk_measured& msg, out& o) {
+  setup_.disk = msg;
+  update_replicas(o);
 }
 
 void reconciler::on(timer_tag, out& o) {
@@ -151,7 +165,8 @@ void reconciler::hold(const shard_row& row, out& o) {
   if (!starts)
     return;
   o.note(severity::debug, "starting a replica of " + replica_label(*row));
-  o.send(setup_.self, start_shard{row, epoch_id{held.saved.retired_below()}});
+  decide_pause(held);
+  run_replica(held, o);
 }
 
 void reconciler::release(group_id group, holding& held, out& o) {
@@ -193,13 +208,45 @@ void reconciler::save_floor(out& o) {
   o.save(std::string{map_floor_key}, floor_.SerializeAsString());
 }
 
+// --- disk space ----------------------------------------------------------------------------------
+
+bool reconciler::decide_pause(holding& held) const {
+  return held.pause.update(
+      {setup_.self, *held.row, held.progress ? &*held.progress : nullptr, health_, setup_.disk});
+}
+
+void reconciler::run_replica(const holding& held, out& o) const {
+  o.send(setup_.self, start_shard{held.row, epoch_id{held.saved.retired_below()}, held.pause.paused()});
+}
+
+void reconciler::update_pauses(out& o) {
+  std::set<group_id> paused;
+  for (auto& [group, held] : holdings_) {
+    if (held.row && decide_pause(held)) {
+      if (held.pause.paused())
+        o.note(severity::warning, "pausing the replica of " + replica_label(*held.row) +
+                                      ": the disk is below its reserve (cluster.limits.disk-reserve)");
+      else
+        o.note(severity::info, "resuming the replica of " + replica_label(*held.row));
+      run_replica(held, o);
+    }
+    if (held.pause.paused())
+      paused.insert(paused.end(), group);
+  }
+  if (paused == paused_)
+    return;
+  paused_ = std::move(paused);
+  publish_view(o);
+}
+
 // --- what the other roles are told ---------------------------------------------------------------
 
 std::set<node_id> reconciler::unreachable_holders(const shards::Shard& row) const {
   std::set<node_id> nodes;
   for (const auto& holder : row.holders())
     if (const auto health = health_.nodes.find(node_id{holder.id()});
-        health != health_.nodes.end() && !health->second.reachable)
+        health != health_.nodes.end() && health->first != setup_.self &&
+        (!health->second.reachable || is_stopped(health_.reports, health->first, group_id{row.group()})))
       nodes.insert(health->first);
   return nodes;
 }
@@ -209,7 +256,7 @@ std::size_t reconciler::grant_copies() {
   std::vector<holding*> moves;
   std::size_t granted = 0;
   for (auto& [group, held] : holdings_) {
-    if (!held.progress || !held.progress->copying) {
+    if (!held.progress || !held.progress->copying || held.pause.paused()) {
       held.may_copy = false;
       continue;
     }
@@ -232,13 +279,15 @@ std::size_t reconciler::grant_copies() {
 }
 
 void reconciler::update_replicas(out& o) {
+  update_pauses(o);
   const auto share = setup_.move_bytes / std::max<std::size_t>(grant_copies(), 1);
   for (auto& [group, held] : holdings_) {
     if (!held.progress)
       continue;
-    shard_assignment now{held.row, unreachable_holders(*held.row), held.may_copy ? share : 0};
+    shard_assignment now{held.row, unreachable_holders(*held.row), held.may_copy ? share : 0,
+                         held.pause.paused()};
     if (held.told && held.told->row == now.row && held.told->unreachable == now.unreachable &&
-        held.told->copy_bytes == now.copy_bytes)
+        held.told->copy_bytes == now.copy_bytes && held.told->paused == now.paused)
       continue;
     held.told = now;
     o.send(aim{group}, setup_.self, std::move(now));
@@ -257,6 +306,12 @@ void reconciler::publish_replicas(out& o) {
       continue;
     }
     report = {held.progress->state, held.progress->epoch, {}, held.progress->load};
+    if (const auto size = setup_.disk.store_bytes.find(group); size != setup_.disk.store_bytes.end())
+      report.load.bytes = size->second;
+    if (held.pause.paused()) {
+      report.state = replica_state::stopped;
+      report.load.writes_per_second = 0;
+    }
     if (report.epoch.value > held.row->stable_epoch())
       report.members = held.progress->members;
   }
@@ -284,7 +339,7 @@ void reconciler::publish_view(out& o) const {
     return;
   const auto view = std::make_shared<const shard_view>(
       shard_view{cluster_.map, cluster_.record, cluster_.rules, health_.nodes, health_.majority,
-                 cluster_.moved, health_.reports});
+                 cluster_.moved, health_.reports, paused_});
   // send_now: group 0 has executed all of this, so a majority has it on disk.
   o.send_now(setup_.self, node_view{view});
   o.send_now(setup_.self, service_view{view});
@@ -357,6 +412,8 @@ void reconciler::verify() const {
     ENSURE(!held.row || is_holder(*held.row, setup_.self), who() + "an assignment is for other nodes");
     ENSURE(!held.row || held.saved.history() != floor_.history() || held.row->version() <= floor_.version(),
            who() + "an assignment is newer than the saved version of the map");
+    ENSURE(!held.pause.paused() || (held.row && setup_.disk.level >= disk_level::full),
+           who() + "a replica is paused without a cause");
     copies += held.may_copy ? 1 : 0;
   }
   ENSURE(copies <= copies_max, who() + "too many replicas copy at once");

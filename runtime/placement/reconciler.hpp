@@ -6,6 +6,7 @@
 #include "actors/journal.hpp"
 #include "actors/outbox.hpp"
 #include "runtime/placement/reconciler.pb.h"
+#include "runtime/placement/replica_pause.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/replica_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
@@ -18,10 +19,11 @@ namespace quorate {
 struct reconciler_setup {
   node_id self;
   std::uint64_t move_bytes = 0;  ///< see shard_settings
+  disk_measured disk = {};       ///< at the start
 };
 
 /// Starts a replica for each row that lists this node as a holder, and erases it when the row no longer does. It also
-/// distributes the `shard_view`, decides which replicas may copy, and reports finished plans to group 0.
+/// distributes the `shard_view`, decides which replicas may copy and which must pause, and reports finished plans to group 0.
 /// Invariants: it never acts on an older map than one it has acted on, although group 0 can step back in a crash; a group is
 /// not started again while it is being erased; at most `copies_max` replicas copy.
 /// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
@@ -31,11 +33,11 @@ class reconciler {
 public:
   using out = outbox<start_shard, erase_shard, shard_assignment, shard_reports, shard_peers, router_view,
                      service_view, planner_view, node_view, coordinator_view, own_replicas>;
-  using handles = messages<cluster_changed, health_changed, shard_progress, shard_erased>;
+  using handles = messages<cluster_changed, health_changed, shard_progress, shard_erased, disk_measured>;
   static constexpr role_kind kind = role_kind::reconciler;
   static constexpr std::size_t copies_max = 2;
 
-  explicit reconciler(reconciler_setup setup) : setup_(setup) {}
+  explicit reconciler(reconciler_setup setup) : setup_(std::move(setup)) {}
 
   void recover(const journal_view& saved);
   void start(out& o);
@@ -43,6 +45,7 @@ public:
   void on(node_id from, const health_changed& msg, out& o);
   void on(node_id from, const shard_progress& msg, out& o);
   void on(node_id from, const shard_erased& msg, out& o);
+  void on(node_id from, const disk_measured& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -56,6 +59,7 @@ private:
     std::optional<shard_progress> progress;  ///< unset until the replica has started
     std::optional<shard_assignment> told;    ///< last sent to the replica
     bool may_copy = false;
+    replica_pause pause = {};
   };
 
   [[nodiscard]] bool map_is_current() const;
@@ -64,6 +68,11 @@ private:
   void release(group_id group, holding& held, out& o);
   void save(group_id group, const holding& held, out& o);
   void save_floor(out& o);
+  /// Returns whether the replica must now pause or resume.
+  bool decide_pause(holding& held) const;
+  void run_replica(const holding& held, out& o) const;
+  void update_pauses(out& o);
+  /// Includes those whose replicas are stopped.
   [[nodiscard]] std::set<node_id> unreachable_holders(const shards::Shard& row) const;
   /// Returns how many replicas may copy.
   std::size_t grant_copies();
@@ -83,6 +92,7 @@ private:
   cluster_changed cluster_;  ///< its map is null until group 0's replica has started
   health_changed health_;
   std::set<node_id> peers_;
+  std::set<group_id> paused_;  ///< as last published
   own_replicas published_;
   bool reporting_ = false;  ///< the timer is set
 };

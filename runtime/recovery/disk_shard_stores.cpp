@@ -42,7 +42,7 @@ shard_stores::opened disk_shard_stores::open(const shards::Shard& row) {
     state->when_replaced(hooks_.restored);
   const std::lock_guard lock{mutex_};
   stores_.emplace(group, state);
-  warn_of_file_limit();
+  disk_bytes_expire_ = {};
   return std::shared_ptr<store>{state};
 }
 
@@ -55,21 +55,34 @@ rocks_store::opened disk_shard_stores::open_checked(const shards::Shard& row) co
   std::error_code error;
   const auto is_new =
       check.can_replay() && (!std::filesystem::exists(path, error) || std::filesystem::is_empty(path, error));
-  if (auto failed = directory_.create(group))
+  if (auto failed = admit(group))
     return std::move(*failed);
   return is_new && !error ? rocks_store::open(path, database::may_be_new, options_.sizes, options_.on_damage)
                           : check.open(options_.sizes);
 }
 
-void disk_shard_stores::warn_of_file_limit() {
-  if (stores_.size() * store_resources::files_per_store_min <= options_.shard_files ||
-      std::exchange(warned_of_files_, true))
-    return;
-  log_.write(
-      severity::warning, "storage",
-      "shard stores and client connections together may run out of file descriptors; raise ulimit -n by " +
-          std::to_string(store_resources::files_per_store_min) +
-          " for each shard replica, or lower cluster.limits.connections");
+status disk_shard_stores::admit(group_id group) const {
+  // What a small store has open. Stores that exist are opened up to that density, since they may have the only copy.
+  constexpr std::uint64_t files_per_small_store = 6;
+  const auto files = options_.shard_files;
+  const std::lock_guard admitting{admitting_};
+  std::error_code missing;
+  const auto exists = std::filesystem::exists(directory_.path_of(group), missing);
+  const auto others = [&] {
+    if (!exists)
+      return directory_.count();
+    const std::lock_guard lock{mutex_};
+    return stores_.size();
+  }();
+  // With its full share a node has no limit here, because a restore or a move may exceed the planner's for a while.
+  if (options_.limits_shard_stores && files < limits::replicas_of_node_max * limits::files_per_replica &&
+      others >= files / (exists ? files_per_small_store : limits::files_per_replica))
+    return failure{errc::overloaded, directory_.path_of(group).string() + " is not opened: this node has " +
+                                         std::to_string(others) +
+                                         " other shard replicas, and file descriptors for " +
+                                         std::to_string(files / limits::files_per_replica) +
+                                         "; raise ulimit -n and restart it, or add nodes"};
+  return directory_.create(group);
 }
 
 std::shared_ptr<store> disk_shard_stores::find(group_id group) const {
@@ -81,6 +94,7 @@ std::shared_ptr<store> disk_shard_stores::find(group_id group) const {
 status disk_shard_stores::erase(group_id group, bool set_aside) {
   std::unique_lock lock{mutex_};
   if (auto entry = stores_.extract(group)) {
+    disk_bytes_expire_ = {};
     closing_[group] = entry.mapped()->lifetime();
     // Closing waits for background work.
     lock.unlock();
@@ -96,18 +110,32 @@ status disk_shard_stores::erase(group_id group, bool set_aside) {
   return set_aside ? directory_.set_aside(group) : directory_.erase(group);
 }
 
-std::uint64_t disk_shard_stores::disk_bytes() const {
+void disk_shard_stores::measure_when_due() const {
   // Keeps the cost of polling independent of the number of stores.
   constexpr duration kept_per_store = std::chrono::milliseconds{50};
   const auto now = std::chrono::steady_clock::now();
-  const std::lock_guard lock{mutex_};
-  if (now >= disk_bytes_expire_) {
-    disk_bytes_expire_ = now + kept_per_store * std::ssize(stores_);
-    disk_bytes_ = 0;
-    for (const auto& [group, state] : stores_)
-      disk_bytes_ += state->disk_bytes();
+  if (now < disk_bytes_expire_)
+    return;
+  disk_bytes_expire_ = now + kept_per_store * std::ssize(stores_);
+  disk_bytes_ = 0;
+  store_bytes_.clear();
+  for (const auto& [group, state] : stores_) {
+    const auto bytes = state->disk_bytes();
+    disk_bytes_ += bytes;
+    store_bytes_.emplace_hint(store_bytes_.end(), group, bytes + state->figures().memtable_bytes);
   }
+}
+
+std::uint64_t disk_shard_stores::disk_bytes() const {
+  const std::lock_guard lock{mutex_};
+  measure_when_due();
   return disk_bytes_;
+}
+
+std::map<group_id, std::uint64_t> disk_shard_stores::store_bytes() const {
+  const std::lock_guard lock{mutex_};
+  measure_when_due();
+  return store_bytes_;
 }
 
 }  // namespace quorate

@@ -40,12 +40,16 @@ public:
 
   /// Of all open stores. With many stores, the figure may be a few seconds old.
   [[nodiscard]] std::uint64_t disk_bytes() const;
+  /// The size of each open store, with the writes that it has not flushed yet. As old as `disk_bytes`.
+  [[nodiscard]] std::map<group_id, std::uint64_t> store_bytes() const;
   [[nodiscard]] const store_resources& resources() const { return resources_; }
 
 private:
   [[nodiscard]] rocks_store::opened open_checked(const shards::Shard& row) const;
+  /// Creates the group's folder, unless the file descriptors do not suffice for its store.
+  [[nodiscard]] status admit(group_id group) const;
   /// \pre the mutex is held
-  void warn_of_file_limit();
+  void measure_when_due() const;
 
   const site site_;
   const shard_directory directory_;
@@ -55,8 +59,9 @@ private:
   node_logger& log_;
   hooks hooks_;
 
-  mutable std::mutex mutex_;  ///< guards the rest
-  bool warned_of_files_ = false;
+  mutable std::mutex admitting_;  ///< from counting the folders to creating one
+  mutable std::mutex mutex_;      ///< guards the rest
+  mutable std::map<group_id, std::uint64_t> store_bytes_;
   mutable std::uint64_t disk_bytes_ = 0;
   mutable std::chrono::steady_clock::time_point disk_bytes_expire_;
   std::map<group_id, std::shared_ptr<rocks_store>> stores_;

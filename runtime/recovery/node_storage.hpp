@@ -33,7 +33,8 @@ struct storage_options {
   std::function<void(const std::string& why)> on_damage = {};
   /// Called when a damaged state is about to be replaced. Optional.
   std::function<void()> on_repair = {};
-  std::uint64_t shard_files = 0;  ///< file descriptors for the stores of all shards
+  std::uint64_t shard_files = 0;     ///< file descriptors for the stores of all shards
+  bool limits_shard_stores = false;  ///< opens no more of them than `shard_files` suffice for
 };
 
 /// Chooses a segment size that keeps the number of journal files small.

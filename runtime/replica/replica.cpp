@@ -200,6 +200,8 @@ void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
                                   " commands" + why_thrown(results));
   log_.append({epoch, at, value.body.size()});
   flushes_.wrote(value.body.size());
+  if (shard_)
+    shard_->load.executed(results);
   log_server_.applied(index, {epoch, at, value});
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
   replay_.applied(executor_, o);

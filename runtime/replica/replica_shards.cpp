@@ -71,6 +71,7 @@ void replica::hear_shard_peer(node_id from, const wire::Applied& msg, out& o) {
   if (!shard_)
     return;
   shard_->mover.heard(from, msg);
+  shard_->gap.heard(from);
   if (msg.working())
     keep_awake(shard_sleep::work::local, o);
   serve_shard(o);
@@ -91,6 +92,9 @@ void replica::serve_shard(out& o) {
     now.state = quarantine_.may_leave() ? replica_state::quarantined : replica_state::stopped;
   else if (!member)
     now.state = replica_state::copying;
+  now.behind = shard_->gap.is_behind(shard_->assigned(), record, next(), peers_);
+  now.load = shard_->load.sample(*setup_.machine, *setup_.state, next(),
+                                 shard_->sleep.about_to_sleep(o.now()), o.now());
   if (const auto news = shard_->changed(now))
     o.send_now(setup_.self, shard_progress{*news});  // of executed batches, which a majority has on disk
 
@@ -99,7 +103,7 @@ void replica::serve_shard(out& o) {
       shard_->unsettled(record, next(), peers_) || (watched_ && shard_->majority_unreachable(record)))
     keep_awake(shard_sleep::work::shared, o);
 
-  if (!member || !epochs_.is_open() || quarantine_.active())
+  if (!member || !epochs_.is_open() || quarantine_.active() || shard_->assigned().paused)
     return;
   if (const auto change = shard_->mover.next_change(shard_->assigned(), record, next(), peers_, o.now())) {
     // The mover repeats it until the record shows it, so its outcome is not needed.

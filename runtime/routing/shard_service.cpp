@@ -3,6 +3,8 @@
 
 #include "runtime/messages/query_notice.hpp"
 
+#include "runtime/shards/shard_room.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -23,23 +25,24 @@ struct member_health {
   std::optional<time_point> no_majority_since;
 };
 
-member_health health_of_members(const std::vector<node_id>& members, const health_by_node& health,
+member_health health_of_members(const std::vector<node_id>& members, group_id group, const shard_view& view,
                                 const std::map<node_id, time_point>& unreachable_since) {
   std::vector<time_point> lost;
-  std::size_t full = 0;
-  std::size_t spent = 0;
-  for (const auto node : members) {
+  auto fullest = disk_level::roomy;
+  for (const auto node : members)
     if (const auto since = unreachable_since.find(node); since != unreachable_since.end())
       lost.push_back(since->second);
-    if (const auto known = health.find(node); known != health.end()) {
-      full += known->second.disk >= disk_level::full ? 1 : 0;
-      spent += known->second.disk >= disk_level::spent ? 1 : 0;
-    }
-  }
+    else if (const auto known = view.health.find(node); known != view.health.end())
+      fullest = std::max(fullest, known->second.disk);
   const auto tolerated = (members.size() - 1) / 2;
   std::ranges::sort(lost);
-  return {{false, full <= tolerated, spent <= tolerated},
-          lost.size() > tolerated ? std::optional{lost[tolerated]} : std::nullopt};
+  if (lost.size() > tolerated)
+    return {{}, lost[tolerated]};
+  const auto has_room = [&](disk_level refused_from) {
+    return fullest < refused_from ||
+           majority_has_room(members, group, refused_from, view.health, view.reports);
+  };
+  return {{false, has_room(disk_level::full), has_room(disk_level::spent)}, std::nullopt};
 }
 
 }  // namespace
@@ -62,6 +65,7 @@ void shard_service::assess(group_id group, local_replica& replica) const {
   const auto holds = row && is_holder(*row, setup_.self);
   replica.was_holder = replica.was_holder || holds;
   replica.erased = !holds && (replica.was_holder || view_->map->was_removed(group));
+  replica.paused = view_->paused.contains(group);
   replica.room = {};
   replica.no_majority_since.reset();
   if (!holds)
@@ -74,10 +78,13 @@ void shard_service::assess(group_id group, local_replica& replica) const {
     target.emplace_back(m.id());
   if (members.nodes.empty() || target.empty())
     return;
-  const auto before = health_of_members(members.nodes, view_->health, unreachable_since_);
-  const auto after = health_of_members(target, view_->health, unreachable_since_);
-  replica.room = {false, before.room.room_to_grow || after.room.room_to_grow,
-                  before.room.room_to_free || after.room.room_to_free};
+  const auto before = health_of_members(members.nodes, group, *view_, unreachable_since_);
+  const auto after = health_of_members(target, group, *view_, unreachable_since_);
+  // A replica that serves is a member, which rules out a set that does not list it.
+  const auto room_before = std::ranges::count(members.nodes, setup_.self) > 0 ? before.room : admission{};
+  const auto room_after = is_target(*row, setup_.self) ? after.room : admission{};
+  replica.room = {false, room_before.room_to_grow && room_after.room_to_grow,
+                  room_before.room_to_free && room_after.room_to_free};
   if (before.no_majority_since && after.no_majority_since)
     replica.no_majority_since = std::max(*before.no_majority_since, *after.no_majority_since);
 }
@@ -131,7 +138,10 @@ void shard_service::on(node_id, const service_view& msg, out& o) {
   for (auto one = replicas_.begin(); one != replicas_.end();) {
     auto& [group, replica] = *one;
     const auto was_erased = replica.erased;
+    const auto was_paused = replica.paused;
     assess(group, replica);
+    if (replica.paused && !was_paused)
+      turn_away(group, replica);
     if (replica.erased != was_erased) {
       turn_away(group, replica);
       replica.quarantined = false;  // that ends with the data

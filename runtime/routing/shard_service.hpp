@@ -28,7 +28,7 @@ struct shard_service_setup {
 /// Stands in for the edge and the gateway of every shard on this node. It submits calls to a shard's replica
 /// and feed, and returns the results to their callers in one message per caller and turn. Each reply carries
 /// the replica's status.
-/// Invariants: only a member that is not quarantined gets calls. A refusal means that this copy of a command
+/// Invariants: only a member that is neither quarantined nor paused gets calls. A refusal means that this copy of a command
 /// is never ordered. An outcome goes only to the principal whose command it is. What a caller leaves behind
 /// expires.
 /// Durability: it saves nothing. Callers repeat what a crash loses.
@@ -83,12 +83,13 @@ private:
     bool quarantined = false;
     bool was_holder = false;  ///< a view has listed this node; a view older than the assignment does not
     bool erased = false;      ///< a later view does not
+    bool paused = false;      ///< for lack of disk space
     admission room = {};
     std::optional<time_point> no_majority_since = std::nullopt;
     std::map<command_id, waiting_command> commands = {};
     std::map<token, waiting_query> queries = {};
 
-    [[nodiscard]] bool serving() const { return member && !quarantined && !erased; }
+    [[nodiscard]] bool serving() const { return member && !quarantined && !erased && !paused; }
   };
 
   [[nodiscard]] local_replica& replica_of(group_id group);

@@ -2,6 +2,7 @@
 #include "runtime/server/file_budget.hpp"
 
 #include "runtime/messages/client_traffic.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
 #include <sys/resource.h>
 
@@ -48,6 +49,21 @@ std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const 
   out.etcd_connections = serves_etcd ? out.connections : 0;
   out.shards = granted - set_aside - ports * out.connections;
   return out;
+}
+
+void file_budget::make_room_for_shards(std::uint64_t stores) {
+  const std::uint64_t ports = etcd_connections > 0 ? 2 : 1;
+  const auto both = shards + ports * connections;
+  const auto wanted = std::max(std::min(limits::replicas_of_node_max * limits::files_per_replica, both / 2),
+                               std::min(stores * limits::files_per_replica, both - both / 8));
+  connections = std::min(connections, std::max((both - wanted) / ports, connections_min));
+  etcd_connections = std::min(etcd_connections, connections);
+  shards = both - ports * connections;
+}
+
+std::uint32_t file_budget::replicas_max() const {
+  return static_cast<std::uint32_t>(
+      std::min(shards / limits::files_per_replica, limits::replicas_of_node_max));
 }
 
 std::uint64_t raise_file_limit() {

@@ -15,6 +15,8 @@
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/registered_names.hpp"
+#include "runtime/shards/shard_limits.hpp"
+#include "runtime/storage/shard_directory.hpp"
 
 #include <sys/stat.h>
 
@@ -31,19 +33,28 @@ status take_value(std::variant<T, failure> result, T& out) {
   return std::nullopt;
 }
 
-status count_files(booted_node& node, std::uint64_t files_max, node_logger& log) {
+status count_files(booted_node& node, std::uint64_t files_max) {
   const auto& spec = node.spec;
-  if (auto failed = take_value(
-          file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes, node.self.etcd_port != 0),
-          node.files))
-    return failed;
-  if (node.files.connections < spec.limits.connections)
+  return take_value(
+      file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes, node.self.etcd_port != 0),
+      node.files);
+}
+
+void share_files_with_shards(booted_node& node, node_logger& log) {
+  auto& files = node.files;
+  const auto cause = ": only " + std::to_string(files.granted) + " open files are allowed (ulimit -n)";
+  const auto stores = shard_directory{node.storage.disk->shards_path()}.count();
+  if (stores > 0 || node.self.shards.value_or(!node.self.standby)) {
+    files.make_room_for_shards(stores);
+    if (files.replicas_max() < limits::replicas_of_node_max)
+      log.write(severity::warning, "node",
+                "taking at most " + std::to_string(files.replicas_max()) + " shard replicas instead of " +
+                    std::to_string(limits::replicas_of_node_max) + cause);
+  }
+  if (const auto wanted = node.spec.limits.connections; files.connections < wanted)
     log.write(severity::warning, "node",
-              "accepting at most " + std::to_string(node.files.connections) +
-                  " client connections instead of " + std::to_string(spec.limits.connections) +
-                  " (cluster.limits.connections): only " + std::to_string(node.files.granted) +
-                  " open files are allowed (ulimit -n)");
-  return std::nullopt;
+              "accepting at most " + std::to_string(files.connections) + " client connections instead of " +
+                  std::to_string(wanted) + " (cluster.limits.connections)" + cause);
 }
 
 status lock_directory(booted_node& node, const std::string& path, node_logger& log) {
@@ -80,6 +91,7 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   options.on_damage = hooks.damaged;
   options.on_repair = hooks.repairing;
   options.shard_files = node.files.shards;
+  options.limits_shard_stores = true;
   options.sizes.memory = staggered(options.sizes.memory, node.self.id);
   if (auto failed = open_storage(node.storage, node.spec, options, *hooks.log))
     return failed;
@@ -192,13 +204,15 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
 
   auto failed = check_etcd_encryption(node.spec, node.self);
   if (!failed)
-    failed = count_files(node, setup.files_max, log);
+    failed = count_files(node, setup.files_max);
   if (!failed)
     failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
   if (!failed)
     failed = lock_directory(node, setup.data_dir, log);
-  if (!failed)
+  if (!failed) {
+    share_files_with_shards(node, log);
     failed = bind_ports(node);
+  }
   if (!failed)
     failed = open_databases(node, setup.verify_state, hooks);
   if (!failed)

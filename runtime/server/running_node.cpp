@@ -14,6 +14,7 @@
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
+#include "runtime/server/capacity_meter.hpp"
 #include "runtime/server/console_files.hpp"
 #include "runtime/server/failure_latch.hpp"
 #include "runtime/server/former_peers.hpp"
@@ -111,6 +112,7 @@ private:
   std::shared_ptr<links> links_;
   std::unique_ptr<transport> network_;
   std::unique_ptr<node_host> host_;
+  std::unique_ptr<capacity_meter> capacity_;
   std::unique_ptr<disk_watch> disks_;
   std::unique_ptr<node_data> data_;
   std::unique_ptr<node_admin> admin_;
@@ -160,12 +162,14 @@ status running_node::assembly::start_parts() {
     return failed;
 
   const auto options = gateway_options();
+  watch_disks();
   start_roles(options);
   if (!history_->fence().empty())
     show_stopped_replicas(
         storage, node_of_spec(spec, boot_.self, storage.disk->disk(), storage.disk->boot(), setup_.machine),
         host_->idle_shard_board(), log_);
-  watch_disks();
+  capacity_->connect({[this](const disk_room& room) { return host_->tell_room(room); },
+                      [this](const disk_measured& measured) { return host_->tell_measured(measured); }});
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
@@ -319,6 +323,8 @@ void running_node::assembly::start_roles(const http_options& http) {
                                                                               const auto& use) {
     with_scratch_state(stores.path_of(group), use);
   };
+  h.node.room = capacity_->room();
+  h.node.measured = capacity_->measured();
   h.node.rules_changed = std::bind_front(&node_access::set_rules, access_.get());
   h.access = access_->control();
   h.loop = transport::loop(*system_);
@@ -386,7 +392,10 @@ void running_node::assembly::watch_disks() {
   w.directories = {storage.disk->journal_path(), storage.disk->state_path()};
   w.reserve = boot_.spec.limits.disk_reserve;
   w.state_bytes = [&storage] { return storage.state->disk_bytes() + storage.shards->disk_bytes(); };
-  w.tell = [this](disk_level level) { host_->tell_room(level); };
+  capacity_ = std::make_unique<capacity_meter>(
+      capacity_meter::parts{boot_.spec.limits.log_bytes, boot_.files.replicas_max(),
+                            [&storage] { return storage.shards->store_bytes(); }});
+  w.sampled = std::bind_front(&capacity_meter::on, capacity_.get());
   w.log = [this](severity level, const std::string& line) { log_.write(level, "disk", line); };
   disks_ = std::make_unique<disk_watch>(std::move(w));
 }

@@ -2,6 +2,7 @@
 #include "runtime/shards/keyspace_status.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/shards/capacity_status.hpp"
 #include "runtime/shards/map_claims.hpp"
 
 #include <algorithm>
@@ -155,6 +156,7 @@ void apply_health(shard_placement& out, const shards::Shard& row, shard_health h
 keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view) {
   auto out = status_of(keyspace, *view.map, *view.record);
   const shard_judge judge{view};
+  const capacity_status capacity{view};
   for (auto& shard : out.shards) {
     const auto& row = *keyspace.shards[shard.shard];
     auto health = judge.health_of(row);
@@ -162,6 +164,9 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
     if (health.available && !shard.available)
       shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
     apply_health(shard, row, std::move(health));
+    if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping())
+      if (const auto why = capacity.why_shard_waits(row); !why.empty())
+        shard.why += "; " + why;
   }
   out.stable = std::ranges::all_of(out.shards, &shard_placement::stable);
   return out;

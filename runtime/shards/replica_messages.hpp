@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/traffic.hpp"
+#include "runtime/messages/admission.hpp"
 #include "runtime/shards/replica_report.hpp"
 #include "runtime/shards/shard_map.hpp"
 
@@ -10,11 +11,13 @@
 
 namespace quorate {
 
-/// reconciler -> node: the assignment is durable, so open the store and run the group.
+/// reconciler -> node: the assignment is durable, so open the store and run the group. It is sent again whenever `paused`
+/// changes.
 struct start_shard {
   static constexpr std::string_view name = "start_shard";
   shard_row row;
   epoch_id retired_below;  ///< an earlier replica on this node may have voted in the epochs below this one
+  bool paused = false;     ///< see shard_runner::set_paused
 };
 QUORATE_LOCAL_MESSAGE(start_shard, node)
 
@@ -40,6 +43,7 @@ struct shard_assignment {
   std::set<node_id> unreachable;  ///< of the holders
   /// Bytes per second that the replica may copy while it catches up as a new replica. 0: it must wait for its turn.
   std::uint64_t copy_bytes = 0;
+  bool paused = false;  ///< for lack of disk space
 };
 QUORATE_LOCAL_MESSAGE(shard_assignment, replica)
 
@@ -55,9 +59,22 @@ struct shard_progress {
   replica_state state = replica_state::starting;
   std::vector<node_id> members = {};  ///< of the newest epoch
   shard_load load = {};
+  bool behind = false;  ///< it has not caught up with the other replicas since its start or its last pause
   friend bool operator==(const shard_progress&, const shard_progress&) = default;
 };
 QUORATE_LOCAL_MESSAGE(shard_progress, reconciler)
+
+/// The watcher of the node's disks -> reconciler, whenever one of these changes.
+struct disk_measured {
+  static constexpr std::string_view name = "disk_measured";
+  disk_level level = disk_level::roomy;
+  // Of the fullest disk, and only while `level` is full or worse.
+  std::uint64_t free_bytes = 0;
+  std::uint64_t reserve_bytes = 0;
+  std::map<group_id, std::uint64_t> store_bytes = {};
+  friend bool operator==(const disk_measured&, const disk_measured&) = default;
+};
+QUORATE_LOCAL_MESSAGE(disk_measured, reconciler)
 
 /// A shard's replica -> node: stop or resume the clock and the timers of the sender's group.
 struct shard_sleeps {

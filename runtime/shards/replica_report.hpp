@@ -52,8 +52,9 @@ struct replica_report {
 
 /// How much more a node can hold. An unset field is unknown or unlimited.
 struct node_room {
-  std::optional<std::uint64_t> free_bytes = std::nullopt;    ///< above the disk reserve
+  std::optional<std::uint64_t> free_bytes = std::nullopt;    ///< for further replicas
   std::optional<std::uint32_t> replicas_max = std::nullopt;  ///< including those that it has
+  std::optional<std::uint64_t> excess_bytes = std::nullopt;  ///< of replicas, which a full node must shed
   friend bool operator==(const node_room&, const node_room&) = default;
 };
 

@@ -13,6 +13,8 @@ namespace limits {
 inline constexpr std::size_t keyspaces_max = 64;
 inline constexpr std::uint32_t shards_max = 1'024;        ///< of one keyspace
 inline constexpr std::size_t replicas_of_node_max = 256;  ///< of all keyspaces
+/// The file descriptors that a node sets aside for each replica. It holds fewer replicas if it has too few.
+inline constexpr std::size_t files_per_replica = 20;
 
 }  // namespace limits
 

@@ -83,8 +83,8 @@ QUORATE_TEXT_OF(keyspace_credit, text(m.credit))
 QUORATE_TEXT_OF(keyspace_admin, admin_text(m))
 QUORATE_TEXT_OF(shard_reports, m.reports.ShortDebugString())
 
-QUORATE_TEXT_OF(start_shard,
-                shard_row_text(m.row) + " retired below " + std::to_string(m.retired_below.value))
+QUORATE_TEXT_OF(start_shard, shard_row_text(m.row) + " retired below " +
+                                 std::to_string(m.retired_below.value) + (m.paused ? " paused" : ""))
 QUORATE_TEXT_OF(erase_shard, std::to_string(m.group.value) + (m.set_aside ? " set aside" : ""))
 QUORATE_TEXT_OF(shard_erased, std::to_string(m.group.value))
 QUORATE_TEXT_OF(shard_assignment,
@@ -94,6 +94,7 @@ QUORATE_TEXT_OF(shard_assignment,
 QUORATE_TEXT_OF(shard_progress, "plan " + std::to_string(m.plan) + " epoch " + std::to_string(m.epoch.value) +
                                     (m.member ? " member" : "") + (m.closed ? " closed" : "") +
                                     (m.ended ? " ended" : "") + (m.copying ? " copying" : ""))
+QUORATE_TEXT_OF(disk_measured, std::string{to_string(m.level)})
 QUORATE_TEXT_OF(shard_sleeps, m.asleep ? "asleep" : "awake")
 
 QUORATE_TEXT_OF(cluster_changed, map_version_text(m.map))

@@ -11,6 +11,8 @@ namespace quorate {
 namespace {
 
 constexpr std::chrono::seconds tell_every{1};
+/// With less free space, writes could use it up between two looks, so the watch looks ten times as often.
+constexpr std::uint64_t looks_often_below = 128u << 20;
 
 std::optional<disk_stats> figures_of(const std::filesystem::path& directory, std::uint64_t wanted) {
   struct statvfs facts {};
@@ -50,7 +52,7 @@ disk_stats disk_watch::figures() const {
 
 void disk_watch::run() {
   std::unique_lock lock{mutex_};
-  while (!changed_.wait_for(lock, setup_.every, [&] { return stopping_; })) {
+  while (!changed_.wait_for(lock, pause_, [&] { return stopping_; })) {
     lock.unlock();
     look();
     lock.lock();
@@ -60,12 +62,15 @@ void disk_watch::run() {
 void disk_watch::look() {
   auto level = disk_level::roomy;
   std::optional<disk_stats> fullest;
+  disk_sample sample;
   for (std::size_t i = 0; i < gauges_.size(); ++i) {
     auto found = figures_of(setup_.directories[i], setup_.reserve);
     if (!found)
       continue;  // whoever writes there finds out what is wrong
     const auto holds_state = i + 1 == gauges_.size() && setup_.state_bytes;
-    const auto headroom = holds_state ? delete_headroom(setup_.state_bytes()) : 0;
+    sample.of_state = *found;
+    sample.state_bytes = holds_state ? setup_.state_bytes() : 0;
+    const auto headroom = delete_headroom(sample.state_bytes);
     level = std::max(level, gauges_[i].measure(found->free, found->reserve, headroom));
     // Metrics and alerts show the bound at which writes stop.
     found->reserve += headroom;
@@ -82,12 +87,19 @@ void disk_watch::look() {
     setup_.log(severity::warning, "the disk is nearly full: " + mebibytes(fullest->free) +
                                       " are free; below " + mebibytes(fullest->reserve) +
                                       " (cluster.limits.disk-reserve) this node rejects writes");
-  untold_ += setup_.every;
+  sample.level = level;
+  sample.fullest = *fullest;
+  if (setup_.sampled)
+    setup_.sampled(sample);
+  untold_ += pause_;
+  pause_ = fullest->free < looks_often_below ? std::max(setup_.every / 10, std::chrono::milliseconds{1})
+                                             : setup_.every;
   if (level == level_ && untold_ < tell_every)
     return;
   level_ = level;
   untold_ = {};
-  setup_.tell(level);
+  if (setup_.tell)
+    setup_.tell(level);
 }
 
 }  // namespace quorate

@@ -15,6 +15,14 @@
 
 namespace quorate {
 
+/// The result of one look at the disks.
+struct disk_sample {
+  disk_level level = disk_level::roomy;
+  disk_stats fullest;
+  disk_stats of_state;  ///< its reserve lacks the headroom for deletes
+  std::uint64_t state_bytes = 0;
+};
+
 struct disk_watch_setup {
   std::vector<std::filesystem::path> directories;  ///< the fullest counts
   std::uint64_t reserve = 0;                       ///< of the spec; 0: disk_reserve_for's
@@ -24,6 +32,8 @@ struct disk_watch_setup {
   std::function<void(severity, const std::string& line)> log;
   /// The size of the state, which is in the last of `directories`; see delete_headroom. May be null.
   std::function<std::uint64_t()> state_bytes = {};
+  /// After each look, on the watch's own thread; the first time in its constructor. May be null.
+  std::function<void(const disk_sample&)> sampled = {};
 };
 
 /// Looks at the file systems on a thread of its own, since a look may block as long as a disk hangs. Warns once, before
@@ -46,6 +56,7 @@ private:
   std::vector<disk_gauge> gauges_;
   disk_level level_ = disk_level::roomy;
   std::chrono::milliseconds untold_{0};
+  std::chrono::milliseconds pause_{setup_.every};  ///< until the next look
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

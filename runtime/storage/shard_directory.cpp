@@ -50,6 +50,16 @@ status shard_directory::set_aside(group_id group) const {
       return rename_folder(group, to);
 }
 
+std::size_t shard_directory::count() const {
+  std::size_t stores = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry{path_, error}, end; !error && entry != end;
+       entry.increment(error))
+    if (entry->path().filename().string().find_first_not_of("0123456789") == std::string::npos)
+      ++stores;
+  return stores;
+}
+
 void shard_directory::remove_leftovers() const {
   std::vector<std::filesystem::path> leftovers;
   std::error_code error;

@@ -24,6 +24,8 @@ public:
   [[nodiscard]] status erase(group_id group) const;
   /// Renames it to `<group ID>.set-aside-<n>` instead.
   [[nodiscard]] status set_aside(group_id group) const;
+  /// The number of stores' folders.
+  [[nodiscard]] std::size_t count() const;
   /// Deletes what an interrupted `erase` has left.
   void remove_leftovers() const;
 

@@ -25,6 +25,8 @@ store_resources::store_resources(std::uint64_t scale, std::uint64_t files_per_st
 void store_resources::apply_to(rocksdb::DBOptions& options, rocksdb::ColumnFamilyOptions& family) const {
   options.write_buffer_manager = write_buffers_;
   options.max_open_files = open_files_;
+  // Each part of the table cache holds at least one file, so the default of 64 parts would exceed the limit.
+  options.table_cache_numshardbits = 0;
   // The default reserves 4 MiB of disk for each manifest.
   options.manifest_preallocation_size = 64u << 10;
   family.arena_block_size = std::min(arena_block_bytes_max, family.write_buffer_size / 16);

@@ -11,6 +11,7 @@
 #include "runtime/node/shell/node_runner.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
 #include "runtime/placement/planner.hpp"
+#include "runtime/placement/reconciler.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
@@ -263,8 +264,21 @@ void node_host::tell_traced(traced_batch what) {
 
 void node_host::tell_room(disk_level level) {
   // Before there is a cluster nobody needs to know; it is told again.
-  if (const auto handle = local_role<membership>(*environment_->links))
-    caf::anon_send(handle, own_, disk_room{level});
+  tell_room(disk_room{level});
+}
+
+bool node_host::tell_room(const disk_room& room) {
+  const auto handle = local_role<membership>(*environment_->links);
+  if (handle)
+    caf::anon_send(handle, own_, room);
+  return static_cast<bool>(handle);
+}
+
+bool node_host::tell_measured(const disk_measured& measured) {
+  const auto handle = local_role<reconciler>(*environment_->links);
+  if (handle)
+    caf::anon_send(handle, own_, measured);
+  return static_cast<bool>(handle);
 }
 
 void node_host::save(std::vector<journal_op> rows, bool sync) {

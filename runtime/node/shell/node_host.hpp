@@ -100,6 +100,9 @@ public:
   void set_trace(bool on) { environment_->trace = on; }
   /// How much room there is on this node's disks. From any thread.
   void tell_room(disk_level level);
+  /// Return false while the node has no cluster.
+  bool tell_room(const disk_room& room);
+  bool tell_measured(const disk_measured& measured);
   /// Queues rows for the journal, without waiting for them. From any thread.
   void save(std::vector<journal_op> rows, bool sync);
   [[nodiscard]] status_board::contents figures() const { return board_->get(); }

@@ -87,7 +87,8 @@ shard_lifecycle::parts node_runner::lifecycle_parts() {
               },
           .end_roles = [this](group_id group) { end_roles(links_.own().handles(group)); },
           .erased =
-              [this](group_id group) { pass_on<reconciler>(group_id{0}, parts_.self, shard_erased{group}); }};
+              [this](group_id group) { pass_on<reconciler>(group_id{0}, parts_.self, shard_erased{group}); },
+          .mute = [this](group_id group, bool muted) { relay_->mute(group, muted); }};
 }
 
 void node_runner::publish_self() {

@@ -7,6 +7,7 @@
 #include <caf/send.hpp>
 
 #include <bit>
+#include <utility>
 
 namespace quorate {
 
@@ -27,7 +28,7 @@ void shard_lifecycle::start(const start_shard& request) {
   const group_id group{request.row->group()};
   auto& state = shards_[group];
   if (state.to_erase == shard::erasure::none && parts_.environment->shards.contains(group))
-    return;
+    return set_paused(group, request.paused);
   state.waiting_start = request;
   advance(group);
 }
@@ -59,7 +60,24 @@ void shard_lifecycle::erase_group(group_id group, bool set_aside) {
   advance(group);
 }
 
+void shard_lifecycle::set_paused(group_id group, bool paused) {
+  if (std::exchange(shards_.at(group).paused, paused) == paused)
+    return;
+  if (parts_.mute)
+    parts_.mute(group, paused);
+  update_clock(group);
+}
+
 void shard_lifecycle::set_asleep(group_id group, bool asleep) {
+  if (const auto state = shards_.find(group); state != shards_.end()) {
+    state->second.wants_sleep = asleep;
+    update_clock(group);
+  }
+}
+
+void shard_lifecycle::update_clock(group_id group) {
+  const auto& state = shards_.at(group);
+  const auto asleep = state.wants_sleep || state.paused;
   const auto found = parts_.environment->shards.find(group);
   if (found == parts_.environment->shards.end() || found->second.clock->asleep() == asleep)
     return;
@@ -90,6 +108,7 @@ void shard_lifecycle::advance(group_id group) {
     run_step(
         group, [group, aside = state.set_aside](shard_stores& stores) { return stores.erase(group, aside); },
         [this, group] {
+          set_paused(group, false);
           auto next = std::move(shards_.extract(group).mapped().waiting_start);
           if (next)
             shards_[group].waiting_start = std::move(next);

@@ -30,11 +30,13 @@ public:
     /// Tells all roles of the group to end.
     std::function<void(group_id)> end_roles;
     std::function<void(group_id)> erased;
+    /// Stops or resumes the delivery of other nodes' messages to the group.
+    std::function<void(group_id, bool muted)> mute = {};
   };
 
   explicit shard_lifecycle(parts given) : parts_(std::move(given)) {}
 
-  /// Opens the group's store, then calls `run_roles`. Does nothing if the group runs.
+  /// Opens the group's store, then calls `run_roles`. If the group runs, it only pauses or resumes it.
   void start(const start_shard& request);
   /// A role of the group was spawned. Erasure waits for it to end.
   void watch(group_id group, const caf::strong_actor_ptr& actor);
@@ -44,6 +46,7 @@ public:
   [[nodiscard]] store& open_store(group_id group) override;
   void erase_group(group_id group, bool set_aside) override;
   void set_asleep(group_id group, bool asleep) override;
+  void set_paused(group_id group, bool paused) override;
 
 private:
   struct shard {
@@ -53,6 +56,8 @@ private:
     bool busy = false;       ///< a step is under way on another thread
     std::size_t actors = 0;  ///< that have not ended
     unsigned failures = 0;   ///< in a row
+    bool wants_sleep = false;
+    bool paused = false;
   };
   using store_step = std::function<status(shard_stores&)>;
 
@@ -62,6 +67,7 @@ private:
   void run_step(group_id group, store_step step, std::function<void()> on_success);
   void retry_later(group_id group, const failure& why);
   void run_waiting_start(group_id group);
+  void update_clock(group_id group);
 
   parts parts_;
   std::map<group_id, shard> shards_;

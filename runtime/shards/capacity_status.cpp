@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/shards/capacity_status.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/shards/shard_room.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+capacity_status::capacity_status(const shard_view& view) : view_(view), nodes_(nodes_in(*view.record)) {
+  for (const auto& row : view.map->rows())
+    for (const auto& node : row->target())
+      ++replicas_[node_id{node.id()}];
+}
+
+node_room capacity_status::room_of(node_id node) const {
+  const auto report = view_.reports.find(node);
+  auto room = report == view_.reports.end() ? node_room{} : report->second->room;
+  room.replicas_max = room.replicas_max.value_or(limits::replicas_of_node_max);
+  return room;
+}
+
+std::size_t capacity_status::replicas_on(node_id node) const {
+  const auto found = replicas_.find(node);
+  return found == replicas_.end() ? 0 : found->second;
+}
+
+bool capacity_status::is_full(node_id node) const {
+  const auto health = view_.health.find(node);
+  return health != view_.health.end() ? health->second.disk >= disk_level::full : view_.map->is_full(node);
+}
+
+std::string capacity_status::why_over_limit(node_id node) const {
+  const auto limit = *room_of(node).replicas_max;
+  if (replicas_on(node) <= limit)
+    return {};
+  return "has " + std::to_string(replicas_on(node)) + " replicas, but file descriptors for " +
+         std::to_string(limit) + " (ulimit -n)";
+}
+
+std::string capacity_status::why_cannot_take(node_id node, const shards::Shard& row) const {
+  if (is_full(node))
+    return "has a full disk";
+  const auto room = room_of(node);
+  if (replicas_on(node) >= *room.replicas_max)
+    return "holds its limit of " + std::to_string(*room.replicas_max) + " replicas" +
+           (*room.replicas_max < limits::replicas_of_node_max ? " (ulimit -n)" : "");
+  if (room.free_bytes && *room.free_bytes < space_for_copy(shard_bytes(row, view_.reports)))
+    return "has disk space for only " + std::to_string(*room.free_bytes >> 20) + " MiB of replicas";
+  return {};
+}
+
+std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
+  constexpr std::size_t named_max = 3;
+  std::vector<std::string> causes;
+  for (const auto& member : row.target()) {
+    const node_id node{member.id()};
+    if (!is_stopped(view_.reports, node, group_id{row.group()}))
+      continue;
+    if (is_full(node))
+      causes.push_back(member.name() + " has a full disk");
+    else if (const auto why = why_over_limit(node); !why.empty())
+      causes.push_back(member.name() + " " + why);
+  }
+  const auto stopped = !causes.empty();
+  for (const auto& [id, node] : nodes_) {
+    if (causes.size() >= named_max)
+      break;
+    if (!node->holds_shards() || is_target(row, id) || view_.map->is_draining(id))
+      continue;
+    if (const auto why = why_cannot_take(id, row); !why.empty())
+      causes.push_back(node->name() + " " + why);
+  }
+  if (causes.empty())
+    return {};
+  return (stopped ? "waiting for room there or on another node: " : "") + listed(causes);
+}
+
+std::string capacity_status::why_node_is_limited(node_id node) const {
+  const auto described = nodes_.find(node);
+  if (auto why = why_over_limit(node); !why.empty())
+    return why;
+  if (described == nodes_.end() || !described->second->holds_shards() || view_.map->is_draining(node) ||
+      is_full(node))
+    return {};
+  const auto has_more = [&](const wire::Member& other) {
+    return replicas_on(node_id{other.id()}) >= replicas_on(node) + 2;
+  };
+  std::string why;
+  for (const auto& row : view_.map->rows()) {
+    if (is_target(*row, node) || std::ranges::none_of(row->target(), has_more))
+      continue;
+    why = why_cannot_take(node, *row);
+    if (why.empty())
+      return {};
+  }
+  return why.empty() ? why : "does not get its share of the shards: it " + why;
+}
+
+}  // namespace quorate

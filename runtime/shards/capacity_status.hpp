@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Explains to operators which limit of disk space or file descriptors keeps a replica from moving.
+#pragma once
+
+#include "runtime/shards/shard_view.hpp"
+
+#include <string>
+
+namespace quorate {
+
+/// Judges by the nodes' reports, as the planner does. All results are empty if no such limit is in the way.
+class capacity_status {
+public:
+  /// `view` must outlive the object.
+  explicit capacity_status(const shard_view& view);
+
+  /// For a shard that needs another node, but is not moving: what its stopped replicas wait for, and why the other nodes
+  /// cannot take it.
+  [[nodiscard]] std::string why_shard_waits(const shards::Shard& row) const;
+  /// Why the node has too many replicas, or does not get its share. The words follow its name. A full disk is not
+  /// mentioned, since it is reported by itself.
+  [[nodiscard]] std::string why_node_is_limited(node_id node) const;
+  /// What the node has reported, with the general limit on replicas filled in.
+  [[nodiscard]] node_room room_of(node_id node) const;
+
+private:
+  [[nodiscard]] std::size_t replicas_on(node_id node) const;
+  [[nodiscard]] bool is_full(node_id node) const;
+  [[nodiscard]] std::string why_over_limit(node_id node) const;
+  /// The words follow the node's name.
+  [[nodiscard]] std::string why_cannot_take(node_id node, const shards::Shard& row) const;
+
+  const shard_view& view_;
+  cluster_nodes nodes_;
+  std::map<node_id, std::size_t> replicas_;  ///< by the rows' targets
+};
+
+}  // namespace quorate

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/shards/shard_room.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+const replica_report* find_report(const reports_by_node& reports, node_id node, group_id group) {
+  const auto report = reports.find(node);
+  if (report == reports.end())
+    return nullptr;
+  const auto found = report->second->replicas.find(group);
+  return found == report->second->replicas.end() ? nullptr : &found->second;
+}
+
+bool is_stopped(const reports_by_node& reports, node_id node, group_id group) {
+  const auto* report = find_report(reports, node, group);
+  return report != nullptr && report->state == replica_state::stopped;
+}
+
+std::uint64_t shard_bytes(const shards::Shard& row, const reports_by_node& reports) {
+  std::uint64_t running = 0;
+  std::uint64_t stopped = 0;
+  for (const auto id : row.stable_members())
+    if (const auto* report = find_report(reports, node_id{id}, group_id{row.group()})) {
+      auto& largest = report->state == replica_state::stopped ? stopped : running;
+      largest = std::max(largest, report->load.bytes);
+    }
+  return running > 0 ? running : stopped;
+}
+
+bool majority_has_room(std::span<const node_id> members, group_id group, disk_level refused_from,
+                       const health_by_node& health, const reports_by_node& reports, node_id without) {
+  const auto able = std::ranges::count_if(members, [&](node_id node) {
+    const auto known = health.find(node);
+    if (node == without ||
+        (known != health.end() && (!known->second.reachable || known->second.disk >= refused_from)))
+      return false;
+    const auto* report = find_report(reports, node, group);
+    return report == nullptr ||
+           (report->state != replica_state::stopped && report->state != replica_state::quarantined);
+  });
+  return 2 * static_cast<std::size_t>(able) > members.size();
+}
+
+}  // namespace quorate

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides from the nodes' reports whether a shard has the disk space to grow, and how much a copy of it needs.
+#pragma once
+
+#include "runtime/shards/shard_view.hpp"
+
+#include <span>
+
+namespace quorate {
+
+/// The free bytes that a node must have to receive a replica of this size. The margin allows for writes during the copy,
+/// and keeps a replica from moving to a node that it would soon have to leave.
+[[nodiscard]] constexpr std::uint64_t space_for_copy(std::uint64_t bytes) {
+  return bytes + bytes / 4 + 1;
+}
+
+/// Null if the node has not reported a replica of the group.
+[[nodiscard]] const replica_report* find_report(const reports_by_node& reports, node_id node, group_id group);
+[[nodiscard]] bool is_stopped(const reports_by_node& reports, node_id node, group_id group);
+
+/// The size of the shard's largest member that runs, or else of its largest stopped one; 0 without reports.
+[[nodiscard]] std::uint64_t shard_bytes(const shards::Shard& row, const reports_by_node& reports);
+
+/// Whether a majority of `members` can store further commands: each is reachable, has a disk below `refused_from`, and a
+/// replica that is neither stopped nor quarantined. `without` does not count. Unknown nodes are taken to be able.
+///
+/// A replica on a full disk pauses while this holds, and the shard takes no writes while it does not. Together, these
+/// rules keep writes off a full disk.
+[[nodiscard]] bool majority_has_room(std::span<const node_id> members, group_id group,
+                                     disk_level refused_from, const health_by_node& health,
+                                     const reports_by_node& reports, node_id without = {});
+
+}  // namespace quorate
