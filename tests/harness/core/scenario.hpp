@@ -35,7 +35,9 @@ enum class fault_kind : std::uint8_t {
   flood,       ///< the client asks for `amount` writes in one message
   one_way,     ///< the second node does not hear the first
   slow_link,  ///< between the two nodes, or the one and all others, messages take `amount` milliseconds longer
-  low_disk,   ///< the node's disk is below its reserve: it still works, but calls itself full
+  /// The node's disk is below its reserve: it still works, but calls itself full. With an `amount`, that happens once its
+  /// shards have so many bytes, and the fault may outlast the others.
+  low_disk,
   set_members,   ///< an operator wants these nodes to be the members, whoever of them is there
   replace_node,  ///< an operator has another disk take the node's place
   set_protocol,  ///< an operator wants another protocol: the one of number `amount`, in the registry's order
@@ -99,6 +101,7 @@ struct shard_plan {
   duration map_delay_max{};  ///< a tenth of group 0's changes reach a node's reconciler up to this much later
   duration idle_for =
       std::chrono::milliseconds(300);  ///< at the end, all shards must be silent for this long
+  std::uint64_t n1_replicas_max = 0;   ///< 0: no lower limit than the other nodes have
 };
 
 /// Everything that one simulated run depends on, beside the code. Nothing in it is random any more except

@@ -554,6 +554,11 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
     });
     break;
   case fault_kind::low_disk:
+    if (f.amount > 0) {
+      n.limit_disk(f.amount);
+      around_.events.after(f.lasts, [&n] { n.limit_disk(std::nullopt); });
+      break;
+    }
     n.run_low();
     during(f.lasts, [&n] { n.have_room(); });
     break;

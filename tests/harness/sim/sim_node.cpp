@@ -84,6 +84,11 @@ void sim_node::start() {
   watch_store(group_id{0}, disk_->state());
   around_.log.line(around_.events.now(), quorate::text(id()),
                    "starts, boot " + std::to_string(setup_.boot.value));
+  setup_.room = {};
+  if (around_.shards != nullptr) {
+    measure_disk();
+    watch_disk();
+  }
   assembly_ = make_(setup_, *this);
   assembly_->start();
 }
@@ -288,9 +293,12 @@ void sim_node::tell_room() {
   if (!alive_ || find(address) == nullptr)
     return;
   later(duration{0}, [this, address] {
+    measure_disk();
     if (auto* role = find(address))
-      deliver(role->identity().self, address,
-              box::of(disk_room{disk_low_ > 0 ? disk_level::full : disk_level::roomy}));
+      deliver(role->identity().self, address, box::of(disk_room{setup_.room}));
+    const auto reconciler = lasting_role(role_kind::reconciler);
+    if (auto* role = find(reconciler))
+      deliver(role->identity().self, reconciler, box::of(disk_measured{setup_.measured}));
   });
 }
 
@@ -325,7 +333,8 @@ void sim_node::run(std::unique_ptr<any_role> role, const role_identity& identity
   }
   trace(*slot, std::string{step_text::started});
   slot->start();
-  if (identity.at.role == role_kind::membership && disk_low_ > 0)
+  if (identity.at.role == role_kind::membership &&
+      (disk_low_ > 0 || disk_limit_ || setup_.room.level != disk_level::roomy))
     tell_room();
 }
 
@@ -381,7 +390,7 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
     for (const auto& [at, other] : roles_)
       if (at.role == to.role && (role == nullptr || role->identity().at < at))
         role = other.get();
-  if (role == nullptr) {
+  if (role == nullptr || (from.node != id() && is_paused(to.group))) {
     ++around_.count.unclaimed;
     return;
   }

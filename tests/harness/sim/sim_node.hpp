@@ -77,6 +77,9 @@ public:
   /// Below its reserve, and above it again. Counted too.
   void run_low();
   void have_room();
+  /// Its disk is at the reserve once the shards' stores have `bytes`, and exhausted at half as much again. Nothing: it is
+  /// unlimited.
+  void limit_disk(std::optional<std::uint64_t> bytes);
   /// It could not even save that it starts.
   [[nodiscard]] bool can_start() const { return !alive_ && disk_full_ == 0 && !switched_off_; }
   /// Crashes, and cannot start until `switch_on`.
@@ -103,6 +106,7 @@ public:
   [[nodiscard]] store& open_store(group_id group) override;
   void erase_group(group_id group, bool set_aside) override;
   void set_asleep(group_id group, bool asleep) override;
+  void set_paused(group_id group, bool paused) override;
   /// Stores a snapshot durably, for the restore that names `id`.
   void upload(std::uint64_t id, const shard_snapshot& snapshot) { disk_->uploads()[id] = snapshot; }
   /// An operator's wish. \returns false where there is no replica
@@ -150,6 +154,8 @@ private:
     group_clock clock = {};             ///< based on the node's clock
     group_clock timer_clock = {};  ///< based on simulated time, since timers ignore jumps of the node's clock
     std::vector<timer> parked = {};  ///< that came due during sleep
+    bool wants_sleep = false;
+    bool paused = false;
   };
 
   /// Calls a hook of the checks of one group.
@@ -213,6 +219,13 @@ private:
   void check_assignment_is_durable(group_id group, const box& sent);
   void erase_rows_and_store(group_id group, bool set_aside);
   void tell_room();
+  void update_clock(group_id group);
+  [[nodiscard]] bool is_paused(group_id group) const;
+  /// Updates `setup_.room` and `setup_.measured`. Returns whether they have changed.
+  bool measure_disk();
+  /// In scenarios with limited disks, measures and reports until the node crashes.
+  void watch_disk();
+  void check_replica_fits(group_id group);
   [[nodiscard]] sim_role* find(const role_address& role);
   [[nodiscard]] sim_role* find(const role_address& role, std::uint64_t serial);
   /// How long a message to a role of this node waits.
@@ -261,6 +274,9 @@ private:
   bool disk_broken_ = false;
   int disk_full_ = 0;
   int disk_low_ = 0;
+  std::optional<std::uint64_t> disk_limit_;
+  std::uint64_t exhausted_at_ = 0;       ///< bytes of the shards' stores
+  std::map<group_id, unsigned> copies_;  ///< begun under the limit
   int frozen_ = 0;
   time_point frozen_at_{};
   duration stood_still_{};

@@ -26,6 +26,7 @@ store& sim_node::open_store(group_id group) {
     around_.log.line(around_.events.now(), quorate::text(id()), "creates g" + std::to_string(group.value));
     if (erased_.contains(group))
       ++around_.rare["shards: a replica returns to a node"];
+    check_replica_fits(group);
     cluster_.replicas_change(id());
   }
   return opened->second;
@@ -106,7 +107,24 @@ void sim_node::erase_rows_and_store(group_id group, bool set_aside) {
 }
 
 void sim_node::set_asleep(group_id group, bool asleep) {
+  groups_.at(group).wants_sleep = asleep;
+  update_clock(group);
+}
+
+void sim_node::set_paused(group_id group, bool paused) {
+  if (std::exchange(groups_.at(group).paused, paused) != paused)
+    ++around_.rare[paused ? "shards: a replica pauses" : "shards: a replica resumes"];
+  update_clock(group);
+}
+
+bool sim_node::is_paused(group_id group) const {
+  const auto found = groups_.find(group);
+  return found != groups_.end() && found->second.paused;
+}
+
+void sim_node::update_clock(group_id group) {
   auto& hosted = groups_.at(group);
+  const auto asleep = hosted.wants_sleep || hosted.paused;
   if (hosted.clock.asleep() == asleep)
     return;
   if (tracing())

@@ -215,6 +215,90 @@ TEST_CASE("full, absent and unable nodes get nothing new, and an absent node kee
   CHECK(l.held_by(8) == 8);
 }
 
+TEST_CASE("a node gets only the replicas that it has file descriptors and disk space for") {
+  layout l{3, 0};
+  l.create(12, 3);
+  l.settle();
+  for (auto& shard : l.keyspaces[0].shards)
+    shard.bytes = 100;
+  l.join();
+  l.nodes.back().replicas_max = 2;
+  l.join();
+  l.nodes.back().free_bytes = 350;
+  l.join();
+  l.nodes.back().free_bytes = 120;
+  const auto barred = l.join();
+  for (auto& shard : l.keyspaces[0].shards)
+    shard.barred = {barred};
+  l.join();
+  l.settle();
+  CHECK(l.held_by(4) == 2);
+  CHECK(l.held_by(5) == 3);
+  CHECK(l.held_by(6) == 0);
+  CHECK(l.held_by(7) == 0);
+  CHECK(l.held_by(8) >= 7);
+  l.nodes[0].replicas_max = 1;
+  l.nodes[4].free_bytes = 50;
+  l.settle();
+  CHECK(l.held_by(1) == 1);
+}
+
+TEST_CASE("a full node sheds its largest replicas, and no more than its excess") {
+  layout l{4, 0};
+  l.create(4, 3);
+  l.settle();
+  std::vector<placement_shard*> held;
+  for (auto& shard : l.keyspaces[0].shards)
+    if (std::ranges::count(shard.target, node_id{1}) > 0)
+      held.emplace_back(&shard)->bytes = 100;
+  held[1]->bytes = 500;
+  l.nodes[0].standing = node_standing::full;
+  l.nodes[0].excess_bytes = 400;
+  for (int plan = 0; plan < 2; ++plan) {
+    place_replicas(l.nodes, l.keyspaces);
+    CHECK(l.held_by(1) == 2);
+    CHECK(std::ranges::count(held[1]->target, node_id{1}) == 0);
+    CHECK(l.is_spread(l.keyspaces[0]));
+  }
+}
+
+TEST_CASE("a copy to a node that has become full is given up") {
+  layout l{1, 0};
+  l.create(2, 1);
+  l.settle();
+  l.join();
+  place_replicas(l.nodes, l.keyspaces);
+  REQUIRE(l.held_by(2) == 1);
+  l.nodes[1].standing = node_standing::full;
+  CHECK(l.settle() == 0);
+  CHECK(l.held_by(1) == 2);
+}
+
+TEST_CASE("a replica leaves without a successor only if it is outdated and that ends the node's excess") {
+  layout l{3, 0};
+  l.create(2, 3);
+  l.settle();
+  l.nodes[0].standing = node_standing::full;
+  l.nodes[0].excess_bytes = 400;
+  auto& shard = l.keyspaces[0].shards[0];
+  shard.bytes = 10;
+  for (const std::uint64_t saving : {0U, 399U}) {
+    shard.outdated = {{node_id{1}, saving}};
+    place_replicas(l.nodes, l.keyspaces);
+    CHECK(l.held_by(1) == 2);
+  }
+  shard.outdated = {{node_id{1}, 400}};
+  for (int plan = 0; plan < 2; ++plan) {
+    place_replicas(l.nodes, l.keyspaces);
+    CHECK(shard.target.size() == 2);
+    CHECK(l.held_by(1) == 1);
+  }
+  // The shard needs it again before the plan is finished.
+  shard.outdated.clear();
+  CHECK(l.settle() == 0);
+  CHECK(l.held_by(1) == 2);
+}
+
 TEST_CASE("a leaving node keeps its replicas until another can take them, and gets them back if that fails") {
   layout l{3, 0};
   l.create(4, 3);

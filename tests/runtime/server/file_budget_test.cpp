@@ -47,6 +47,26 @@ TEST_CASE("the HTTP port and the etcd port share the files that are left") {
         4096);
 }
 
+TEST_CASE("shards and clients share a low limit, and a high one suffices for both") {
+  const auto shared = [](std::uint64_t granted, std::uint64_t stores, bool etcd) {
+    auto b = std::get<file_budget>(file_budget::of(granted, spec_of(3), segment_bytes, etcd));
+    const auto before = b.shards + b.connections + b.etcd_connections;
+    b.make_room_for_shards(stores);
+    CHECK(b.shards + b.connections + b.etcd_connections == before);
+    CHECK(b.replicas_max() * limits::files_per_replica <= b.shards);
+    CHECK(b.connections >= 8);
+    return b;
+  };
+  for (const auto etcd : {false, true}) {
+    CHECK(shared(512, 256, etcd).replicas_max() < 5);
+    CHECK(shared(1024, 0, etcd).replicas_max() >= keyspace_defaults::shards);
+    CHECK(shared(1024, 0, etcd).connections > 128);
+    CHECK(shared(1024, 24, etcd).replicas_max() == 24);
+    CHECK(shared(65'536, 0, etcd).replicas_max() == limits::replicas_of_node_max);
+    CHECK(shared(~std::uint64_t{0}, 0, etcd).connections == 4096);
+  }
+}
+
 TEST_CASE("a node that could serve nobody says how many files it needs") {
   const auto found = file_budget::of(128, spec_of(3), segment_bytes);
   REQUIRE(std::holds_alternative<failure>(found));
