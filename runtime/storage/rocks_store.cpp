@@ -76,6 +76,7 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
                                       const tuning& sizes, const damage_listener& on_damage) {
   std::unique_ptr<rocks_store> result{new rocks_store};
   auto options = rocks_database::small_options();
+  options.max_open_files = sizes.open_files;
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
   options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
   const auto* shared = sizes.shared;

@@ -46,6 +46,8 @@ public:
     /// How long the rows of an unfinished other state are kept for `resume_other`, also after a restart.
     duration keeps_staged{};
     std::filesystem::path journal = {};  ///< for `space`; empty: it is on the state's file system
+    /// RocksDB's `max_open_files`, unless `shared` is set. A read of a file that is not open must load its index again.
+    int open_files = 128;
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
