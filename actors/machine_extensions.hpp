@@ -61,6 +61,21 @@ public:
                                                            node_id /*by*/) const {
     return {};
   }
+
+  /// The clock value at which the machine next needs to run. If that is far off, a shard lets the clock rest, and sleeps.
+  /// Nothing if the clock must not rest at this feature level. A machine that returns a value implements `skip_clock`.
+  [[nodiscard]] virtual std::optional<std::uint64_t>
+  next_deadline(service_id /*service*/, const store_view& /*state*/, std::uint32_t /*level*/) const {
+    return std::nullopt;
+  }
+
+  /// The command that moves the clock forward to `to_ms`, regardless of its horizon, and lets it rest until `rest_until_ms`,
+  /// or run if that is 0. It must have no effect unless the clock still has the version of `from`. Any other
+  /// command that changes the version or moves the clock ends the rest.
+  [[nodiscard]] virtual std::string skip_clock(const machine_clock& /*from*/, std::uint64_t /*to_ms*/,
+                                               std::uint64_t /*rest_until_ms*/, node_id /*by*/) const {
+    return {};
+  }
 };
 
 }  // namespace quorate

@@ -52,8 +52,8 @@ std::string text(const effect& e) {
             return std::string{x.now ? "send_now " : "send "} + recipients(x.to) + " " + x.message.text();
           },
           [](const timer_effect& x) {
-            return "set_timer " + std::to_string(x.tag.value) + " " + std::to_string(x.after.count() / 1000) +
-                   "us";
+            return (x.is_alarm ? "set_alarm " : "set_timer ") + std::to_string(x.tag.value) + " " +
+                   std::to_string(x.after.count() / 1000) + "us";
           },
           [](const cancel_effect& x) { return "cancel_timer " + std::to_string(x.tag.value); },
           [](const read_effect& x) { return "read " + readable(x.from) + ".." + readable(x.to); },

@@ -46,6 +46,7 @@ struct send_effect {
 struct timer_effect {
   timer_tag tag;
   duration after;
+  bool is_alarm = false;  ///< see set_alarm
 };
 
 struct cancel_effect {
@@ -150,6 +151,9 @@ public:
   }
   /// Fires once, `after` from now; setting a tag again replaces the earlier one.
   void set_timer(timer_tag tag, duration after) { list_.emplace_back(timer_effect{tag, after}); }
+  /// A timer in the node's time, which also fires while the role's group is asleep. It does not wake the group.
+  /// `cancel_timer` cancels it. \pre the tag is not used with `set_timer`
+  void set_alarm(timer_tag tag, duration after) { list_.emplace_back(timer_effect{tag, after, true}); }
   void cancel_timer(timer_tag tag) { list_.emplace_back(cancel_effect{tag}); }
   /// One line per change of state; debug on the hot path.
   void note(severity level, std::string text) { list_.emplace_back(note_effect{level, std::move(text)}); }
@@ -170,6 +174,8 @@ public:
   }
 
   [[nodiscard]] time_point now() const { return now_; }
+  /// Unlike `now`, this goes on while the role's group is asleep.
+  [[nodiscard]] time_point node_now() const { return node_now_; }
   /// Which role of its node has sent the message that is being taken: with the node, the address of an answer. \pre in
   /// the `on` of a message
   [[nodiscard]] const role_address& sender() const { return sender_; }
@@ -179,7 +185,9 @@ public:
   [[nodiscard]] std::vector<effect>& list() { return list_; }
   [[nodiscard]] const std::vector<effect>& list() const { return list_; }
   void clear() { list_.clear(); }
-  void set_now(time_point now) { now_ = now; }
+  void set_now(time_point now) { now_ = node_now_ = now; }
+  /// After `set_now`, for a group that can sleep.
+  void set_node_now(time_point now) { node_now_ = now; }
   void set_prng(quorate::prng& source) { prng_ = &source; }
 
   void set_sender(const role_address& sender) { sender_ = sender; }
@@ -197,6 +205,7 @@ protected:
 private:
   std::vector<effect> list_;
   time_point now_{};
+  time_point node_now_{};
   role_address sender_{};
   quorate::prng own_{};
   quorate::prng* prng_ = &own_;

@@ -2,6 +2,8 @@
 // Limits of single roles, which simulations make tiny.
 #pragma once
 
+#include "actors/memory_share.hpp"
+
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -24,8 +26,12 @@ public:
     return found == values_.end() ? own : found->second;
   }
   [[nodiscard]] const std::map<std::string, std::uint64_t, std::less<>>& list() const { return values_; }
+  /// The part of each cache's limit that this group may use.
+  [[nodiscard]] const memory_share& share() const { return share_; }
+  void set_share(memory_share share) { share_ = std::move(share); }
 
 private:
+  memory_share share_;
   std::map<std::string, std::uint64_t, std::less<>> values_;
 };
 

@@ -54,6 +54,10 @@ struct machine_clock {
   node_id keeper;           ///< who has moved it last
   bool awaited = false;     ///< something happens when it goes on
   bool unfinished = false;  ///< something is left to be done, whatever the time is
+  /// Changes whenever a deadline is set or removed. 0: unknown, so the clock never rests. See machine_extensions::skip_clock.
+  std::uint64_t version = 0;
+  /// Not 0: the clock rests, and nothing happens before it reaches this value. It is then not `awaited`.
+  std::uint64_t rests_until_ms = 0;
 };
 
 /// How much of an event its subscribers need. The key and the metadata are always delivered.

@@ -82,6 +82,14 @@ public:
   [[nodiscard]] virtual status settle() = 0;
 };
 
+/// What a flush would cost or gain at present.
+enum class flush_advice : std::uint8_t {
+  wanted,   ///< it frees memory or disk space that the store needs
+  cheap,    ///< it writes only the changes
+  costly,   ///< it brings a compaction nearer, however little it writes
+  backlog,  ///< compaction is behind, and more files would slow writes down
+};
+
 /// The state of one replica. Writes are visible at once and durable after a flush; a crash takes the store
 /// back to a flushed point, never between two writes. Used by one replica; views may be read elsewhere.
 /// The store knows which log index it stands at and which one is flushed.
@@ -102,6 +110,8 @@ public:
   /// Keeps the state of this moment under a name, for people to look at. From any thread. Fails with io_failed where there
   /// is one of that name.
   [[nodiscard]] virtual status keep_copy(const std::string& name) = 0;
+  /// For deciding on a flush that could wait. Does not block.
+  [[nodiscard]] virtual flush_advice advise_flush() const { return flush_advice::cheap; }
 };
 
 }  // namespace quorate

@@ -109,6 +109,8 @@ time_point shell_core::now() const {
 
 void shell_core::before() {
   role_->out().set_now(role_now());
+  if (clock_)
+    role_->out().set_node_now(now());
 }
 
 void shell_core::after() {
@@ -200,18 +202,24 @@ void shell_core::send(send_effect&& effect) {
 
 void shell_core::set_timer(const timer_effect& effect) {
   // Not in the same turn once more: what has come meanwhile is heard first.
-  timers_.set(effect.tag, std::max(role_now() + effect.after, woken_at_ + duration{1}));
+  if (effect.is_alarm)
+    alarms_.set(effect.tag, now() + std::max(effect.after, duration{1}));
+  else
+    timers_.set(effect.tag, std::max(role_now() + effect.after, woken_at_ + duration{1}));
   schedule();
 }
 
 void shell_core::cancel_timer(const cancel_effect& effect) {
   timers_.cancel(effect.tag);
+  alarms_.cancel(effect.tag);
 }
 
 void shell_core::schedule() {
   auto next = timers_.next();
   if (next && clock_)
     next = clock_->due_at(*next);
+  if (const auto alarm = alarms_.next(); alarm && (!next || *alarm < *next))
+    next = alarm;
   if (lazy_until_ && (!next || *lazy_until_ < *next))
     next = lazy_until_;
   if (!next || (scheduled_ && *scheduled_ <= *next))
@@ -243,17 +251,21 @@ void shell_core::wake_up() {
     probed_at_ = woken_at;
     measure({.what = measure_effect::kind::time, .name = "role_lag", .took = woken_at - *wanted});
   }
+  const auto ring = [this](timer_tag tag) {
+    trace([&] { return step_text::rang(tag); });
+    before();
+    role_->on_timer(tag);
+    after();
+  };
+  while (const auto tag = alarms_.pop(woken_at))
+    ring(*tag);
   if (clock_ && clock_->asleep()) {
     schedule();
     return;
   }
   woken_at_ = clock_ ? clock_->now() : woken_at;
-  while (const auto tag = timers_.pop(woken_at_)) {
-    trace([&] { return step_text::rang(*tag); });
-    before();
-    role_->on_timer(*tag);
-    after();
-  }
+  while (const auto tag = timers_.pop(woken_at_))
+    ring(*tag);
   schedule();
 }
 

@@ -192,6 +192,7 @@ private:
   quorate::prng prng_;
   std::shared_ptr<const shard_clock> clock_;  ///< null if the role never sleeps
   timers timers_;
+  timers alarms_;  ///< in the node's time
   std::optional<time_point> scheduled_;
   time_point woken_at_{};         ///< in the group's time
   time_point probed_at_{};        ///< when it was last measured how late it is woken

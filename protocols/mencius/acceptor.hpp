@@ -22,13 +22,14 @@ struct acceptor_limits {
   std::size_t bodies_max = 64;                      ///< votes, or batches, in one answer
   std::size_t bodies_bytes_max = 1024 * 1024;       ///< an answer ends when it reaches this
   std::size_t reads_max = 64;                       ///< of the disk at a time
+  memory_share share = {};                          ///< of `recent_bytes_max`
 
   [[nodiscard]] static acceptor_limits of(const role_limits& limits) {
     const acceptor_limits own;
     return {limits.of("acceptor.recent_bytes_max", own.recent_bytes_max),
             limits.of("acceptor.bodies_max", own.bodies_max),
             limits.of("acceptor.bodies_bytes_max", own.bodies_bytes_max),
-            limits.of("acceptor.reads_max", own.reads_max)};
+            limits.of("acceptor.reads_max", own.reads_max), limits.share()};
   }
 };
 

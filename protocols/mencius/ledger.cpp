@@ -101,7 +101,7 @@ std::optional<std::pair<slot, batch>> ledger::take_next() {
 void ledger::remember(slot s, const batch& value) {
   past_.push_back({s, past_end(), value});
   past_bytes_ += value.body.size();
-  while (past_.size() > limits_.batches_max || past_bytes_ > limits_.bytes_max) {
+  while (past_.size() > limits_.batches_max || past_bytes_ > limits_.share.of(limits_.bytes_max)) {
     past_bytes_ -= past_.front().value.body.size();
     past_from_ = past_.front().at + 1;
     past_.pop_front();

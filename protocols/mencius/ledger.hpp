@@ -27,13 +27,14 @@ struct past_limits {
   std::size_t batches_max = 16'384;
   std::size_t bytes_max = 32 * 1024 * 1024;
   std::size_t waiting_bytes_max =
-      64 * 1024 * 1024;  ///< of chosen batches that wait for a lane, or for one before them
+      64 * 1024 * 1024;     ///< of chosen batches that wait for a lane, or for one before them
+  memory_share share = {};  ///< of `bytes_max`
 
   [[nodiscard]] static past_limits of(const role_limits& limits) {
     const past_limits own;
     return {limits.of("learner.past_max", own.batches_max),
             limits.of("learner.past_bytes_max", own.bytes_max),
-            limits.of("learner.waiting_bytes_max", own.waiting_bytes_max)};
+            limits.of("learner.waiting_bytes_max", own.waiting_bytes_max), limits.share()};
   }
 };
 

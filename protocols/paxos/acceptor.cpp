@@ -298,7 +298,7 @@ void acceptor::keep_body(slot s, payload body) {
     return;
   body_bytes_ += body.size();
   bodies_.emplace(s, std::move(body));
-  while (body_bytes_ > limits_.recent_bytes_max) {
+  while (body_bytes_ > limits_.share.of(limits_.recent_bytes_max)) {
     body_bytes_ -= bodies_.begin()->second.size();
     bodies_.erase(bodies_.begin());
   }

@@ -19,12 +19,13 @@ struct acceptor_limits {
   std::size_t recent_bytes_max = 64 * 1024 * 1024;  ///< bytes of batches kept in memory
   std::size_t ask_bytes_max = 256 * 1024;           ///< an answer to Ask ends when it reaches this
   std::size_t reads_max = 64;                       ///< of the disk at a time
+  memory_share share = {};                          ///< of `recent_bytes_max`
 
   [[nodiscard]] static acceptor_limits of(const role_limits& limits) {
     const acceptor_limits own;
     return {limits.of("acceptor.recent_bytes_max", own.recent_bytes_max),
             limits.of("acceptor.ask_bytes_max", own.ask_bytes_max),
-            limits.of("acceptor.reads_max", own.reads_max)};
+            limits.of("acceptor.reads_max", own.reads_max), limits.share()};
   }
 };
 

@@ -28,7 +28,7 @@ void entry_log::append(entry e, payload body) {
   places_.try_emplace(e.id, last() + 1);
   entries_.push_back(e);
   bodies_.push_back(std::move(body));
-  for (; recent_bytes_ > recent_bytes_max_ && recent_from_ <= last(); ++recent_from_) {
+  for (; recent_bytes_ > share_.of(recent_bytes_max_) && recent_from_ <= last(); ++recent_from_) {
     auto& oldest = bodies_[recent_from_ - floor_.at - 1];
     recent_bytes_ -= oldest.size();
     oldest = {};

@@ -2,6 +2,7 @@
 // A member's log, as it stands in memory.
 #pragma once
 
+#include "actors/memory_share.hpp"
 #include "protocols/raft/ports.hpp"
 
 #include <deque>
@@ -21,7 +22,8 @@ struct entry {
 /// journal, which the owner of this reads and writes.
 class entry_log {
 public:
-  explicit entry_log(std::size_t recent_bytes_max) : recent_bytes_max_(recent_bytes_max) {}
+  explicit entry_log(std::size_t recent_bytes_max, memory_share share = {})
+      : recent_bytes_max_(recent_bytes_max), share_(std::move(share)) {}
 
   /// Everything up to here is gone; its term is still known.
   [[nodiscard]] const position& floor() const { return floor_; }
@@ -59,6 +61,7 @@ private:
   void drop_name(place p);
 
   std::size_t recent_bytes_max_;
+  memory_share share_;  ///< of that limit
   position floor_;
   std::deque<entry> entries_;
   std::deque<payload> bodies_;  ///< beside them; empty below `recent_from_`

@@ -306,6 +306,17 @@ std::optional<std::uint64_t> services::clock_horizon(service_id service, const s
   return of(*machines_.at(service)).clock_horizon(service, part_of<store_view>{service, state});
 }
 
+std::optional<std::uint64_t> services::next_deadline(service_id service, const store_view& state,
+                                                     std::uint32_t level) const {
+  return of(*machines_.at(service)).next_deadline(service, part_of<store_view>{service, state}, level);
+}
+
+std::string services::skip_clock(const machine_clock& from, std::uint64_t to_ms, std::uint64_t rest_until_ms,
+                                 node_id by) const {
+  return std::string(1, static_cast<char>(from.service)) +
+         of(*machines_.at(from.service)).skip_clock(from, to_ms, rest_until_ms, by);
+}
+
 std::string services::move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
                                              std::uint64_t lead_ms, node_id by) const {
   return std::string(1, static_cast<char>(from.service)) +

@@ -54,6 +54,10 @@ public:
                                                             const store_view& state) const override;
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override;
+  [[nodiscard]] std::optional<std::uint64_t> next_deadline(service_id service, const store_view& state,
+                                                           std::uint32_t level) const override;
+  [[nodiscard]] std::string skip_clock(const machine_clock& from, std::uint64_t to_ms,
+                                       std::uint64_t rest_until_ms, node_id by) const override;
   [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
                                                            const store_view& state) const override;
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,

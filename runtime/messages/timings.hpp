@@ -14,7 +14,7 @@ struct node_timings {
   duration suspect_after = 1s;       ///< silence after which a node counts as unreachable
   duration replace_after{0};         ///< absence after which a standby takes a member's place; 0: never
   duration applied_every = 100ms;    ///< replicas tell how far they are
-  duration flush_every = 10s;        ///< the state is flushed at least this often while it changes
+  duration flush_every = 5min;       ///< a state with few changes is flushed this often, if that is cheap
   duration barrier_again = 100ms;    ///< a barrier that has not been reached is asked for again
   duration pull_again = 300ms;       ///< a pull that is not answered is asked of another peer
 };

@@ -74,6 +74,13 @@ std::shared_ptr<state_machine> group::make_machine() const {
   return make_scoped_machine(node_.shards.machines.at(row.machine())(), row.shard(), row.shards());
 }
 
+role_limits group::memory() const {
+  auto limits = node_.memory;
+  if (setup_.shard)
+    limits.set_share(setup_.shard->memory);
+  return limits;
+}
+
 void group::start(node_identity& who) {
   const auto machine = make_machine();
   const auto token_boot = boot_for_tokens(node_.boot, setup_);
@@ -120,7 +127,7 @@ void group::start(node_identity& who) {
   r.timings = node_.timings;
   r.limits = node_.log;
   r.sessions = node_.sessions;
-  r.memory = node_.memory;
+  r.memory = memory();
   r.users = node_.users;
   r.rules_changed = node_.rules_changed;
   r.account = node_.account;
@@ -151,9 +158,10 @@ void group::start(node_identity& who) {
                                                   node_.offload_of ? node_.offload_of(setup_.id) : nullptr),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
-                                                node_.memory, users, machine),
+                                                memory(), users, machine),
               who.of(lasting_role(role_kind::feed, setup_.id)));
-  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, token_boot, machine, node_.account),
+  runner_.run(std::make_unique<role_host<timekeeper>>(node_.self, token_boot, machine, node_.account,
+                                                      setup_.shard.has_value()),
               who.of(lasting_role(role_kind::timekeeper, setup_.id)));
   // The node's strategy and sources are meant for group 0. A new shard replica must follow the log without delay.
   const auto* strategy = setup_.shard ? sync::find_strategy("push-pull") : node_.catching_up;
@@ -192,7 +200,7 @@ void group::run_epoch(const wire::Epoch& record, cursor at, const node_identity&
   context.boot = node_.boot;
   context.start = at;
   context.options = options_of(record);
-  context.limits = node_.memory;
+  context.limits = memory();
   context.account = node_.account;
   context.level = record.level();
   for (auto& role : ordering->make_roles(context)) {

@@ -55,6 +55,7 @@ struct group_setup {
     store* state = nullptr;
     /// Counts this boot's starts of the group, from 0. Tokens and nonces of one start must differ from the last one's.
     std::uint64_t start = 0;
+    memory_share memory = {};  ///< among the node's shard replicas
   };
   std::optional<shard_parts> shard = std::nullopt;
   /// Called by `start` when the log has been replayed and no role runs yet. May be empty.
@@ -87,6 +88,7 @@ public:
 
 private:
   [[nodiscard]] std::shared_ptr<state_machine> make_machine() const;
+  [[nodiscard]] role_limits memory() const;
   void run_epoch(const wire::Epoch& record, cursor at, const node_identity& who);
 
   const node_setup& node_;

@@ -63,6 +63,8 @@ private:
   std::optional<group> group_;
   std::map<group_id, group> shards_;
   std::map<group_id, std::uint64_t> shard_starts_;  ///< in this boot
+
+  memory_share shard_memory_ = memory_share::among_replicas();
 };
 
 }  // namespace quorate

@@ -39,6 +39,8 @@ void node::on(const start_shard& message) {
   for (const auto& holder : row.holders())
     setup.known.push_back(member_of(holder));
   setup.shard = group_setup::shard_parts{message.row, retired_below, &state, shard_starts_[id]++};
+  setup.shard->memory = shard_memory_;
+  shard_memory_.set_replicas(shards_.size() + 1);
   identity_.learn(setup.known);
   shards_.try_emplace(id, setup_, std::move(setup), runner_).first->second.start(identity_);
   setup_.shard_host->set_paused(id, message.paused);
@@ -46,6 +48,7 @@ void node::on(const start_shard& message) {
 
 void node::on(const erase_shard& message) {
   shards_.erase(message.group);
+  shard_memory_.set_replicas(shards_.size());
   setup_.shard_host->erase_group(message.group, message.set_aside);
 }
 

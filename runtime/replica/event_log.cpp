@@ -11,11 +11,12 @@
 
 namespace quorate {
 
-event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max)
-    : rows_(rows), prefix_(std::string{store_keys::machine} + rows.prefix), kept_bytes_max_(kept_bytes_max) {}
+event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max, memory_share share)
+    : rows_(rows), prefix_(std::string{store_keys::machine} + rows.prefix), kept_bytes_max_(kept_bytes_max),
+      share_(std::move(share)) {}
 
 event_log event_log::filtered(const store_view& view, event_filter filter) const {
-  event_log log{rows_, kept_bytes_max_};
+  event_log log{rows_, kept_bytes_max_, share_};
   log.filter_ = std::move(filter);
   log.begin_at_end(view);
   return log;
@@ -82,7 +83,7 @@ void event_log::read_new_rows(const store_view& view) {
   // The state has come on by a snapshot: whoever wants all of it reads it from there.
   if (many)
     begin_at_end(view);
-  while (recent_bytes_ > kept_bytes_max_) {
+  while (recent_bytes_ > share_.of(kept_bytes_max_)) {
     before_ = recent_.front().key;
     recent_bytes_ -= recent_.front().bytes.size();
     recent_.pop_front();

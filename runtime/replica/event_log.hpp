@@ -2,6 +2,7 @@
 // The rows in which a machine tells what has happened, as its feed reads them.
 #pragma once
 
+#include "actors/memory_share.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/messages/feed_messages.hpp"
 
@@ -24,7 +25,7 @@ public:
   };
 
   /// `kept_bytes_max`: of the rows that are kept, after expansion.
-  event_log(const event_rows& rows, std::size_t kept_bytes_max);
+  event_log(const event_rows& rows, std::size_t kept_bytes_max, memory_share share = {});
 
   /// Returns a log of the same rows that begins at the end of `view`, and expands only what `filter` asks for.
   [[nodiscard]] event_log filtered(const store_view& view, event_filter filter) const;
@@ -55,6 +56,7 @@ private:
   event_filter filter_;
   std::string prefix_;
   std::size_t kept_bytes_max_;
+  memory_share share_;  ///< of that limit
   std::deque<feed_row> recent_;
   std::size_t recent_bytes_ = 0;
   std::optional<std::string> before_;  ///< the row before them; nothing: they are all that there are

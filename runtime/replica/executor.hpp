@@ -68,6 +68,8 @@ public:
   [[nodiscard]] const wire::Epoch& record() const { return record_; }
   /// Changes with every change of the record.
   [[nodiscard]] std::uint64_t record_version() const { return record_version_; }
+  /// May be shrunk or cleared between two batches.
+  [[nodiscard]] recent_rows& row_cache() { return recent_; }
   [[nodiscard]] const sessions& open_sessions() const { return sessions_; }
   /// Who may do what. Another object with every change.
   [[nodiscard]] shared_rules access() const { return access_; }

@@ -30,7 +30,8 @@ feed::feed(node_id self, std::string machine, const std::vector<event_rows>& eve
     : self_(self), machine_(std::move(machine)), page_bytes_(memory.of("feed.page_bytes", page_bytes)),
       source_(std::move(source)), rules_(users) {
   for (const auto& rows : events)
-    events_.emplace(rows.service, event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes)});
+    events_.emplace(rows.service,
+                    event_log{rows, memory.of("feed.kept_bytes_max", kept_bytes), memory.share()});
 }
 
 // --- subscribers ---------------------------------------------------------------------------------

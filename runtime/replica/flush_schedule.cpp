@@ -9,6 +9,8 @@ namespace {
 
 constexpr std::uint64_t after_batches = 16'384;
 constexpr std::size_t after_bytes = 64 * 1024 * 1024;
+/// The least time between two flushes that no limit requires.
+constexpr duration flush_pause = std::chrono::seconds{10};
 
 }  // namespace
 
@@ -17,23 +19,33 @@ void flush_schedule::begin(log_index flushed, time_point now) {
   asked_at_ = now;
 }
 
-bool flush_schedule::due(log_index next, log_index flushed, time_point now) {
+void flush_schedule::ask(log_index next, time_point now) {
+  begin(next, now);
+  bytes_ = 0;
+}
+
+bool flush_schedule::frees_much(flush_advice advice) const {
+  // The log keeps an eighth of its limit in any case; see replica_log::droppable.
+  return advice == flush_advice::wanted || (advice != flush_advice::backlog && bytes_ > log_.bytes_max / 8);
+}
+
+bool flush_schedule::due(log_index next, log_index flushed, time_point now, flush_advice advice) {
   const auto much = next.value - flushed.value >= std::min(after_batches, log_.entries_max) ||
                     bytes_ >= std::min<std::uint64_t>(after_bytes, log_.bytes_max);
-  const auto late = next > flushed && now - asked_at_ >= every_;
-  if (!(much && flushed >= asked_) && !late)
+  const auto waited = now - asked_at_;
+  const auto overdue = running(flushed) && next > flushed && advice != flush_advice::backlog;
+  const auto soon = waited >= std::min(every_, flush_pause) && (overdue || frees_much(advice));
+  const auto late = next > flushed && waited >= every_ && advice == flush_advice::cheap;
+  if (!(much && !running(flushed)) && !soon && !late)
     return false;
-  asked_ = next;
-  asked_at_ = now;
-  bytes_ = 0;
+  ask(next, now);
   return true;
 }
 
-bool flush_schedule::due_at_rest(log_index next, log_index flushed, time_point now) {
-  if (flushed >= next || asked_ >= next)
+bool flush_schedule::due_at_rest(log_index next, log_index flushed, time_point now, flush_advice advice) {
+  if (flushed >= next || asked_ >= next || (advice != flush_advice::cheap && !frees_much(advice)))
     return false;
-  begin(next, now);
-  bytes_ = 0;
+  ask(next, now);
   return true;
 }
 

@@ -3,16 +3,20 @@
 #pragma once
 
 #include "actors/ids.hpp"
+#include "actors/store.hpp"
 #include "runtime/messages/timings.hpp"
 
 #include <cstddef>
 
 namespace quorate {
 
-/// Asks for a flush where much has been written since the last one, and now and then while anything has; one at a time,
-/// unless one does not come back for long.
+/// Asks for flushes by the amount of log that has been applied. The log is durable, so a flush only shortens a restart and
+/// lets the log be truncated. Each flush spans all keys, and every few of them make the store rewrite a whole level.
+/// Invariant: time alone causes no flush that the store calls costly, and none is asked for while one is running, unless
+/// that one is overdue.
 class flush_schedule {
 public:
+  /// `every`: the interval of cheap flushes while the state changes little.
   flush_schedule(duration every, const log_limits& log) : every_(every), log_(log) {}
 
   /// The state begins flushed up to `flushed`.
@@ -22,11 +26,19 @@ public:
   /// A snapshot has taken the place of the state; it is flushed.
   void replaced() { bytes_ = 0; }
   /// \returns whether to start a flush now; then it counts as started
-  [[nodiscard]] bool due(log_index next, log_index flushed, time_point now);
-  /// The same for a state that is not going to change: any unflushed write is due.
-  [[nodiscard]] bool due_at_rest(log_index next, log_index flushed, time_point now);
+  [[nodiscard]] bool due(log_index next, log_index flushed, time_point now,
+                         flush_advice advice = flush_advice::cheap);
+  /// The same for a state that is not going to change, so that waiting gains nothing.
+  [[nodiscard]] bool due_at_rest(log_index next, log_index flushed, time_point now,
+                                 flush_advice advice = flush_advice::cheap);
+  /// Whether the last flush that was due has not ended.
+  [[nodiscard]] bool running(log_index flushed) const { return flushed < asked_; }
 
 private:
+  /// Whether a flush frees enough of the log or of the store's memory to be worth its cost.
+  [[nodiscard]] bool frees_much(flush_advice advice) const;
+  void ask(log_index next, time_point now);
+
   duration every_;
   log_limits log_;
   log_index asked_;

@@ -18,7 +18,7 @@ constexpr std::size_t recent_bytes_max = 4u << 20;
 }  // namespace
 
 log_server::log_server(const role_limits& memory)
-    : chunk_bytes_max_(memory.of("sync.chunk_bytes_max", limits::chunk_bytes_max)),
+    : share_(memory.share()), chunk_bytes_max_(memory.of("sync.chunk_bytes_max", limits::chunk_bytes_max)),
       recent_max_(memory.of("replica.recent_max", recent_max)),
       hold_time_(std::chrono::milliseconds{memory.of("replica.snapshot_holds_log_ms", 0)}) {}
 
@@ -30,7 +30,8 @@ void log_server::applied(log_index at, placed_batch entry) {
   recent_next_ = at.next();
   recent_bytes_ += entry.value.body.size();
   recent_.push_back(std::move(entry));
-  while (recent_.size() > recent_max_ || (recent_bytes_ > recent_bytes_max && recent_.size() > 1)) {
+  while (recent_.size() > recent_max_ ||
+         (recent_bytes_ > share_.of(recent_bytes_max) && (recent_.size() > 1 || !share_.is_whole()))) {
     recent_bytes_ -= recent_.front().value.body.size();
     recent_.pop_front();
   }

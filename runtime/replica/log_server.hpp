@@ -74,6 +74,7 @@ private:
     log_index from;
     time_point until;
   };
+  memory_share share_;
   std::size_t chunk_bytes_max_;
   std::size_t recent_max_;  ///< entries
   std::uint64_t fetches_ = 0;

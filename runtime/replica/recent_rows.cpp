@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t cached_row_bytes_max = 4'000;  // of key and value
 constexpr std::size_t cached_row_overhead = 64;  // up to four slots, or fewer and the allocator's rounding
 constexpr std::size_t cache_set_slots = 8;
+constexpr std::size_t cache_slots_swept_per_range = 32 * cache_set_slots;
+constexpr std::size_t cache_slots_swept_per_batch = 8 * cache_set_slots;
 
 std::uint32_t cache_hash(std::string_view key) {
   return static_cast<std::uint32_t>(hash_bytes(0, key));
@@ -35,7 +37,7 @@ recent_rows::slot* recent_rows::locate(std::string_view key, std::uint32_t hash)
 
 bool recent_rows::find(std::string_view key, std::optional<std::string>& value) {
   auto* place = locate(key, cache_hash(key));
-  if (place == nullptr)
+  if (place == nullptr || is_erased(key))
     return false;
   place->referenced = true;
   if (place->has_value)
@@ -66,6 +68,10 @@ void recent_rows::prefetch(std::span<const std::string> keys) const {
 }
 
 void recent_rows::add(std::string_view key, const std::optional<std::string>& value) {
+  if (is_erased(key)) {
+    sweep(cache_set_slots);
+    return;
+  }
   const auto hash = cache_hash(key);
   auto* place = locate(key, hash);
   if (place == nullptr && 2 * count_ >= slots_.size())
@@ -78,18 +84,34 @@ void recent_rows::write(const store_batch& changes) {
   using kind = store_batch::op::kind;
   for (const auto& op : changes.ops()) {
     if (op.what == kind::erase_range) {
-      for (auto& place : slots_)
-        if (place.bytes && place.key() >= op.key && (op.value.empty() || place.key() < op.value))
-          release(place);
+      (sweeping_.empty() ? sweeping_ : unswept_).add(op.key, op.value);
+      sweep(cache_slots_swept_per_range);
     } else if (const auto hash = cache_hash(op.key); auto* place = locate(op.key, hash)) {
       assign(*place, op.key, hash, op.what == kind::put ? &op.value : nullptr);
     }
   }
+  sweep(cache_slots_swept_per_batch);
   evict_excess();
 }
 
 void recent_rows::clear() {
-  *this = recent_rows{bytes_max_};
+  *this = recent_rows{bytes_max_, share_};
+}
+
+bool recent_rows::is_erased(std::string_view key) const {
+  return !sweeping_.empty() && (sweeping_.around(key) != nullptr || unswept_.around(key) != nullptr);
+}
+
+void recent_rows::sweep(std::size_t count) {
+  if (sweeping_.empty())
+    return;
+  for (const auto end = std::min(slots_.size(), swept_ + count); swept_ < end; ++swept_)
+    if (auto& place = slots_[swept_]; place.bytes && sweeping_.around(place.key()) != nullptr)
+      release(place);
+  if (swept_ < slots_.size())
+    return;
+  sweeping_ = std::exchange(unswept_, {});
+  swept_ = 0;
 }
 
 recent_rows::slot& recent_rows::vacancy(std::uint32_t hash) {
@@ -142,7 +164,11 @@ void recent_rows::grow() {
 
 /// The CLOCK algorithm: a row that was used since the hand last passed gets another round.
 void recent_rows::evict_excess() {
-  while (bytes_ > bytes_max_) {
+  const auto limit = share_.of(bytes_max_);
+  // The slots never shrink, so a table for a much larger limit is given up.
+  if (slots_.size() > cache_set_slots && slots_.size() * sizeof(slot) > 2 * limit)
+    clear();
+  while (bytes_ > limit) {
     auto& place = slots_[hand_++ & (slots_.size() - 1)];
     if (place.referenced)
       place.referenced = false;

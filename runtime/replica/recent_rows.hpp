@@ -2,7 +2,9 @@
 // Rows of the state that were read not long ago.
 #pragma once
 
+#include "actors/memory_share.hpp"
 #include "actors/store.hpp"
+#include "runtime/replica/machine_view.hpp"
 
 #include <functional>
 
@@ -10,12 +12,14 @@ namespace quorate {
 
 /// A cache of small rows, and of keys that have no row. It saves a command the store's read before its write.
 /// A key can be in one set of eight slots only, so colliding keys cause evictions but no long searches.
+/// Rows cannot be found by range, so an erased range is not served until a sweep, in small steps, has removed its rows.
 /// Invariant: it agrees with the state, as long as it is told of every write and cleared when the state is
 /// replaced.
 class recent_rows {
 public:
-  /// `bytes_max`: of all its memory, roughly.
-  explicit recent_rows(std::size_t bytes_max = std::size_t{16} << 20) : bytes_max_(bytes_max) {}
+  /// `bytes_max`: of all its memory, roughly. It uses only its `share` of that.
+  explicit recent_rows(std::size_t bytes_max = std::size_t{16} << 20, memory_share share = {})
+      : bytes_max_(bytes_max), share_(std::move(share)) {}
 
   /// Returns whether the key is cached. If so, sets `value` to its value, or resets it if there is no row.
   [[nodiscard]] bool find(std::string_view key, std::optional<std::string>& value);
@@ -26,6 +30,10 @@ public:
   /// Updates the cached rows. Other rows are not added, since most are never read.
   void write(const store_batch& changes);
   void clear();
+  /// Evicts rows down to its limit, which falls when more replicas share the budget.
+  void evict_excess();
+  /// The memory that counts against the limit.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
 private:
   struct slot {
@@ -47,13 +55,20 @@ private:
   void assign(slot& place, std::string_view key, std::uint32_t hash, const std::string* value);
   void release(slot& place);
   void grow();
-  void evict_excess();
+  /// Whether the key lies in a range whose rows may still be in the slots.
+  [[nodiscard]] bool is_erased(std::string_view key) const;
+  /// Removes the rows of erased ranges from the next `count` slots.
+  void sweep(std::size_t count);
 
   std::size_t bytes_max_;
+  memory_share share_;
   std::vector<slot> slots_;  ///< none, or a power of two
   std::size_t count_ = 0;
   std::size_t bytes_ = 0;
   std::size_t hand_ = 0;
+  key_ranges sweeping_;    ///< have no rows in the slots before `swept_`
+  key_ranges unswept_;     ///< wait for the next pass; empty if `sweeping_` is
+  std::size_t swept_ = 0;  ///< the first slot of a set, so that growing moves no later row before it
 };
 
 /// A state with its recent rows.

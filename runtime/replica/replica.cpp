@@ -55,9 +55,8 @@ constexpr std::uint64_t far_behind = 1'024;
 replica::replica(replica_setup setup)
     : setup_(std::move(setup)), far_behind_(setup_.memory.of("replica.far_behind", far_behind)),
       executor_(*setup_.machine, *setup_.state, setup_.sessions, founding_of(setup_),
-                recent_rows{setup_.memory.of(setup_.shard ? "replica.shard_recent_bytes_max"
-                                                          : "replica.recent_bytes_max",
-                                             std::size_t{16} << 20)}),
+                recent_rows{setup_.memory.of("replica.recent_bytes_max", std::size_t{16} << 20),
+                            setup_.memory.share()}),
       log_(setup_.limits), peers_(setup_.self, ids_of(setup_.members)),
       flushes_(setup_.timings.flush_every, setup_.limits), log_server_(setup_.memory),
       divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
@@ -142,6 +141,9 @@ void replica::start(out& o) {
   replay_.start(o);
   peers_.begin(next(), o.now());
   flushes_.begin(setup_.state->flushed().value_or(log_index{0}), o.now());
+  for (auto i = std::max(log_.first(), setup_.state->flushed().value_or(log_index{0})); i < next();
+       i = i.next())
+    flushes_.wrote(log_.at(i).bytes);
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.first().value));
   o.set_timer(tick, setup_.timings.applied_every);
@@ -187,6 +189,7 @@ void replica::on(node_id, const delivered& msg, out& o) {
   }
   take_in(msg.value, epoch(), msg.at, o);
   mind_seal(o);
+  serve_clocks(o);
 }
 
 void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
@@ -245,6 +248,12 @@ void replica::answer_from_sessions(out& o) {
 // --- keeping each other informed -----------------------------------------------------------------
 
 void replica::on(timer_tag tag, out& o) {
+  if (tag == wake_up_alarm) {
+    // The next tick proposes the skip, or a later sleep sets the alarm again.
+    if (resting_.next_due())
+      keep_awake(shard_sleep::work::local, o);
+    return;
+  }
   if (tag == next_barrier_timer) {
     ask_for_barrier(reads_.open(o.now()), o);
     return;
@@ -385,7 +394,8 @@ void replica::trim(out& o) {
 }
 
 void replica::flush_when_due(out& o) {
-  if (flushes_.due(next(), setup_.state->flushed().value_or(log_index{0}), o.now()))
+  if (flushes_.due(next(), setup_.state->flushed().value_or(log_index{0}), o.now(),
+                   setup_.state->advise_flush()))
     setup_.state->start_flush();
 }
 

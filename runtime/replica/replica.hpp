@@ -32,6 +32,7 @@
 #include "runtime/replica/quarantine.hpp"
 #include "runtime/replica/replay_check.hpp"
 #include "runtime/replica/replica_log.hpp"
+#include "runtime/replica/resting_clocks.hpp"
 #include "runtime/replica/shard_duties.hpp"
 #include "runtime/replica/waiters.hpp"
 #include "runtime/replica/watch_currency.hpp"
@@ -159,6 +160,7 @@ private:
   friend struct testing::spoil<replica>;
 
   static constexpr timer_tag next_barrier_timer{2};
+  static constexpr timer_tag wake_up_alarm{40};
 
   struct question {
     node_id from;
@@ -206,6 +208,19 @@ private:
   /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move.
   void serve_shard(out& o);
   void sleep_when_idle(out& o);
+
+  // --- resting clocks of a shard (replica_clocks.cpp)
+  [[nodiscard]] bool may_skip_clocks() const;
+  void observe_clocks(out& o);
+  [[nodiscard]] std::vector<command> commands_of(const std::vector<resting_clocks::skip>& skips);
+  /// Puts the commands that make resting clocks run in front of a proposal.
+  void resume_clocks(propose& fresh, out& o);
+  /// Keeps a linearizable read back until the clocks have caught up. Returns whether it did.
+  [[nodiscard]] bool hold_for_clocks(const query& read, out& o);
+  /// Proposes the skips that are due, and releases the reads that have waited for one.
+  void serve_clocks(out& o);
+  /// Before sleeping: sets the alarm for the next skip.
+  void set_wake_up(out& o);
 
   void take_in(const batch& value, epoch_id epoch, cursor at, out& o);
   /// Whether it has to be proposed: not known here, neither waiting nor executed; what is known goes to
@@ -312,6 +327,10 @@ private:
   change_desk desk_;
   cluster_changed announced_;
   shared_view beliefs_;  ///< in group 0: the reconciler's newest view, for `desk_`
+  resting_clocks resting_{setup_.self};
+  std::optional<log_index> clocks_observed_at_;
+  std::vector<query> held_reads_;  ///< see hold_for_clocks
+  time_point held_until_{};
   std::optional<shard_duties> shard_;
   std::uint64_t shard_changes_ = 0;  ///< proposed since the start
 };

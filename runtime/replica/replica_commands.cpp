@@ -101,6 +101,8 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 }
 
 void replica::propose_now(propose fresh, out& o) {
+  if (!fresh.commands.empty() && fresh.commands.front().kind != command_kind::node)
+    resume_clocks(fresh, o);
   if (!fresh.commands.empty())
     keep_awake(shard_sleep::work::shared, o);
   // Between two epochs the commands wait, and are proposed when the new epoch's roles run.

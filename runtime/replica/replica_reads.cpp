@@ -16,15 +16,17 @@ void replica::on(node_id, const queries& msg, out& o) {
     return;
   std::vector<query> local;
   for (const auto& q : msg.list)
-    if (q.linearizable)
-      reads_.add(q);
-    else
+    if (!q.linearizable)
       local.push_back(q);
+    else if (!hold_for_clocks(q, o))
+      reads_.add(q);
   run_queries(std::move(local), o);
   ask_for_barrier(reads_.open(o.now()), o);
 }
 
 void replica::on(node_id, const drop_queries& msg, out& o) {
+  std::erase_if(held_reads_,
+                [&](const query& q) { return std::ranges::find(msg.ids, q.id) != msg.ids.end(); });
   const auto closed = reads_.drop(msg.ids);
   if (!closed)
     return;

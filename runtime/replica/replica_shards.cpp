@@ -63,6 +63,7 @@ void replica::keep_awake(shard_sleep::work kind, out& o) {
   if (!shard_ || !shard_->sleep.busy(kind, o.now()))
     return;
   o.send_now(setup_.self, shard_sleeps{false});
+  resting_.woke();
   if (kind == shard_sleep::work::shared)
     report_to_all(o);
 }
@@ -125,15 +126,21 @@ void replica::sleep_when_idle(out& o) {
   if (!shard_)
     return;
   serve_shard(o);
+  serve_clocks(o);
+  executor_.row_cache().evict_excess();
   if (!shard_->sleep.working() && shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
     keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.about_to_sleep(o.now()))
     return;
   const auto flushed = setup_.state->flushed().value_or(log_index{0});
-  if (flushes_.due_at_rest(next(), flushed, o.now()))
+  if (flushes_.due_at_rest(next(), flushed, o.now(), setup_.state->advise_flush()))
     setup_.state->start_flush();
-  if (flushed >= next() && !hashes_.running() && shard_->sleep.try_to_sleep(o.now()))
-    o.send_now(setup_.self, shard_sleeps{true});
+  if (flushes_.running(flushed) || hashes_.running() || !shard_->sleep.try_to_sleep(o.now()))
+    return;
+  // A sleeping replica would not notice that its share of the memory has shrunk.
+  executor_.row_cache().clear();
+  set_wake_up(o);
+  o.send_now(setup_.self, shard_sleeps{true});
 }
 
 }  // namespace quorate

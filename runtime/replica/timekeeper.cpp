@@ -6,6 +6,7 @@
 #include "protocols/quorum.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/machine_view.hpp"
+#include "runtime/replica/resting_clocks.hpp"
 
 #include <algorithm>
 
@@ -22,6 +23,9 @@ constexpr duration quiet = 100ms;        // at the most so often what goes on is
 constexpr duration unfinished = 10ms;    // between two commands that only go on with what is left to be done
 constexpr duration while_pending = 5ms;  // between two looks, until this node's step is applied
 constexpr duration out_of_service = 1s;
+// A rest delays deadlines by two commit latencies, so the clock runs for many of them before each.
+constexpr duration run_before_rest = 2s;
+constexpr int latencies_before_rest = 50;
 
 }  // namespace
 
@@ -68,6 +72,10 @@ void timekeeper::observe(const machine_clock& clock, const store_view& state, ti
   }
   if (moved || !clock.awaited)
     s.pending.reset();
+  if (clock.version != s.clock.version || !s.clock.awaited) {
+    s.unchanged_since = now;
+    s.deadline_read = false;
+  }
   s.clock = clock;
   s.pace.observe(now, clock.ms, machine_extensions::of(*machine_).clock_horizon(clock.service, state));
 }
@@ -114,7 +122,7 @@ void timekeeper::on(node_id, const clock_moved& msg, out& o) {
     observe(clock, state, o.now());
     auto& s = clocks_[clock.service];
     const auto before = s.proposed;
-    next = std::min(next, serve(s, o));
+    next = std::min(next, serve(s, state, o));
     proposed = proposed || s.proposed != before;
   }
   // The later this node sees its step applied, the more of the clock's lead is used up.
@@ -125,7 +133,26 @@ void timekeeper::on(node_id, const clock_moved& msg, out& o) {
   o.set_timer(look_again, next == time_point::max() ? quiet : std::max(next - o.now(), duration{1ms}));
 }
 
-time_point timekeeper::serve(seen& s, out& o) {
+std::optional<std::uint64_t> timekeeper::rest_until(seen& s, const store_view& state, time_point now) const {
+  if (!may_rest_ || s.clock.version == 0 || s.clock.unfinished ||
+      now - s.unchanged_since < std::max(run_before_rest, latencies_before_rest * s.pace.latency()))
+    return std::nullopt;
+  if (!std::exchange(s.deadline_read, true))
+    s.deadline = machine_extensions::of(*machine_).next_deadline(s.clock.service, state, level_);
+  return s.deadline && *s.deadline >= s.clock.ms + resting_clocks::distance_ms_min ? s.deadline
+                                                                                   : std::nullopt;
+}
+
+std::string timekeeper::step_command(seen& s, std::uint64_t ms, const store_view& state,
+                                     time_point now) const {
+  const auto& extensions = machine_extensions::of(*machine_);
+  if (const auto until = rest_until(s, state, now))
+    return extensions.skip_clock(s.clock, s.clock.ms + ms, *until, self_);
+  return s.pace.has_horizon() ? extensions.move_clock_and_horizon(s.clock, ms, s.pace.wanted_lead_ms(), self_)
+                              : machine_->move_clock(s.clock, ms, self_);
+}
+
+time_point timekeeper::serve(seen& s, const store_view& state, out& o) {
   const auto before_me = turn(s.clock.keeper);
   if (!before_me || (!s.clock.awaited && !s.clock.unfinished))
     return time_point::max();
@@ -145,9 +172,7 @@ time_point timekeeper::serve(seen& s, out& o) {
   s.proposed = o.now();
   if (step > 0 && !s.pending)
     s.pending = o.now();
-  auto command = s.pace.has_horizon() ? machine_extensions::of(*machine_).move_clock_and_horizon(
-                                            s.clock, step, s.pace.wanted_lead_ms(), self_)
-                                      : machine_->move_clock(s.clock, step, self_);
+  auto command = step_command(s, step, state, o.now());
   o.send_now(self_,
              node_command{sequence{edge_nonce(self_, boot_, ++commands_)}, payload{std::move(command)}});
   return o.now() + (s.clock.unfinished ? unfinished : every);

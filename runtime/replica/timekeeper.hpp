@@ -17,6 +17,7 @@ namespace quorate {
 /// A state machine knows no time but what stands in the log. Where something of it ends by itself, this role has its clock moved:
 /// as far as clock_pace allows. One node does so, the one that did it last; when it
 /// does not, another one follows.
+/// In a shard, it lets a clock rest whose deadlines are distant and have not changed for a while; see resting_clocks.
 /// Invariants: no deadline is reached early, whichever node is frozen, restarted or cut off, since each move names the value
 /// that it begins at; where nobody waits for the time, nothing is ordered.
 /// Source: docs/storage.md.
@@ -27,8 +28,10 @@ public:
   static constexpr role_kind kind = role_kind::timekeeper;
 
   timekeeper(node_id self, boot_id boot, std::shared_ptr<const state_machine> machine,
-             std::shared_ptr<const link_account> account = std::make_shared<instant_links>())
-      : self_(self), boot_(boot), machine_(std::move(machine)), account_(std::move(account)) {}
+             std::shared_ptr<const link_account> account = std::make_shared<instant_links>(),
+             bool may_rest = false)
+      : self_(self), boot_(boot), machine_(std::move(machine)), account_(std::move(account)),
+        may_rest_(may_rest) {}
 
   void start(out& o);
   void on(node_id from, const clock_moved& msg, out& o);
@@ -42,6 +45,9 @@ private:
     time_point proposed{};              ///< this node's last command for it
     std::optional<time_point> pending;  ///< this node's first attempt to move it from its current value
     clock_pace pace;
+    time_point unchanged_since{};  ///< it has been running with this version
+    bool deadline_read = false;    ///< since then
+    std::optional<std::uint64_t> deadline;
   };
 
   void look(std::optional<log_index> beyond, out& o);
@@ -52,12 +58,18 @@ private:
   [[nodiscard]] bool step_pending() const;
   void read_members(const store_view& state);
   /// Moves the clock if it is time to. \returns when to look again
-  time_point serve(seen& s, out& o);
+  time_point serve(seen& s, const store_view& state, out& o);
+  /// The deadline until which the clock may rest; nothing if it must keep running.
+  [[nodiscard]] std::optional<std::uint64_t> rest_until(seen& s, const store_view& state,
+                                                        time_point now) const;
+  [[nodiscard]] std::string step_command(seen& s, std::uint64_t ms, const store_view& state,
+                                         time_point now) const;
 
   node_id self_;
   boot_id boot_;
   std::shared_ptr<const state_machine> machine_;
   std::shared_ptr<const link_account> account_;
+  bool may_rest_;
   std::map<service_id, seen> clocks_;
   std::string record_;            ///< of the epoch, as the state has it
   std::vector<node_id> members_;  ///< in order

@@ -40,6 +40,7 @@ public:
   }
   [[nodiscard]] std::shared_ptr<const store_view> view() const override { return inner_.view(); }
   void start_flush() override { inner_.start_flush(); }
+  [[nodiscard]] flush_advice advise_flush() const override { return inner_.advise_flush(); }
   [[nodiscard]] std::optional<log_index> flushed() const override { return inner_.flushed(); }
   [[nodiscard]] begun begin_other() override { return inner_.begin_other(); }
   [[nodiscard]] status keep_copy(const std::string& name) override { return inner_.keep_copy(name); }

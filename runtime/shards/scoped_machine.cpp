@@ -136,6 +136,14 @@ public:
     const auto parts = split_scope(request);
     return parts && extensions_.may_interrupt_query(parts->body);
   }
+  [[nodiscard]] std::optional<std::uint64_t> next_deadline(service_id service, const store_view& state,
+                                                           std::uint32_t level) const override {
+    return extensions_.next_deadline(service, state, level);
+  }
+  [[nodiscard]] std::string skip_clock(const machine_clock& from, std::uint64_t to_ms,
+                                       std::uint64_t rest_until_ms, node_id by) const override {
+    return extensions_.skip_clock(from, to_ms, rest_until_ms, by);
+  }
   [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
                                                            const store_view& state) const override {
     return extensions_.clock_horizon(service, state);

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
+#include "runtime/storage/level_migration.hpp"
 
 #include <rocksdb/file_system.h>
 
@@ -18,6 +19,10 @@ constexpr std::uint32_t blob_magic = 2'395'959;
 constexpr std::size_t blob_header_bytes = 30;
 constexpr std::size_t blob_record_head_bytes = 32;
 constexpr std::size_t blob_footer_bytes = 32;
+
+constexpr std::uint64_t merged_blob_files_min = 16;
+/// Removing a small file is worth writing this many times the size below which a file counts as small.
+constexpr std::uint64_t merge_cost_factor = 4;
 
 constexpr std::size_t blob_read_bytes = 256u << 10;
 constexpr std::size_t direct_read_alignment = 4096;
@@ -148,6 +153,51 @@ std::optional<blob_compaction> blob_survey::plan_relocation(std::uint64_t garbag
       break;
     garbage -= blobs[count].garbage_blob_bytes;
   }
+  return relocate(count);
+}
+
+std::uint64_t blob_survey::last_file_to_merge(std::uint64_t small_bytes, std::uint64_t step_bytes) const {
+  // A table of level 0 spans all keys, so its blob files wait until it has been compacted.
+  auto newest = newest_file();
+  for (const auto& level : files_.levels)
+    for (const auto& table : level.files)
+      if (level.level == 0 && table.oldest_blob_file_number != 0)
+        newest = std::min(newest, table.oldest_blob_file_number - 1);
+  const auto referring = cover(newest, 0);
+  if (!referring)
+    return 0;
+  std::uint64_t table_bytes = 0;
+  for (const auto& level : files_.levels)
+    table_bytes += overlapping_bytes(level, referring->keys.first, referring->keys.second);
+  std::uint64_t last_file = 0;
+  std::uint64_t small_files = 0;
+  std::uint64_t moved = 0;
+  for (const auto& file : files_.blob_files) {
+    moved += file.total_blob_bytes - file.garbage_blob_bytes;
+    if (file.blob_file_number > newest || file.total_blob_bytes >= small_bytes)
+      continue;
+    const auto cost = moved + (moved / step_bytes + 1) * table_bytes;
+    if (++small_files >= merged_blob_files_min && cost <= small_files * small_bytes * merge_cost_factor)
+      last_file = file.blob_file_number;
+  }
+  return last_file;
+}
+
+std::optional<blob_compaction> blob_survey::plan_merge(std::uint64_t last_file,
+                                                       std::uint64_t moved_max) const {
+  std::size_t count = 0;
+  std::uint64_t moved = 0;
+  for (const auto& file : files_.blob_files) {
+    moved += file.total_blob_bytes - file.garbage_blob_bytes;
+    if (file.blob_file_number > last_file || (count > 0 && moved > moved_max))
+      break;
+    ++count;
+  }
+  return relocate(count);
+}
+
+std::optional<blob_compaction> blob_survey::relocate(std::size_t count) const {
+  const auto& blobs = files_.blob_files;
   auto plan = count > 0 ? cover(blobs[count - 1].blob_file_number, 0) : std::nullopt;
   // RocksDB rounds the number of files down.
   if (plan)

@@ -43,8 +43,16 @@ public:
                                                                std::uint64_t moved_max) const;
   /// A compaction that moves no value, but takes erasures down to the levels that refer to blob files.
   [[nodiscard]] std::optional<blob_compaction> plan_discovery() const;
+  /// The number of the newest file up to which rewriting is worth it to merge files of less than `small_bytes`; 0 if
+  /// it is not. All older files must be rewritten too, in steps of `step_bytes`, so it waits for many small ones.
+  [[nodiscard]] std::uint64_t last_file_to_merge(std::uint64_t small_bytes, std::uint64_t step_bytes) const;
+  /// The next step in rewriting the files up to the number `last_file`, with `moved_max` as in `plan_relocation`.
+  [[nodiscard]] std::optional<blob_compaction> plan_merge(std::uint64_t last_file,
+                                                          std::uint64_t moved_max) const;
 
 private:
+  /// Moves the live values of the oldest `count` files.
+  [[nodiscard]] std::optional<blob_compaction> relocate(std::size_t count) const;
   /// Covers the tables from `first_level` on that refer to blob files up to the number `last_file`.
   [[nodiscard]] std::optional<blob_compaction> cover(std::uint64_t last_file, int first_level) const;
 

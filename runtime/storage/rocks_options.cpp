@@ -32,7 +32,9 @@ state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache>
   table.partition_filters = true;
   rocksdb::ColumnFamilyOptions options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  // Levels 0 and 1 are small, and are rewritten every few seconds under load.
+  // The last level holds most of the data, whatever the store's size. See level_migration.hpp for other layouts.
+  options.level_compaction_dynamic_level_bytes = true;
+  // Level 0 and the first level in use below it are small, and are rewritten every few seconds under load.
   options.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
                                    rocksdb::kLZ4Compression};
   // Compactions then move only references. The space_reclaimer collects the garbage.

@@ -5,6 +5,7 @@
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "runtime/storage/damaged_files.hpp"
+#include "runtime/storage/flush_costs.hpp"
 #include "runtime/storage/generation_size.hpp"
 #include "runtime/storage/rocks_other.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
@@ -86,6 +87,8 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
     shared->apply_to(options, family);
     result->copy_prefix_ = directory.filename().string() + ".";
   }
+  result->costs_ = std::make_shared<flush_costs>(options.write_buffer_manager);
+  options.listeners.push_back(result->costs_);
   family.table_properties_collector_factories.push_back(result->pacer_);
   auto opened = rocks_database::open("the state", directory, presence, options,
                                      {{rocksdb::kDefaultColumnFamilyName, family}}, on_damage);
@@ -94,6 +97,7 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   result->database_ = std::move(std::get<std::shared_ptr<rocks_database>>(opened));
   result->writer_ = std::make_unique<generation_writer>(*result->database_);
   result->pacer_->watch(&result->database_->db());
+  result->costs_->count_files(result->database_->db());
   result->directory_ = directory;
   result->reserve_ = sizes.reserve;
   result->keeps_staged_ = sizes.keeps_staged;
@@ -256,6 +260,8 @@ rocksdb::Status rocks_store::commit(rocksdb::WriteBatch& changes, std::optional<
   auto s = database_->db().Write(options, &changes);
   if (s.ok() && index)
     ledger_->written(database_->db().GetLatestSequenceNumber(), *index);
+  if (s.ok())
+    costs_->wrote(changes.GetDataSize());
   if (s.ok() && reclaimer_)
     reclaimer_->wrote(changes);
   return s;
@@ -323,6 +329,11 @@ status rocks_store::flush_and_wait() {
   if (auto failed = release_for_write())
     return failed;
   return flush(true);
+}
+
+flush_advice rocks_store::advise_flush() const {
+  // start_flush also frees the space of an abandoned transfer.
+  return other_begun_ && other_.expired() ? flush_advice::wanted : costs_->advice();
 }
 
 void rocks_store::start_flush() {

@@ -19,6 +19,7 @@
 
 namespace quorate {
 
+class flush_costs;
 class space_reclaimer;
 
 /// A replica's state on disk: one database of one family without a write-ahead log.
@@ -80,6 +81,7 @@ public:
   /// For figures: never waits for the writer, and may lack its last few writes instead. From any thread.
   [[nodiscard]] std::shared_ptr<const store_view> recent_view() const;
   void start_flush() override;
+  [[nodiscard]] flush_advice advise_flush() const override;
   /// Makes all writes so far durable before it returns. Errors: io_failed.
   [[nodiscard]] status flush_and_wait();
   /// From any thread.
@@ -138,6 +140,7 @@ private:
   std::shared_ptr<flush_ledger> ledger_ = std::make_shared<flush_ledger>();
   std::shared_ptr<shared_time_counts> flushes_ = std::make_shared<shared_time_counts>();
   std::shared_ptr<table_pacer> pacer_ = std::make_shared<table_pacer>();
+  std::shared_ptr<flush_costs> costs_;
   std::shared_ptr<rocks_database> database_;
   std::atomic<char> generation_ = 1;  ///< read by whoever takes a view
   std::optional<log_index> newest_;

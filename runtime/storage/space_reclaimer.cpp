@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/space_reclaimer.hpp"
 
+#include "runtime/storage/level_migration.hpp"
+
 #include <algorithm>
 #include <future>
 
@@ -83,7 +85,7 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
   lock.lock();
   requests_served_ = request;
   wakeup_.notify_all();
-  const auto idle = !was_written && !census_ && ranges_.empty();
+  const auto idle = !was_written && !census_ && ranges_.empty() && clock::now() < next_reshape_;
   const auto ticks = idle ? std::min(thread_->jobs(), idle_ticks_max) : 1;
   resting_ = ticks > 1;
   return reclaim_tick * static_cast<duration::rep>(ticks);
@@ -114,6 +116,10 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
     return;
   }
   limit_blob_garbage(stop);
+  if (is_full)
+    next_reshape_ = clock::now() + futile_pause_max;
+  else if (clock::now() >= next_reshape_)
+    reshape(stop);
   const auto written = written_bytes_.load();
   const auto is_quiet = written - std::exchange(seen_bytes_, written) <= quiet_bytes_max;
   if (is_quiet && finds_garbage() && !(compact(stop, nullptr, true) && collect_blob_garbage(stop, 0))) {
@@ -163,6 +169,36 @@ void space_reclaimer::limit_blob_garbage(const std::stop_token& stop) {
   }
   if (plan && !compact(stop, &plan->keys, plan->age_cutoff > 0, plan->age_cutoff))
     next_blob_compaction_ = clock::now() + futile_pause_max;
+}
+
+void space_reclaimer::reshape(const std::stop_token& stop) {
+  const auto files = database_.files();
+  if (!empty_level(files) && !merge_blob_files(stop, blob_survey{files}))
+    next_reshape_ = clock::now() + futile_pause_max;
+}
+
+bool space_reclaimer::merge_blob_files(const std::stop_token& stop, const blob_survey& blobs) {
+  const auto step_bytes = std::min(scale_ / 8, free_bytes() / 4) + 1;
+  if (blobs.oldest_file() > merge_upto_)
+    merge_upto_ = blobs.last_file_to_merge(scale_ / 256, step_bytes);
+  const auto plan = blobs.plan_merge(merge_upto_, step_bytes);
+  if (!plan || !compact(stop, &plan->keys, true, plan->age_cutoff))
+    return false;
+  // A compaction may skip a table that another one has just written.
+  return blob_survey{database_.files()}.oldest_file() != blobs.oldest_file();
+}
+
+bool space_reclaimer::empty_level(const rocksdb::ColumnFamilyMetaData& files) {
+  auto& db = database_.db();
+  const auto family = db.GetOptions(database_.family(0));
+  const auto move = plan_level_move(files, family.max_bytes_for_level_base);
+  // This kind of compaction cannot be cancelled, so it must fit with room to spare.
+  if (!move || free_bytes() < 2 * move->input_bytes + std::min(reserve_, scale_))
+    return false;
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // as the level has it
+  options.output_file_size_limit = family.target_file_size_base;
+  return db.CompactFiles(options, database_.family(0), {move->table}, move->to_level).ok();
 }
 
 bool space_reclaimer::collect_blob_garbage(const std::stop_token& stop, double garbage_share) {

@@ -20,6 +20,7 @@ namespace quorate {
 /// - While few writes arrive, the live rows are counted, and the store is compacted if a quarter of it is garbage.
 /// - Blob files are rewritten after each of these, and under load once half of their bytes are garbage.
 /// - Below the disk reserve, every change is compacted.
+/// - Small blob files are merged, and levels that the store does not need are emptied.
 ///
 /// Invariant: these compactions never fill the disk. One that comes close is cancelled and tried again later.
 class space_reclaimer {
@@ -58,6 +59,11 @@ private:
   [[nodiscard]] bool finds_garbage();
   /// Takes one step against garbage in blob files, if there is enough to be worth it under load.
   void limit_blob_garbage(const std::stop_token& stop);
+  /// Takes one step that merges small blob files or empties a level, if there is one to take.
+  void reshape(const std::stop_token& stop);
+  /// Each of these two returns whether it has completed a step.
+  [[nodiscard]] bool merge_blob_files(const std::stop_token& stop, const blob_survey& blobs);
+  [[nodiscard]] bool empty_level(const rocksdb::ColumnFamilyMetaData& files);
   /// Rewrites blob files until at most `garbage_share` of their bytes, or a negligible amount, is known garbage.
   /// Returns false if a compaction was not completed.
   bool collect_blob_garbage(const std::stop_token& stop, double garbage_share);
@@ -97,6 +103,8 @@ private:
   clock::time_point eager_until_;  ///< a while after the disk was last full
   std::optional<census> census_;
   clock::time_point next_blob_compaction_;
+  clock::time_point next_reshape_;
+  std::uint64_t merge_upto_ = 0;  ///< the number of the last blob file that is being merged
   std::uint64_t blob_bytes_low_ =
       0;  ///< the least that blob files took since the last search for their garbage
 

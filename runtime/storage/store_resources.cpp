@@ -29,6 +29,9 @@ void store_resources::apply_to(rocksdb::DBOptions& options, rocksdb::ColumnFamil
   options.table_cache_numshardbits = 0;
   // The default reserves 4 MiB of disk for each manifest.
   options.manifest_preallocation_size = 64u << 10;
+  // Every four flushes rewrite the first level below level 0, so it keeps its proportion to the memtable.
+  family.max_bytes_for_level_base =
+      std::min<std::uint64_t>(family.max_bytes_for_level_base, 8 * family.write_buffer_size);
   family.arena_block_size = std::min(arena_block_bytes_max, family.write_buffer_size / 16);
 }
 

@@ -62,6 +62,7 @@ batch::pair batch::find(std::string_view key) const {
 void batch::write(std::string_view key, entry next, const pair& before) {
   if (!changing_) {
     ++head_.revision;
+    head_.rests_until_ms = 0;
     sub_ = 0;
     changing_ = true;
   }

@@ -117,7 +117,10 @@ private:
   void clear_due(std::uint64_t at, due_kind kind, std::string_view name);
   /// Deletes its keys, in one revision; of very many a part, and the rest with the next commands of the clock. \returns how many
   std::size_t end_lease(std::uint64_t id, lease_row lease);
-  void end_what_is_due();
+  /// An Advance with `at_revision`.
+  [[nodiscard]] refusal skip_clock(const msg::Advance& command);
+  /// Sets the clock, and ends what is due by then.
+  void move_clock_to(std::uint64_t ms);
 
   // --- compaction ---
   void forget_old();

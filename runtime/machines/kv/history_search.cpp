@@ -66,7 +66,7 @@ std::optional<std::string> history_search::entry_of(std::string_view key, std::s
         std::has_single_bit(steps) ? static_cast<std::int64_t>(steps) * allowance_per_step : 0;
     if (allowance > 0 && steps >= steps_before_forward_scan)
       scan_forward(key, allowance);
-    if (const auto first = first_changes_.find(key); first != first_changes_.end())
+    if (const auto first = notes_.first_changes.find(key); first != notes_.first_changes.end())
       at = std::min(at, first->second);
     else if (allowance > 0 && steps >= steps_before_bisection)
       at = bisect(key, at, 2 * allowance);
@@ -93,51 +93,55 @@ change history_search::find(place at) {
 
 std::string_view history_search::row_with(place at) {
   const auto key = change_key(at);
-  if (const auto after = read_rows_.upper_bound(key); after != read_rows_.begin())
+  if (const auto after = notes_.rows.upper_bound(key); after != notes_.rows.begin())
     if (const auto& known = std::prev(after)->second; change_row{known}.find(at))
       return known;
   auto row = rows_.last(change_prefix, key);
   if (!row)
     return {};
-  if (read_rows_bytes_ > read_rows_bytes_max) {
-    read_rows_.clear();
-    read_rows_bytes_ = 0;
+  if (notes_.rows_bytes > read_rows_bytes_max) {
+    notes_.rows.clear();
+    notes_.rows_bytes = 0;
   }
-  read_rows_bytes_ += row->second.size() + map_entry_bytes;
-  return read_rows_.insert(std::move(*row)).first->second;
+  notes_.rows_bytes += row->second.size() + map_entry_bytes;
+  return notes_.rows.insert(std::move(*row)).first->second;
 }
 
 void history_search::scan_forward(std::string_view key, std::int64_t allowance) {
-  forward_allowance_ += allowance;
-  if (!forward_row_ || forward_allowance_ <= 0 || first_changes_bytes_ > first_changes_bytes_max)
+  notes_.forward_allowance += allowance;
+  if (!notes_.forward_row || notes_.forward_allowance <= 0 ||
+      notes_.first_changes_bytes > first_changes_bytes_max)
     return;
-  auto from = std::move(*forward_row_);
+  // A copy, because an interrupted scan must leave the notes as they were.
+  auto from = *notes_.forward_row;
   if (from.empty()) {
     // The row that contains `before_` may begin earlier.
     from = change_key(before_);
     if (auto containing = rows_.last(change_prefix, from))
       from = std::move(containing->first);
   }
-  const auto available = forward_allowance_;
+  const auto available = notes_.forward_allowance;
   // Later keys of a range profit if the allowance is spent in full. Under a budget that would change the
   // charges.
   const auto reads_ahead = budget_ == nullptr && !range_.one_key();
   auto row_is_needed = false;
   const auto note_change = [&](const change& c) {
-    if (c.at >= before_ && c.key >= key && range_.contains(c.key) && !first_changes_.contains(c.key)) {
-      first_changes_.emplace(c.key, c.at);
-      first_changes_bytes_ += c.key.size() + map_entry_bytes;
+    // A later search with the same notes may begin at an earlier key.
+    const auto is_ahead = c.key >= key || &notes_ != &own_notes_;
+    if (c.at >= before_ && is_ahead && range_.contains(c.key) && !notes_.first_changes.contains(c.key)) {
+      notes_.first_changes.emplace(c.key, c.at);
+      notes_.first_changes_bytes += c.key.size() + map_entry_bytes;
       row_is_needed = true;
     }
-    return reads_ahead || !first_changes_.contains(key);
+    return reads_ahead || !notes_.first_changes.contains(key);
   };
   const auto keep_row = [&](std::string_view row_key, std::string_view bytes) {
-    if (std::exchange(row_is_needed, false) && read_rows_bytes_ <= read_rows_bytes_max &&
-        read_rows_.emplace(row_key, bytes).second)
-      read_rows_bytes_ += bytes.size() + map_entry_bytes;
+    if (std::exchange(row_is_needed, false) && notes_.rows_bytes <= read_rows_bytes_max &&
+        notes_.rows.emplace(row_key, bytes).second)
+      notes_.rows_bytes += bytes.size() + map_entry_bytes;
   };
-  forward_row_ = scan_changes(rows_, from, forward_allowance_, note_change, keep_row);
-  charge(seek_cost + available - forward_allowance_);
+  notes_.forward_row = scan_changes(rows_, from, notes_.forward_allowance, note_change, keep_row);
+  charge(seek_cost + available - notes_.forward_allowance);
 }
 
 place history_search::bisect(std::string_view key, place latest, std::int64_t allowance) {

@@ -17,6 +17,20 @@ scan_changes(const store_view& rows, std::string_view from_row, std::int64_t& al
              const std::function<bool(const change&)>& each,
              const std::function<void(std::string_view, std::string_view)>& after_row = {});
 
+/// What searches for the entries before one place have read. Rows of changes never change, so the notes stay valid
+/// until that place is compacted, and the pages of a list can share them.
+struct history_notes {
+  /// Rows of changes that were read, by key, since many keys share a row. Charges to the budget do not depend
+  /// on it.
+  std::map<std::string, std::string, std::less<>> rows;
+  std::size_t rows_bytes = 0;
+  std::map<std::string, place, std::less<>> first_changes;  ///< from that place on, found by the forward scan
+  std::size_t first_changes_bytes = 0;
+  std::int64_t forward_allowance = 0;  ///< negative after a row that cost more than was left
+  /// Where the forward scan continues: empty before it begins, nothing after it has ended.
+  std::optional<std::string> forward_row = std::string{};
+};
+
 /// Looks up the past entries of keys in one range, in ascending order of the keys.
 ///
 /// Every change holds the key's previous entry, so the wanted entry is in the key's first change from `before` on. Walking back
@@ -29,8 +43,11 @@ class history_search {
 public:
   /// The arguments are those of `moment`, and outlive this object.
   history_search(const store_view& rows, const key_range& range, place before, const change_writer* pending,
-                 row_budget* budget)
-      : rows_(rows), range_(range), before_(before), pending_(pending), budget_(budget) {}
+                 row_budget* budget, history_notes* notes = nullptr)
+      : rows_(rows), range_(range), before_(before), pending_(pending), budget_(budget),
+        notes_(notes != nullptr ? *notes : own_notes_) {}
+  history_search(const history_search&) = delete;
+  history_search& operator=(const history_search&) = delete;
 
   /// The encoded entry that `key` had, given its current row. Nothing if it did not exist, or if the budget is exceeded.
   [[nodiscard]] std::optional<std::string> entry_of(std::string_view key, std::string row);
@@ -40,7 +57,7 @@ private:
   [[nodiscard]] change find(place at);
   /// The row of changes that contains `at`, from the cache if possible; empty if there is none.
   [[nodiscard]] std::string_view row_with(place at);
-  /// Extends `first_changes_`, for keys from `key` on.
+  /// Extends the notes' `first_changes`, for keys from `key` on.
   void scan_forward(std::string_view key, std::int64_t allowance);
   /// A change of `key` between `before_` and its change `latest`, as early as can be found.
   [[nodiscard]] place bisect(std::string_view key, place latest, std::int64_t allowance);
@@ -51,17 +68,9 @@ private:
   place before_;
   const change_writer* pending_;
   row_budget* budget_;
-  /// Rows of changes that were read, by key, since many keys share a row. Charges to the budget do not depend
-  /// on it.
-  std::map<std::string, std::string, std::less<>> read_rows_;
-  std::size_t read_rows_bytes_ = 0;
-  std::string_view row_;  ///< the one in `read_rows_` that was used last
-
-  std::map<std::string, place, std::less<>> first_changes_;  ///< from `before_` on, found by the forward scan
-  std::size_t first_changes_bytes_ = 0;
-  std::int64_t forward_allowance_ = 0;  ///< negative after a row that cost more than was left
-  /// Where the forward scan continues: empty before it begins, nothing after it has ended.
-  std::optional<std::string> forward_row_ = std::string{};
+  history_notes own_notes_;
+  history_notes& notes_;
+  std::string_view row_;  ///< the one in the notes that was used last
 };
 
 }  // namespace quorate::kvs

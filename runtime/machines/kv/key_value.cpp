@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/key_value.hpp"
 
+#include "actors/bytes.hpp"
 #include "actors/cached_view.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/key_hash.hpp"
 #include "runtime/machines/kv/needs.hpp"
+#include "runtime/machines/kv/open_lists.hpp"
 #include "runtime/machines/kv/page_counts.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
@@ -80,13 +82,16 @@ struct query_cache {
   std::uint32_t generation = 0;
   deleted_ranges deleted;
   page_counts counts;
+  open_lists lists;
 };
 
 /// Null if the view has no cache.
 query_cache* cache_in(const store_view& rows, const head& h) {
   auto* cache = cached_view::cache_of<query_cache>(rows);
   if (cache != nullptr && cache->generation != h.generation)
-    *cache = {h.generation, {}, {}};
+    *cache = {h.generation, {}, {}, {}};
+  if (cache != nullptr)
+    cache->lists.forget_before(h.compacted);
   return cache;
 }
 
@@ -101,6 +106,24 @@ moment moment_of_query(const store_view& rows, const head& h, std::int64_t revis
   if (auto* cache = cache_in(rows, h))
     at.use_cache(&cache->deleted, h);
   return at;
+}
+
+/// Answers a range query. The notes of unfinished lists may take `list_bytes_max` afterwards.
+msg::RangeAnswer read_page(const msg::Range& asked, const store_view& rows, const head& h,
+                           std::size_t list_bytes_max) {
+  auto at = moment_of_query(rows, h, asked.revision(), nullptr);
+  const auto options = options_of_query(rows, h);
+  const auto is_past_list =
+      asked.revision() > 0 && std::cmp_less(asked.revision(), h.revision) && !asked.range_end().empty();
+  auto* cache = is_past_list ? cache_in(rows, h) : nullptr;
+  if (cache != nullptr)
+    at.use_notes(cache->lists.notes_of(static_cast<std::uint64_t>(asked.revision()),
+                                       key_range::of(asked.key(), asked.range_end())));
+  answer_room room{read_bytes_max, false};
+  auto page = read_range(at, asked, h, room, options);
+  if (cache != nullptr)
+    cache->lists.end_page(page.more(), list_bytes_max);
+  return page;
 }
 
 /// A transaction that only reads, at one moment.
@@ -292,7 +315,7 @@ machine_answer status_of(const head& h) {
   return answered(out);
 }
 
-machine_answer answer(const msg::Query& asked, const store_view& rows) {
+machine_answer answer(const msg::Query& asked, const store_view& rows, std::size_t list_bytes_max) {
   const auto h = head_of(rows);
   if (h.closed && asked.what_case() != msg::Query::kStatus && !asked.has_import_query())
     return refused(refusal_for(refusal_reason::importing));
@@ -306,10 +329,8 @@ machine_answer answer(const msg::Query& asked, const store_view& rows) {
       return refused(*wrong);
     if (auto wrong = check_revision(asked.range().revision(), h))
       return refused(*wrong);
-    auto at = moment_of_query(rows, h, asked.range().revision(), nullptr);
     const auto read_entries = [&](const msg::Range& range) {
-      answer_room room{read_bytes_max, false};
-      return read_range(at, range, h, room, options_of_query(rows, h));
+      return read_page(range, rows, h, list_bytes_max);
     };
     return answered(asked.has_merge() ? read_for_merge(asked, read_entries) : read_entries(asked.range()));
   }
@@ -398,6 +419,7 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
 
 void key_value::run_in_shard(std::uint32_t shards) {
   in_shard_ = true;
+  list_bytes_max_ /= shards;
   history_.revisions = std::max<std::uint64_t>(history_.revisions / shards, 1);
   history_.bytes = std::max(history_.bytes / shards, history_bytes_min);
 }
@@ -407,6 +429,7 @@ void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
   h.revision = floor > h.revision ? floor : h.revision + lost_revisions;
   h.compacted = h.revision;
   h.sweeping = 1;
+  h.rests_until_ms = 0;
   // Somebody may have renewed them since.
   std::vector<std::pair<std::string, lease_row>> leases;
   state.scan(lease_prefix, behind(lease_prefix), [&](std::string_view key, std::string_view row) {
@@ -429,7 +452,9 @@ std::vector<machine_clock> key_value::clocks(const store_view& state) const {
   const auto h = head_of(state);
   const auto unfinished =
       h.sweeping != 0 || (h.overdue != 0 && !h.closed) || h.layout == row_layout::converting;
-  return {{0, h.clock_ms, node_id{static_cast<std::uint32_t>(h.keeper)}, h.due > 0 && !h.closed, unfinished}};
+  const auto awaited = h.due > 0 && !h.closed && h.rests_until_ms == 0;
+  return {{0, h.clock_ms, node_id{static_cast<std::uint32_t>(h.keeper)}, awaited, unfinished, h.revision,
+           h.rests_until_ms}};
 }
 
 std::vector<std::pair<std::string, double>> key_value::figures(const store_view& state) const {
@@ -462,6 +487,30 @@ bool key_value::awaits_conversion(service_id /*service*/, const store_view& stat
 
 std::optional<std::uint64_t> key_value::clock_horizon(service_id /*service*/, const store_view& state) const {
   return horizon_of(head_of(state));
+}
+
+std::optional<std::uint64_t> key_value::next_deadline(service_id /*service*/, const store_view& state,
+                                                      std::uint32_t level) const {
+  const auto h = head_of(state);
+  std::optional<std::uint64_t> deadline;
+  // A lease's deadline changes without a new revision, which is the clock's version.
+  if (level >= resting_clock_level && h.leases == 0)
+    state.scan(first_due_key(h), behind(due_prefix), [&](std::string_view key, auto) {
+      deadline = byte_reader{key.substr(due_prefix.size())}.big<std::uint64_t>();
+      return false;
+    });
+  return deadline;
+}
+
+std::string key_value::skip_clock(const machine_clock& from, std::uint64_t to_ms, std::uint64_t rest_until_ms,
+                                  node_id by) const {
+  msg::Command c;
+  auto& step = *c.mutable_advance();
+  step.set_at_revision(from.version);
+  step.set_to_ms(to_ms);
+  step.set_rest_until_ms(rest_until_ms);
+  step.set_by(by.value);
+  return c.SerializeAsString();
 }
 
 std::string key_value::move_clock(const machine_clock& from, std::uint64_t ms, node_id by) const {
@@ -512,7 +561,7 @@ machine_answer key_value::query(std::string_view request, const store_view& view
   if (in_shard_ && asked.has_lease())
     return {errc::cross_shard, std::string{no_leases_in_keyspaces}};
   try {
-    return answer(asked, view);
+    return answer(asked, view, list_bytes_max_);
   } catch (const damaged& d) {
     return {errc::corrupt, d.what()};
   }

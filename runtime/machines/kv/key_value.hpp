@@ -48,6 +48,10 @@ public:
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override;
   [[nodiscard]] bool may_interrupt_query(std::string_view /*request*/) const override { return true; }
+  [[nodiscard]] std::optional<std::uint64_t> next_deadline(service_id service, const store_view& state,
+                                                           std::uint32_t level) const override;
+  [[nodiscard]] std::string skip_clock(const machine_clock& from, std::uint64_t to_ms,
+                                       std::uint64_t rest_until_ms, node_id by) const override;
   [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
                                                            const store_view& state) const override;
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
@@ -59,6 +63,8 @@ public:
 private:
   kvs::history_limits history_;
   bool in_shard_ = false;
+  /// What a reader keeps of the history between the pages of lists. One search can read 48 MiB.
+  std::size_t list_bytes_max_ = std::size_t{64} << 20;
 };
 
 }  // namespace quorate

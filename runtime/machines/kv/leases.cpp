@@ -60,6 +60,8 @@ void batch::set_leases_of(std::string_view owner, std::uint64_t count) {
 void batch::set_due(std::uint64_t at, due_kind kind, std::string_view name) {
   rows_.put(due_key(at, kind, name), {});
   ++head_.due;
+  head_.rests_until_ms = 0;
+  head_.overdue_from = std::min(head_.overdue_from, at);
 }
 
 void batch::clear_due(std::uint64_t at, due_kind kind, std::string_view name) {
@@ -171,6 +173,8 @@ batch::refusal batch::execute(const msg::KeepAlive& command, msg::Answer& out) {
 }
 
 batch::refusal batch::execute(const msg::Advance& command, msg::Answer&) {
+  if (command.at_revision() != 0 && rows_.level() >= resting_clock_level)
+    return skip_clock(command);
   // Whoever has measured from another place of the clock has measured something else.
   if (command.from_ms() != head_.clock_ms || command.to_ms() < command.from_ms() ||
       command.to_ms() > horizon_of(head_))
@@ -179,24 +183,40 @@ batch::refusal batch::execute(const msg::Advance& command, msg::Answer&) {
   head_.keeper = command.by();
   if (head_.closed)
     return std::nullopt;
-  head_.clock_ms = command.to_ms();
   if (rows_.level() >= 4) {
     const auto horizon =
-        std::max(head_.horizon_ms, std::min(command.horizon_ms(), head_.clock_ms + horizon_lead_ms_max));
-    head_.horizon_ms = horizon > head_.clock_ms + step_ms ? horizon : 0;
+        std::max(head_.horizon_ms, std::min(command.horizon_ms(), command.to_ms() + horizon_lead_ms_max));
+    head_.horizon_ms = horizon > command.to_ms() + step_ms ? horizon : 0;
   }
-  end_what_is_due();
+  head_.rests_until_ms = 0;
+  move_clock_to(command.to_ms());
   return std::nullopt;
 }
 
-void batch::end_what_is_due() {
+batch::refusal batch::skip_clock(const msg::Advance& command) {
+  // The proposer has measured the time since it saw this revision, which says nothing about a later deadline. Leases get
+  // theirs without a revision.
+  if (command.at_revision() != head_.revision || head_.leases != 0 || head_.closed)
+    return failure{errc::precondition_failed, "A deadline may have been set since this step was proposed."};
+  const auto to = std::max(head_.clock_ms, command.to_ms());
+  head_.keeper = command.by();
+  if (head_.horizon_ms <= to + step_ms)
+    head_.horizon_ms = 0;
+  head_.rests_until_ms = command.rest_until_ms() > to ? command.rest_until_ms() : 0;
+  move_clock_to(to);
+  return std::nullopt;
+}
+
+void batch::move_clock_to(std::uint64_t ms) {
+  const auto first = first_due_key(head_);
+  head_.clock_ms = ms;
   struct ending {
     std::uint64_t at;
     due_kind kind;
     std::string name;
   };
   std::vector<ending> list;
-  rows_.scan(due_prefix, due_key(head_.clock_ms + 1, due_kind::lease, {}), [&](std::string_view key, auto) {
+  rows_.scan(first, due_key(head_.clock_ms + 1, due_kind::lease, {}), [&](std::string_view key, auto) {
     byte_reader in{key.substr(due_prefix.size())};
     const auto at = in.big<std::uint64_t>();
     const auto kind = static_cast<due_kind>(in.little<std::uint8_t>());
@@ -204,11 +224,14 @@ void batch::end_what_is_due() {
     return list.size() < ended_keys_max;
   });
   head_.overdue = list.size() == ended_keys_max ? 1 : 0;
+  // The next command begins at the last deadline that this one reaches, unless set_due adds an earlier one.
+  head_.overdue_from = rows_.level() >= resting_clock_level && !list.empty() ? list.back().at : 0;
   std::size_t keys = 0;
   const auto before = written_ + changes_.bytes();
   for (const auto& one : list) {
     if (keys >= ended_keys_max || written_ + changes_.bytes() - before >= (1u << 20)) {
       head_.overdue = 1;
+      head_.overdue_from = std::min(head_.overdue_from, one.at);
       return;  // the rest with the next command
     }
     if (one.kind == due_kind::key) {
@@ -235,6 +258,8 @@ void batch::end_what_is_due() {
     // Each has a revision of its own.
     end_revision();
   }
+  if (head_.overdue == 0)
+    head_.overdue_from = 0;
 }
 
 }  // namespace quorate::kvs

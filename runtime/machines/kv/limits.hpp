@@ -49,6 +49,9 @@ inline constexpr std::uint32_t value_rows_level = 5;
 /// A longer value gets its own row. Up to here, three copies cost less than one more row and its erasure.
 inline constexpr std::size_t inline_value_bytes_max = 256;
 
+/// From this feature level on, the clock can rest, and the head row says where an unfinished expiry continues.
+inline constexpr std::uint32_t resting_clock_level = 6;
+
 /// Shards store this text with a command's result, so changing it needs a new feature level.
 inline constexpr std::string_view no_leases_in_keyspaces =
     "A lease may span shards, so keyspaces have no leases or locks. Use ttl_ms for keys that expire, or use "

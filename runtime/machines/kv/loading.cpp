@@ -12,6 +12,7 @@ void batch::clear(std::uint64_t revision) {
   referenced_ = 0;
   changing_ = false;
   head_.keys = head_.leases = head_.due = head_.overdue = 0;
+  head_.rests_until_ms = head_.overdue_from = 0;
   head_.history_bytes = head_.live_bytes = 0;
   head_.layout = row_layout::value_rows;
   head_.loaded = 0;

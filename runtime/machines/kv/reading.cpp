@@ -74,7 +74,7 @@ void moment::scan_stored(const key_range& range,
     cache_->scan(rows_, *head_, range, budget_, take);
     return;
   }
-  history_search history{rows_, range, before_, pending_, budget_};
+  history_search history{rows_, range, before_, pending_, budget_, notes_};
   rows_.scan(current_key(range.from), range.to.empty() ? behind(current_prefix) : current_key(range.to),
              [&](std::string_view key, std::string_view bytes) {
                if (budget_ != nullptr && !budget_->take())
@@ -99,7 +99,7 @@ std::uint64_t moment::count(const key_range& range) {
     });
     return keys;
   }
-  history_search history{rows_, range, before_, pending_, budget_};
+  history_search history{rows_, range, before_, pending_, budget_, notes_};
   rows_.scan(current_key(range.from), range.to.empty() ? behind(current_prefix) : current_key(range.to),
              [&](std::string_view key, std::string_view bytes) {
                if (budget_ != nullptr && !budget_->take())

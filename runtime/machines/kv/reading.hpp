@@ -63,6 +63,7 @@ struct row_budget {
 };
 
 class deleted_ranges;
+struct history_notes;
 
 /// The store as it was before a place in its history. Past entries are found by history_search.
 class moment {
@@ -78,6 +79,10 @@ public:
     cache_ = cache;
     head_ = &h;
   }
+
+  /// Makes scans and counts of the past use and extend notes, which outlive this object. \pre there is no budget, and
+  /// the notes are of this place
+  void use_notes(history_notes& notes) { notes_ = &notes; }
 
   /// The encoded entry of a key that is there.
   [[nodiscard]] std::optional<std::string> get(std::string_view key);
@@ -105,6 +110,7 @@ private:
   row_budget* budget_;
   deleted_ranges* cache_ = nullptr;
   const head* head_ = nullptr;
+  history_notes* notes_ = nullptr;
 };
 
 /// What an answer may have in it; see machine_answer::shown.

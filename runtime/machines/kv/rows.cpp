@@ -159,11 +159,18 @@ std::string encode(const head& h) {
                h.live_bytes, h.loaded, h.generation);
   else if (h.horizon_ms != 0)
     put_little(out, h.horizon_ms);
+  if (h.layout != row_layout::inline_values && (h.rests_until_ms != 0 || h.overdue_from != 0))
+    put_little(out, h.rests_until_ms, h.overdue_from);
   return out;
 }
 
 std::uint64_t horizon_of(const head& h) {
   return std::max(h.clock_ms + step_ms, h.horizon_ms);
+}
+
+std::string first_due_key(const head& h) {
+  // New deadlines lie beyond the clock, and each step ends all that it reaches or sets `overdue`.
+  return due_key(h.overdue != 0 ? h.overdue_from : h.clock_ms + 1, due_kind::lease, {});
 }
 
 std::optional<head> decode_head(std::string_view bytes) {
@@ -182,6 +189,10 @@ std::optional<head> decode_head(std::string_view bytes) {
     h.generation = in.little<std::uint32_t>();
     if (h.layout != row_layout::converting && h.layout != row_layout::value_rows)
       return std::nullopt;
+  }
+  if (in.ok() && !in.at_end()) {
+    h.rests_until_ms = in.little<std::uint64_t>();
+    h.overdue_from = in.little<std::uint64_t>();
   }
   return in.ok() && in.at_end() ? std::optional{h} : std::nullopt;
 }

@@ -119,11 +119,18 @@ struct head {
   std::uint32_t loaded = 0;      ///< keys that an import has loaded; makes their places unique
   /// How often an import has emptied the store, after which a revision may be used again.
   std::uint32_t generation = 0;
+  // The remaining fields are stored from feature level 6 on, while either is not 0.
+  std::uint64_t rests_until_ms = 0;  ///< see machine_clock
+  std::uint64_t overdue_from = 0;    ///< with `overdue`: the expiry index has no row before this time
   friend bool operator==(const head&, const head&) = default;
 };
 
 /// The value from which new deadlines are counted, and up to which one command may move the clock. It never decreases.
 [[nodiscard]] std::uint64_t horizon_of(const head& h);
+
+/// The first key of the expiry index that can have a row. Starting there passes none of the storage engine's tombstones
+/// of earlier deadlines.
+[[nodiscard]] std::string first_due_key(const head& h);
 
 [[nodiscard]] std::string encode(const head& h);
 [[nodiscard]] std::optional<head> decode_head(std::string_view bytes);

@@ -482,6 +482,14 @@ void sim_node::set_timer(sim_role& by, timer_tag tag, duration after, std::uint6
   later(wait, [this, set = timer{space, by.serial(), tag, generation, due}] { fire(set); });
 }
 
+void sim_node::set_alarm(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) {
+  const duration wait{static_cast<std::int64_t>(static_cast<double>(after.count()) / clock_rate_)};
+  later(wait, [this, at = by.identity().at, serial = by.serial(), tag, generation] {
+    if (auto* role = find(at, serial); role != nullptr && !dying_)
+      role->fire(tag, generation);
+  });
+}
+
 void sim_node::fire(const timer& due) {
   auto* role = find(due.role, due.serial);
   if (role == nullptr || dying_)

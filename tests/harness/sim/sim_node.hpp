@@ -170,6 +170,7 @@ private:
   void write(sim_role& by, std::vector<journal_op> ops, bool sync, std::uint64_t ticket) override;
   void send(sim_role& by, send_effect&& effect) override;
   void set_timer(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) override;
+  void set_alarm(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) override;
   void read(sim_role& by, read_effect&& effect) override;
   void note(sim_role& by, note_effect&& effect) override;
   void mark(sim_role& by, const mark_effect& effect) override;

@@ -17,6 +17,7 @@ sim_role::sim_role(std::unique_ptr<any_role> role, const role_identity& identity
 
 void sim_role::before() {
   role_->out().set_now(home_.begin_step(identity_.at));
+  role_->out().set_node_now(home_.clock());
 }
 
 void sim_role::after() {
@@ -92,7 +93,10 @@ void sim_role::send(send_effect&& effect) {
 
 void sim_role::set_timer(const timer_effect& effect) {
   timers_[effect.tag] = ++generations_;
-  home_.set_timer(*this, effect.tag, effect.after, generations_);
+  if (effect.is_alarm)
+    home_.set_alarm(*this, effect.tag, effect.after, generations_);
+  else
+    home_.set_timer(*this, effect.tag, effect.after, generations_);
 }
 
 }  // namespace quorate::testing

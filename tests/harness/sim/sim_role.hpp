@@ -20,6 +20,10 @@ public:
   virtual void write(sim_role& by, std::vector<journal_op> ops, bool sync, std::uint64_t ticket) = 0;
   virtual void send(sim_role& by, send_effect&& effect) = 0;
   virtual void set_timer(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) = 0;
+  /// For a timer that also fires while the role's group sleeps.
+  virtual void set_alarm(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) {
+    set_timer(by, tag, after, generation);
+  }
   virtual void read(sim_role& by, read_effect&& effect) = 0;
   virtual void note(sim_role& by, note_effect&& effect) = 0;
   virtual void mark(sim_role& by, const mark_effect& effect) = 0;

@@ -56,3 +56,62 @@ TEST_CASE("the row cache keeps nearly all rows that fit, and no more than its li
   CHECK(kept(rows * 20) < rows / 5);
   CHECK(kept(0) == 0);
 }
+
+TEST_CASE("a large row cache serves no row of an erased range while it sweeps and grows") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    prng random{seed};
+    memory_store state;
+    recent_rows recent;
+    const remembered_view view{state, recent};
+    for (std::uint64_t step = 0; step < 1'500; ++step) {
+      const auto key = [&] { return std::to_string(10'000 + random.below(10 + 2 * step)); };
+      store_batch changes;
+      if (const auto from = key(); random.chance(10))
+        changes.erase_range(from, std::to_string(std::stoull(from) + 100));
+      for (int i = 0; i < 5; ++i)
+        changes.put(key(), std::to_string(step));
+      REQUIRE(!state.write(changes, log_index{step}));
+      recent.write(changes);
+      const std::vector<std::string> several{key(), key(), key(), key(), key(), key()};
+      REQUIRE(view.get_many(several) == state.get_many(several));
+    }
+  }
+}
+
+TEST_CASE("erasing a range visits a small part of the row cache, and later batches visit the rest") {
+  recent_rows recent;
+  for (int i = 0; i < 20'000; ++i)
+    recent.add("k" + std::to_string(i), "v");
+  const auto full = recent.bytes();
+  store_batch changes;
+  changes.erase_range("k", "l");
+  recent.write(changes);
+  CHECK(recent.bytes() > full * 95 / 100);
+  std::optional<std::string> value;
+  CHECK(!recent.find("k19999", value));
+  for (int i = 0; i < 2'000; ++i)
+    recent.write({});
+  CHECK(recent.bytes() == 0);
+  recent.add("k1", "new");
+  CHECK(recent.find("k1", value));
+}
+
+TEST_CASE("the row caches of all shards stay within one budget when more of them come") {
+  constexpr std::size_t budget = 400'000;
+  const auto share = memory_share::among_replicas();
+  std::vector<recent_rows> caches;
+  while (caches.size() < 12) {
+    caches.emplace_back(budget, share);
+    share.set_replicas(caches.size());
+    for (int i = 0; i < 3'000; ++i)
+      caches.back().add(std::to_string(i), std::string(100, 'v'));
+    CHECK(caches.back().bytes() > budget / caches.size() / 2);
+    std::size_t bytes = 0;
+    for (auto& cache : caches) {
+      cache.evict_excess();
+      bytes += cache.bytes();
+    }
+    CHECK(bytes <= budget);
+  }
+}

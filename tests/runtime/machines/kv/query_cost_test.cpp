@@ -276,4 +276,39 @@ TEST_CASE("from level 4 on, searching the history counts against a command's lim
   CHECK(store.execute({reads}, 3).front().code == errc::ok);
 }
 
+TEST_CASE("the pages of a list at a past revision read each row of the history about once") {
+  constexpr std::uint64_t keys = 2'000;
+  prng random{1};
+  counted_store store;
+  contents then;
+  std::vector<msg::Command> puts;
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    puts.push_back(put_of(numbered("k", i)));
+    then[numbered("k", i)] = "v";
+  }
+  store.execute(puts);
+  const auto revision = store.revision();
+  const auto change_some = [&] {
+    std::vector<msg::Command> changes;
+    for (int i = 0; i < 40; ++i) {
+      const auto key = numbered("k", random.below(keys + 100));
+      changes.push_back(random.chance(10) ? delete_of(key_range::of(key, {})) : put_of(key, "later"));
+    }
+    store.execute(changes);
+  };
+  for (int i = 0; i < 100; ++i)
+    change_some();
+  contents listed;
+  std::size_t touched = 0;
+  for (auto rest = key_range::under("k"); listed.size() < keys; rest.from = listed.rbegin()->first + '\0') {
+    auto page = store.read(rest, revision, 50);
+    REQUIRE(page.size() == 50);
+    listed.merge(page);
+    touched += store.touched;
+    change_some();
+  }
+  CHECK(listed == then);
+  CHECK(touched < keys + 600);
+}
+
 }  // namespace quorate::testing::query_cost_test

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Tracks what the next flush of a database would cost.
+#pragma once
+
+#include "actors/store.hpp"
+
+#include <rocksdb/listener.h>
+#include <rocksdb/write_buffer_manager.h>
+
+#include <atomic>
+
+namespace quorate {
+
+/// Follows a database's level 0 and memtable, so that the event loop can ask for advice without taking RocksDB's mutex.
+/// Thread-safe.
+class flush_costs final : public rocksdb::EventListener {
+public:
+  /// `shared`: the budget of memtables that the database shares with others, or null.
+  explicit flush_costs(std::shared_ptr<const rocksdb::WriteBufferManager> shared)
+      : shared_(std::move(shared)) {}
+
+  void wrote(std::uint64_t bytes) { unflushed_bytes_ += bytes; }
+  /// Counts the files of level 0. Called once after opening; later changes are noticed.
+  void count_files(rocksdb::DB& database);
+  [[nodiscard]] flush_advice advice() const;
+
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override { unflushed_bytes_ = 0; }
+  void OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo&) override {
+    count_files(*database);
+  }
+  void OnCompactionCompleted(rocksdb::DB* database, const rocksdb::CompactionJobInfo&) override {
+    count_files(*database);
+  }
+
+private:
+  std::shared_ptr<const rocksdb::WriteBufferManager> shared_;
+  std::atomic<std::uint64_t> level_0_files_ = 0;
+  std::atomic<std::uint64_t> unflushed_bytes_ = 0;
+};
+
+}  // namespace quorate
