@@ -36,7 +36,8 @@ private:
     if (!command.ParseFromString(put.argument) || !found.ParseFromString(list.result))
       return fail("an operation cannot be parsed");
     const duration ttl = milliseconds{command.put().ttl_ms()};
-    const auto entry = std::ranges::find_if(found.entries(), [&](const auto& e) { return e.key() == put.key; });
+    const auto entry =
+        std::ranges::find_if(found.entries(), [&](const auto& e) { return e.key() == put.key; });
     const auto linearizable = list.kind == request_kind::read;
     const auto latest = *put.returned + ttl + ttl / 20 + slack_;
     const auto when = " at " + std::to_string(list.invoked / 1ms) + " ms; it was put at " +
@@ -151,8 +152,8 @@ void check_on_time(scenario plan, std::string_view protocol, duration slack) {
 template <class Machine>
 bool is_caught(scenario plan, bool loses_alarms, std::string_view words) {
   for (plan.seed = 1; plan.seed <= 5; ++plan.seed)
-    if (run_with_ttls<Machine>(plan, *find_protocol("raft"), 600ms, loses_alarms).result.failure.find(words) !=
-        std::string::npos)
+    if (run_with_ttls<Machine>(plan, *find_protocol("raft"), 600ms, loses_alarms)
+            .result.failure.find(words) != std::string::npos)
       return true;
   return false;
 }

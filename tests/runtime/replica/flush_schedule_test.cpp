@@ -16,7 +16,8 @@ std::size_t flushes_in_a_day(flush_advice advice, bool rests) {
   for (log_index next{1}; next.value <= 86'400; next = next.next()) {
     const time_point now = std::chrono::seconds{next.value};
     schedule.wrote(200);
-    if (schedule.due(next, flushed, now, advice) || (rests && schedule.due_at_rest(next, flushed, now, advice))) {
+    if (schedule.due(next, flushed, now, advice) ||
+        (rests && schedule.due_at_rest(next, flushed, now, advice))) {
       flushed = next;
       ++flushes;
     }

@@ -116,7 +116,7 @@ public:
   }
 
   std::shared_ptr<state_machine> machine = std::make_shared<tally>();  ///< of the next start
-  std::function<void(replica_setup&)> adjust;  ///< from the next restart on
+  std::function<void(replica_setup&)> adjust;                          ///< from the next restart on
   memory_journal journal;
   std::shared_ptr<slow_account> account = std::make_shared<slow_account>();
   memory_store state;

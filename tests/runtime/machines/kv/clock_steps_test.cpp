@@ -26,11 +26,12 @@ public:
   void scan(std::string_view from, std::string_view to,
             const std::function<bool(std::string_view, std::string_view)>& pair) const override {
     if (from.starts_with(due_prefix))
-      passed += static_cast<std::size_t>(std::distance(erased_.lower_bound(from), erased_.lower_bound(std::max(from, to))));
+      passed += static_cast<std::size_t>(
+          std::distance(erased_.lower_bound(from), erased_.lower_bound(std::max(from, to))));
     rows_.scan(from, to, pair);
   }
-  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view from,
-                                                                        std::string_view upto) const override {
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>>
+  last(std::string_view from, std::string_view upto) const override {
     return rows_.last(from, upto);
   }
 
@@ -138,7 +139,8 @@ TEST_CASE("below feature level 6 the clock neither rests nor skips") {
   aging_store store{5};
   store.put("key", 100'000);
   CHECK(!store.machine.next_deadline(0, store, 5));
-  CHECK(store.execute(store.machine.skip_clock(store.clock(), 20'000, 100'000, n1)) == errc::precondition_failed);
+  CHECK(store.execute(store.machine.skip_clock(store.clock(), 20'000, 100'000, n1)) ==
+        errc::precondition_failed);
   CHECK(store.execute(store.machine.skip_clock(store.clock(), 100, 100'000, n1)) == errc::ok);
   CHECK(store.clock().awaited);
 }
