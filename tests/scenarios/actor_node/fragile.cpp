@@ -38,8 +38,8 @@ void misbehave(const std::string& how) {
     std::fputs(std::string(std::size_t{1} << 60, 'x').c_str(), stderr);
   if (how == "abort")
     std::abort();
-  if (how == "recursion")
-    std::printf("%d", recurse(0));
+  if (const volatile int top = 0; how == "recursion")
+    std::printf("%d", recurse(top));
 }
 
 struct ledger {
