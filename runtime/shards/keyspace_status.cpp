@@ -108,7 +108,7 @@ std::string replica_faults(const shard_health& health, Predicate matches) {
   for (const auto& one : health.replicas)
     if (matches(one))
       faults.push_back("the replica on " + one.name + " is " + state_text(one.state));
-  return listed(faults);
+  return faults.empty() ? std::string{} : listed(faults);
 }
 
 std::string why_unavailable(const shard_health& health) {
