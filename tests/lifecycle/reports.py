@@ -32,16 +32,13 @@ def doctor(cluster):
 
 
 def wait_for_doctor(cluster, goal, accepts):
-    last = []
+    wait_until(goal, lambda: accepts(*doctor(cluster)))
 
-    def accepted():
-        last[:] = doctor(cluster)
-        return accepts(*last)
 
-    try:
-        wait_until(goal, accepted)
-    except AssertionError as error:
-        raise AssertionError(f"{error}; doctor returned {last[0]}:\n{last[1]}") from None
+def print_reports(cluster):
+    for command in (["doctor"], ["keyspace", "show", KEYSPACE]):
+        result = cluster.cli("--timeout=5s", *command)
+        print(f"--- quorate {' '.join(command)}\n{(result.stdout + result.stderr).decode()}")
 
 
 def check_replicas_of(node):

@@ -37,7 +37,7 @@ def live(seed, names):
     from cluster import BUILD
     from deployment import Deployment
     from events import EVENTS, Life
-    from reports import check_healthy
+    from reports import check_healthy, print_reports
     from workload import Workload
 
     earlier = earlier_build() if "upgrade" in names else None
@@ -51,10 +51,15 @@ def live(seed, names):
         for name in names:
             start = time.monotonic()
             print(f"  {name}: ", end="", flush=True)
-            EVENTS[name](life)
-            check_healthy(cluster)
-            life.load.check()
-            life.load.check_expiry()
+            try:
+                EVENTS[name](life)
+                check_healthy(cluster)
+                life.load.check()
+                life.load.check_expiry()
+            except Exception:
+                print("FAILED")
+                print_reports(cluster)
+                raise
             writes = sum(life.load.marks().values())
             print(f"{writes} writes intact, {time.monotonic() - start:.1f} s", flush=True)
 
