@@ -25,6 +25,26 @@ bool access_control::has_expired(const principal& who) const {
   return current && current->is_over(who, wall_clock_ms());
 }
 
+void access_control::catch_up_ended(errc result, time_point now) {
+  // Long enough for the request that has waited, including its password check.
+  constexpr duration outdated_for = std::chrono::seconds{2};
+  // Without a majority no node knows better, so the local rules decide.
+  const auto decides =
+      result == errc::ok || (result == errc::no_quorum && (!setup_.is_cut_off || setup_.is_cut_off()));
+  outdated_until_ = decides ? time_point::min() : now + outdated_for;
+}
+
+denial access_control::confirm(denial why, time_point now) const {
+  const auto rests_on_rules = why.reason == denial_reason::invalid_token ||
+                              why.reason == denial_reason::wrong_credentials ||
+                              why.reason == denial_reason::forbidden;
+  if (!rests_on_rules || now >= outdated_until_.load())
+    return why;
+  return {denial_reason::rules_outdated, "This node has not caught up with the cluster's users and roles, so "
+                                         "it cannot confirm these credentials "
+                                         "or their rights; not executed. Try another node."};
+}
+
 bool access_control::record(const audit_entry& entry) {
   if (entry.outcome == "unauthenticated" || entry.outcome == "wrong_credentials" ||
       entry.outcome == "too_many_attempts")

@@ -29,6 +29,8 @@ struct access_control_setup {
   std::function<std::optional<std::vector<access_need>>(const client_request&, const principal&)>
       alternative_needs = {};
   std::function<partial_access::event_redactor(service_id)> redactor = {};
+  /// Whether the node is known to be cut off from a majority.
+  std::function<bool()> is_cut_off = {};
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
@@ -48,6 +50,12 @@ public:
                                              std::size_t bytes, time_point now);
   /// Whether the token with which a long-lived request was authenticated has expired or is revoked.
   [[nodiscard]] bool has_expired(const principal& who) const;
+
+  /// A port reports the result of each `request_guard::catch_up_query`.
+  void catch_up_ended(errc result, time_point now);
+  /// Returns `why`, unless it rests on rules that this node has just failed to bring up to date although the
+  /// cluster may serve. The client must then try another node, instead of giving up its credentials.
+  [[nodiscard]] denial confirm(denial why, time_point now) const;
 
   /// Writes an entry to the audit log and counts it for the metrics. Returns false if it could not be
   /// written.
@@ -69,6 +77,7 @@ private:
   authenticator identities_;
   std::mutex rates_mutex_;
   user_rates rates_;
+  std::atomic<time_point> outdated_until_{time_point::min()};
   std::atomic<std::uint64_t> authentication_failures_{0};
   std::atomic<std::uint64_t> permission_denials_{0};
 };

@@ -20,6 +20,7 @@ enum class denial_reason : std::uint8_t {
   invalid_change,  ///< a change of users or roles that nobody may make
   rate_limited,
   audit_failed,
+  rules_outdated,  ///< this node is behind, and another one may allow the request
 };
 
 /// A denied request was not executed.
@@ -47,6 +48,8 @@ struct denial {
     return "rate_limited";
   case denial_reason::audit_failed:
     return "audit_failed";
+  case denial_reason::rules_outdated:
+    return "not_ready";
   case denial_reason::forbidden:
     break;
   }

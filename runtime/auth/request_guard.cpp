@@ -206,6 +206,7 @@ bool request_guard::stop(step next) {
 }
 
 bool request_guard::reject(denial why) {
+  why = control_.confirm(std::move(why), access_control::now());
   control_.record_outcome(entry(), outcome_of(why.reason), why.message);
   denied_ = std::move(why);
   return stop(step::reject);

@@ -23,6 +23,10 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
 
   access_control_setup setup;
   setup.rules = [this] { return rules_.get(); };
+  setup.is_cut_off = [shards] {
+    const auto view = shards ? shards() : nullptr;
+    return !shards || (view && !view->majority);
+  };
   const auto needs = std::make_shared<request_needs>(spec.machine, machine, std::move(shards));
   setup.needs = std::bind_front(&request_needs::of, needs);
   setup.needs_in_state = [machine, level = std::move(level), &storage](const command_view& command) {

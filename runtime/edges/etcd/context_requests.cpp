@@ -92,9 +92,11 @@ void context::run_check(const std::shared_ptr<pending_check>& check, bool curren
 void context::resume_check(const std::shared_ptr<pending_check>& check, const request_guard& guard,
                            bool current) {
   if (guard.next() == request_guard::step::catch_up) {
-    // Without a majority, the local rules decide.
     return submit(request_guard::catch_up_query(options_.request_timeout),
-                  [this, check](const client_reply&) { run_check(check, true); });
+                  [this, check](const client_reply& reply) {
+                    access_->catch_up_ended(reply.code, access_control::now());
+                    run_check(check, true);
+                  });
   }
   if (guard.next() != request_guard::step::verify_password)
     return check->done({error_of(guard.denied())});
@@ -104,8 +106,9 @@ void context::resume_check(const std::shared_ptr<pending_check>& check, const re
     server_.post([this, check = std::move(check), current, entry, denied = std::move(denied)] {
       if (!denied)
         return run_check(check, current);
-      access_->record_outcome(entry, outcome_of(denied->reason));
-      check->done({error_of(*denied)});
+      const auto why = access_->confirm(*denied, access_control::now());
+      access_->record_outcome(entry, outcome_of(why.reason));
+      check->done({error_of(why)});
     });
   };
   if (!verifier_.add(std::move(verify), password_checks_max))

@@ -34,6 +34,8 @@ http_error http_error_of(denial_reason reason) {
     return http_error::rate_limited;
   case denial_reason::audit_failed:
     return http_error::audit_failed;
+  case denial_reason::rules_outdated:
+    return http_error::not_ready;
   case denial_reason::forbidden:
     break;
   }

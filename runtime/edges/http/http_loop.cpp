@@ -380,6 +380,7 @@ void http_loop::deliver(std::vector<client_reply> replies) {
       continue;
     }
     if (to->makes_sure) {
+      routes_.control().catch_up_ended(reply.code, access_control::now());
       to->connection->go_on();
       touched.push_back(std::move(to->connection));
       continue;

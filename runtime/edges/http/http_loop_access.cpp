@@ -38,7 +38,7 @@ http_loop::parsed_request http_loop::verify_password(const std::shared_ptr<http_
     auto denied = routes_.control().identities().verify(*pending.check, access_control::now());
     asio::post(io_, [this, from, pending, denied = std::move(denied)] {
       if (denied)
-        from->refuse_held(routes_.reject(pending, *denied));
+        from->refuse_held(routes_.reject(pending, routes_.control().confirm(*denied, access_control::now())));
       else
         from->go_on();
       if (!from->closed())

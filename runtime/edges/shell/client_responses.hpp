@@ -22,8 +22,9 @@ void enqueue(client_service_actor::pointer self, const caf::strong_actor_ptr& to
 
 /// Clients retry `overloaded` until their deadline, which is how they wait for a rate limit.
 [[nodiscard]] inline errc code_of(const denial& why) {
-  const auto temporary =
-      why.reason == denial_reason::rate_limited || why.reason == denial_reason::audit_failed;
+  const auto temporary = why.reason == denial_reason::rate_limited ||
+                         why.reason == denial_reason::audit_failed ||
+                         why.reason == denial_reason::rules_outdated;
   return temporary ? errc::overloaded : errc::forbidden;
 }
 
