@@ -16,7 +16,7 @@ ACTOR_NODE = "tests/scenarios/actor_node/actor_node"
 # The log is short, so that a node that was away needs a snapshot. Moves are slow, so that a command that
 # returns before they end is noticed.
 SETTINGS = f"""limits {{ log-entries = 1000, log-bytes = 2MiB, store-memory = 24MiB,
-                        disk-reserve = {RESERVE_BYTES}, move-bytes = {16 if FULL_RUN else 1}MiB }}
+                        disk-reserve = {RESERVE_BYTES}, move-bytes = {32 if FULL_RUN else 4}MiB }}
 timeouts {{ request = 30s }}
 audit {{ writes = true }}"""
 

@@ -94,7 +94,7 @@ def main():
         parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
     enter_private_mounts()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
-    seeds = range(int(os.environ.get("QUORATE_SEEDS", len(PROTOCOLS))) if FULL_RUN else 1)
+    seeds = range(len(PROTOCOLS) if FULL_RUN else 1)
     for seed in seeds if arguments.seed is None else [arguments.seed]:
         names = list(EVENTS)
         if FULL_RUN:

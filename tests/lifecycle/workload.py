@@ -2,6 +2,7 @@
 """Writers of every kind of data. Each repeats a write until it succeeds, so the expected state is exact."""
 import contextlib
 import http.client
+import itertools
 import json
 import random
 import threading
@@ -76,7 +77,7 @@ class Writes:
     `read` returns how many writes each slot has received.
     """
     slots = 8
-    pause = 0.01 if FULL_RUN else 0.08
+    pause = 0.05
 
     def __init__(self, name):
         self.name = name
@@ -206,11 +207,11 @@ class Workload:
     def __init__(self, cluster):
         self.cluster = cluster
         # The full run has 64 MB of long values in each place, more than the log and the caches hold.
-        long_values = 640 if FULL_RUN else 40
-        self.kinds = [Keys("short", 20, 30), Keys("long", 100_000, long_values), EtcdKeys("etcd"),
+        long_values = (100_000, 640) if FULL_RUN else (10_000, 100)
+        self.kinds = [Keys("short", 20, 30), Keys("long", *long_values), EtcdKeys("etcd"),
                       Leases("leases"), Appends("log"), Roles("roles"), Deposits("bank"),
                       Keys("sharded", 20, 30, IN_KEYSPACE),
-                      Keys("sharded-long", 100_000, long_values, IN_KEYSPACE),
+                      Keys("sharded-long", *long_values, IN_KEYSPACE),
                       Deposits("savings", IN_KEYSPACE)]
         self.failure = None
 
@@ -260,9 +261,11 @@ class Workload:
         assert not self.failure, self.failure
 
     def outrun_the_log(self):
-        """Waits until the long values written from now on exceed the log."""
-        before = self.marks()
-        wait_until("a log of writes", lambda: self.failure or self.marks()["long"] > before["long"] + 30)
+        """Writes more than the logs of group 0 and of one shard keep."""
+        with Client(self.cluster) as client:
+            for base, number in itertools.product(("", IN_KEYSPACE), range(6)):
+                client.send("PUT", f"{base}/kv/%7Bballast%7D{number}", bytes(500_000))
+        self.wait_for_progress()
 
     def check(self):
         """Every node returns each acknowledged write, once. Requires that the load has stopped."""

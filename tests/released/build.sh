@@ -5,22 +5,22 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-if [[ $# != 1 || $1 == -* ]]; then
+if [[ $# != 1 || ! $1 =~ ^[0-9a-f]{7,40}$ ]]; then
   echo "Usage: tests/released/build.sh COMMIT" >&2
   exit 2
-fi
-if ! commit=$(git rev-parse --quiet --verify "$1^{commit}" 2>/dev/null); then
-  echo "tests/released/build.sh: this checkout lacks the commit $1; fetch the whole history" >&2
-  exit 77
 fi
 
 # The programs link the system's libraries, which differ between distributions.
 system=$({ cat /etc/os-release; uname -m; } | sha256sum | cut -c1-8)
-programs=$(cmake/setup.sh --cache-dir)/releases/${commit:0:12}-$system
+programs=$(cmake/setup.sh --cache-dir)/releases/$1-$system
 mkdir -p "$(dirname "$programs")"
 exec 9>"$programs.lock"
 flock 9
 if [[ ! -d $programs ]]; then
+  if ! commit=$(git rev-parse --quiet --verify "$1^{commit}" 2>/dev/null); then
+    echo "tests/released/build.sh: this checkout lacks the commit $1; fetch the whole history" >&2
+    exit 77
+  fi
   echo "Building release $1, once for this machine." >&2
   source=$(mktemp -d)
   trap 'rm -rf "$source"' EXIT
