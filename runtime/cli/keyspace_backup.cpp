@@ -92,7 +92,9 @@ int run_keyspace_backup(const invocation& args) {
       if (!local || previous || dynamic_cast<const cancelled*>(&e) != nullptr) {
         manifest.remove_files(directory);
         throw std::runtime_error{"no backup was saved: " + std::string{e.what()} +
-                                 "; --local with a new directory saves the shards that have a replica left"};
+                                 (previous ? "; the previous backup is intact" : "") +
+                                 "; if a shard has no majority, --local with a new directory saves those "
+                                 "that have a replica left"};
       }
       print_note(std::string{e.what()} + "; the backup lacks this shard");
       entry = {};

@@ -136,6 +136,10 @@ status node_shard_backups::check_holder(const shard_view* view) const {
     return failure{errc::not_founded, "this node is not in a cluster"};
   if (view->record->level() < shards_level)
     return failure{errc::not_spoken, level_required("A keyspace", shards_level)};
+  // The record learns that shortly after a node's start.
+  if (self->zone().empty())
+    return failure{errc::no_quorum,
+                   self->name() + " has not yet told the cluster whether it takes shards; retry"};
   if (!self->holds_shards() || view->map->is_draining(node_id{self->id()}))
     return failure{errc::not_spoken, self->name() + " takes no shard replicas; use another node"};
   return {};
