@@ -59,6 +59,8 @@ public:
       read_all();
     } catch (const invariant_broken& e) {
       fail("ensure", e.what());
+    } catch (const std::exception& e) {
+      fail("exception", e.what());
     }
     return failure_;
   }
@@ -90,11 +92,27 @@ private:
       events_.step();
   }
 
+  [[nodiscard]] std::string positions() const {
+    std::string out;
+    for (const auto& one : nodes_)
+      if (one->alive())
+        out += one->seat().name + " is at epoch " + std::to_string(one->record().number()) + ", map " +
+               std::to_string(one->map().version()) + "\n";
+    const auto map = nodes_.front()->map();
+    for (const auto& row : map.rows()) {
+      out += row->keyspace() + "/" + std::to_string(row->shard()) + (row->lost() ? " is lost," : "") + " on";
+      for (const auto& node : row->target())
+        out += " " + node.name();
+      out += "\n";
+    }
+    return out;
+  }
+
   /// Calls `reached` again and again while clients write.
   void await(std::string_view check, const std::string& goal, const std::function<bool()>& reached) {
     for (const auto deadline = events_.now() + 30s; failure_.empty() && !reached(); load_for(100ms))
       if (events_.now() > deadline)
-        fail(check, "timed out waiting for " + goal);
+        fail(check, "timed out waiting for " + goal + "\n" + positions());
   }
 
   token submit(recoverable_node& at, request_kind kind, const written_key& item) {
@@ -132,6 +150,12 @@ private:
   void create(recoverable_node& at, const std::string& name) {
     administer(at, keyspace_admin::action::put, name);
     loaded_.insert(name);
+    // A member that never had its replica is one failure more than the shard is meant to survive.
+    const auto version = at.map().version();
+    await("setup", "all nodes to know " + name, [&] {
+      return std::ranges::all_of(
+          nodes_, [&](const auto& one) { return !one->alive() || one->map().version() >= version; });
+    });
     load_for(500ms);
   }
 
@@ -200,6 +224,7 @@ private:
     lossy_ = true;
     n(1).force(random_.next());
     n(1).start();
+    run_for(10ms);
     for (std::size_t count = 1; count <= survivors.size(); ++count) {
       join(*survivors[count - 1], n(1));
       load_for(std::chrono::milliseconds(random_.below(1'000)));
@@ -285,6 +310,18 @@ std::function<defect()> spoiling_lost_rows(void (*spoil)(shards::Shard&)) {
   };
 }
 
+void swap_keyspaces(router_view& told) {
+  const auto& map = *told.view->map;
+  if (map.history() == 0 || map.keyspaces().size() != 2)
+    return;
+  std::vector keyspaces{*map.find("k"), *map.find("late")};
+  std::swap(keyspaces[0].shards, keyspaces[1].shards);
+  auto view = *told.view;
+  view.map =
+      std::make_shared<const shard_map>(shard_map::of(map.version(), std::move(keyspaces), map.history()));
+  told.view = std::make_shared<const shard_view>(std::move(view));
+}
+
 bool is_caught(std::string_view check, lost_history what, const std::function<defect()>& mutant) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed)
     if (disaster{seed, mutant}.play(what).starts_with(check))
@@ -315,17 +352,11 @@ TEST_CASE("mutants of the recovery of group 0 are caught") {
                       row.set_votes_from(1);
                     })));
   }
-  SUBCASE("a group is taken back as another shard") {
-    const auto shifts_shards = [] {
-      return defect{[](std::vector<effect>& list) {
-        change<shard_reports>(list, [](shard_reports& due) {
-          for (auto& report : *due.reports.mutable_list())
-            if (report.has_claim())
-              report.mutable_claim()->mutable_row()->set_shard((report.claim().row().shard() + 1) % 3);
-        });
-      }};
+  SUBCASE("the groups of one keyspace are taken back as another's") {
+    const auto mixes_up = [] {
+      return defect{[](std::vector<effect>& list) { change<router_view>(list, swap_keyspaces); }};
     };
-    CHECK(is_caught("data", lost_history::new_keyspace, shifts_shards));
+    CHECK(is_caught("data", lost_history::new_keyspace, mixes_up));
   }
 }
 
