@@ -16,10 +16,11 @@ constexpr std::string_view remedy_for_old_copy =
     "node_runtime --force-new-epoch";
 
 constexpr std::string_view remedy_for_later_history =
-    "Start it on this directory with --join=HOST:PORT, the HTTP address of the recovered node: from feature "
-    "level 6 it returns with its shard replicas, and below that it needs a new directory. If that recovery "
-    "was a "
-    "mistake, stop all nodes and use --force-new-epoch on the directory to continue from";
+    "Start it on this directory with --join=HOST:PORT, the HTTP address of the recovered node; it returns "
+    "with "
+    "its shard replicas once that cluster has feature level 6. If that recovery was a mistake, stop all "
+    "nodes and "
+    "use --force-new-epoch on the directory to continue from";
 
 constexpr std::string_view remedy_for_two_histories =
     "Use --restore on one node only. If no node serves, or the wrong ones do, stop all nodes and use "

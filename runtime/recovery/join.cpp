@@ -69,7 +69,7 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
   if ((need == join_need::unknown || need == join_need::awaits_level) && setup.ask_later)
     setup.ask_later(host);
   if (need == join_need::awaits_level)
-    return stay_in_earlier_history(level_required("That", shard_claims_level), log);
+    return stay_in_earlier_history(level_required("a return", shard_claims_level), log);
   if (need == join_need::barred_old_copy)
     return stay_in_earlier_history("its data directory is an old copy", log);
   if (need == join_need::after_recovery) {

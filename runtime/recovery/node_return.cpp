@@ -131,7 +131,12 @@ join_watch::join_watch(const node_storage& storage, member_to_ask member, std::f
             std::unique_lock lock{mutex};
             std::condition_variable_any stopped;
             while (!stopped.wait_for(lock, stop, join_asked_every, [&] { return stop.stop_requested(); })) {
-              const auto need = ask_join_need(storage, member);
+              auto need = join_need::none;
+              try {
+                need = ask_join_need(storage, member);
+              } catch (...) {
+                return;  // a fatal storage error, which has been reported to the node's owner
+              }
               if (need == join_need::unknown || need == join_need::awaits_level)
                 continue;
               if (need == join_need::after_removal || need == join_need::after_recovery)

@@ -63,8 +63,8 @@ class KeyspaceRecovery(unittest.TestCase):
         n3.wipe()
         force_new_epoch(n1)
         n1.start().wait_until_ready()
-        reason = wait_until("the fence", lambda: (page := n2.ok("GET", "/cluster").json())["fenced"] and page["reason"])
-        self.assertIn("keep its data directory", reason)
+        wait_until("the fence", lambda: n2.request("GET", "/cluster").json().get("fenced"))
+        self.assertIn(b"keep its data directory", n2.request("GET", "/readyz").body)
         self.cli("keyspace", "backup", "k", "saved", "--local", QUORATE_ENDPOINTS=n2.address)
         self.assertEqual(n2.request("PUT", "/keyspaces/k/kv/a", "refused").status, 503)
 
@@ -105,7 +105,8 @@ class KeyspaceRecovery(unittest.TestCase):
         fill(n1, "pairs", "newer")
         values(n1, "pairs")
         n2.wipe()
-        wait_until("the loss", lambda: n1.ok("GET", "/keyspaces/pairs").json()["shards"][0].get("available") is False)
+        wait_until("the loss", lambda: all(
+            shard.get("restorable") for shard in n1.ok("GET", "/keyspaces/pairs").json()["shards"]))
 
         self.assertIn("--other-keyspace", self.cli("keyspace", "restore", "single", "pairs", "--yes", code=1))
         self.assertIn("n1 has a replica", self.cli("keyspace", "restore", "pairs", "pairs", code=1))
