@@ -13,7 +13,10 @@ namespace quorate {
 namespace {
 
 /// RocksDB keeps up to max_open_files (rocks_database.cpp) open, and some beside them.
-constexpr std::uint64_t state_files = 128 + 24;
+constexpr std::uint64_t state_tables_min = 128;
+constexpr std::uint64_t state_files = state_tables_min + 24;
+/// Enough for 256 GiB of tables.
+constexpr std::uint64_t state_tables_max = 8'192;
 /// Files of the journal beside those of the log that is kept: spares, the newest ones, and what is still wanted of old
 /// ones.
 constexpr std::uint64_t journal_files_beside = 8;
@@ -59,6 +62,14 @@ void file_budget::make_room_for_shards(std::uint64_t stores) {
   connections = std::min(connections, std::max((both - wanted) / ports, connections_min));
   etcd_connections = std::min(etcd_connections, connections);
   shards = both - ports * connections;
+}
+
+int file_budget::give_spare_to_state() {
+  const auto spare = shards - std::min(shards, limits::replicas_of_node_max * limits::files_per_replica);
+  const auto moved = std::min(spare / 2, state_tables_max - state_tables_min);
+  shards -= moved;
+  storage += moved;
+  return static_cast<int>(state_tables_min + moved);
 }
 
 std::uint32_t file_budget::replicas_max() const {

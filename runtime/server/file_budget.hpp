@@ -28,6 +28,9 @@ struct file_budget {
   /// Moves descriptors from the clients to the shards, until these have enough for the most replicas that a node may hold,
   /// or half of what both have together. The `stores` that are already on the disk may get up to seven eighths.
   void make_room_for_shards(std::uint64_t stores);
+  /// Moves half of the descriptors that the most replicas would not need to group 0's store, up to a limit. Returns how
+  /// many files that store may keep open. Called once, after make_room_for_shards.
+  [[nodiscard]] int give_spare_to_state();
   /// How many replicas the descriptors for shards suffice for.
   [[nodiscard]] std::uint32_t replicas_max() const;
 };

@@ -90,6 +90,7 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   options.verify_files = verify;
   options.on_damage = hooks.damaged;
   options.on_repair = hooks.repairing;
+  options.sizes.open_files = node.files.give_spare_to_state();
   options.shard_files = node.files.shards;
   options.limits_shard_stores = true;
   options.sizes.memory = staggered(options.sizes.memory, node.self.id);

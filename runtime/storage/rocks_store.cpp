@@ -333,7 +333,7 @@ status rocks_store::flush_and_wait() {
 
 flush_advice rocks_store::advise_flush() const {
   // start_flush also frees the space of an abandoned transfer.
-  return other_begun_ && other_.expired() ? flush_advice::wanted : costs_->advice();
+  return other_is_abandoned() ? flush_advice::wanted : costs_->advice();
 }
 
 void rocks_store::start_flush() {

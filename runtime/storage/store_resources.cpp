@@ -12,7 +12,7 @@ namespace quorate {
 
 namespace {
 
-constexpr std::uint64_t files_per_store_max = 128;
+constexpr std::uint64_t files_per_store_max = 1'024;
 constexpr std::size_t arena_block_bytes_max = 64u << 10;
 
 }  // namespace

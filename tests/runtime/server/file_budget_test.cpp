@@ -67,6 +67,21 @@ TEST_CASE("shards and clients share a low limit, and a high one suffices for bot
   }
 }
 
+TEST_CASE("the state keeps more files open under a high limit, at no cost in replicas") {
+  const auto state_files = [](std::uint64_t granted) {
+    auto budget = std::get<file_budget>(file_budget::of(granted, spec_of(3), segment_bytes));
+    budget.make_room_for_shards(0);
+    const auto before = budget;
+    const auto files = budget.give_spare_to_state();
+    CHECK(budget.replicas_max() == before.replicas_max());
+    CHECK(budget.storage + budget.shards == before.storage + before.shards);
+    return files;
+  };
+  CHECK(state_files(1'024) == 128);
+  CHECK(state_files(16'384) > 2'000);
+  CHECK(state_files(~std::uint64_t{0}) == 8'192);
+}
+
 TEST_CASE("a node that could serve nobody says how many files it needs") {
   const auto found = file_budget::of(128, spec_of(3), segment_bytes);
   REQUIRE(std::holds_alternative<failure>(found));
