@@ -135,15 +135,16 @@ counted_run run_with_ttls(const scenario& plan, const protocol& ordering, durati
 }
 
 /// The default run takes one protocol for each scenario.
-void check_on_time(scenario plan, std::string_view protocol, duration slack) {
+void check_on_time(scenario plan, std::string_view protocol, duration slack, std::uint64_t erased_min = 0) {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())
     return;
   for (const auto& p : wanted.protocols())
     for (plan.seed = 1; plan.seed <= (full_run() ? 5 : p.name == protocol ? 1 : 0); ++plan.seed) {
       INFO(p.name << ", seed " << plan.seed);
-      const auto [result, alarms] = run_with_ttls(plan, p, slack);
+      auto [result, alarms] = run_with_ttls(plan, p, slack);
       CHECK_MESSAGE(result.ok, result.failure);
+      CHECK(result.rare["shards: a replica is erased"] >= erased_min);
       CHECK((alarms > 0) == (plan.level >= kvs::resting_clock_level));
     }
 }
@@ -181,10 +182,10 @@ TEST_CASE("keys of a sleeping shard expire on time when all its nodes restart at
 TEST_CASE("keys of a sleeping shard expire on time while its only replica moves") {
   auto plan = rare_requests(2);
   plan.keyspaces.front().replicas = 1;
-  add_fault(plan, 40s, fault_kind::set_replicas, {}, {}, 3);
-  add_fault(plan, 60s, fault_kind::remove_node, {4});
-  add_fault(plan, 90s, fault_kind::set_replicas, {}, {}, 1);
-  check_on_time(plan, "mencius", 2'600ms);
+  add_fault(plan, 40s, fault_kind::remove_node, {1});
+  add_fault(plan, 70s, fault_kind::set_replicas, {3}, {}, 3);
+  add_fault(plan, 100s, fault_kind::set_replicas, {3}, {}, 1);
+  check_on_time(plan, "mencius", 2'600ms, 3);
 }
 
 TEST_CASE("below feature level 6 a TTL keeps its shard awake") {

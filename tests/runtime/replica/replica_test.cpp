@@ -229,13 +229,13 @@ TEST_CASE("the log is cut behind the flushed state") {
 
 TEST_CASE("the state is flushed now and then while it changes") {
   replica_fixture d;
-  d.pass_and_tick(20s);
+  d.pass_and_tick(node_timings{}.flush_every);
   CHECK(!d.state.flush_wanted());
   d.open();
   d.pass_and_tick();
   CHECK(d.state.flush_wanted());
   d.state.flush();
-  d.pass_and_tick(20s);
+  d.pass_and_tick(node_timings{}.flush_every);
   CHECK(!d.state.flush_wanted());
 }
 
