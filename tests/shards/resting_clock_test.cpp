@@ -180,12 +180,13 @@ TEST_CASE("keys of a sleeping shard expire on time when all its nodes restart at
 }
 
 TEST_CASE("keys of a sleeping shard expire on time while its only replica moves") {
-  auto plan = rare_requests(2);
+  auto plan = rare_requests(1);
+  plan.keyspaces.front().shards = 4;
   plan.keyspaces.front().replicas = 1;
-  add_fault(plan, 40s, fault_kind::remove_node, {1});
-  add_fault(plan, 70s, fault_kind::set_replicas, {3}, {}, 3);
-  add_fault(plan, 100s, fault_kind::set_replicas, {3}, {}, 1);
-  check_on_time(plan, "mencius", 2'600ms, 3);
+  plan.clients.think_max = 4s;
+  add_fault(plan, 40s, fault_kind::remove_node, {4});
+  add_fault(plan, 90s, fault_kind::remove_node, {1});
+  check_on_time(plan, "mencius", 2'600ms, 1);
 }
 
 TEST_CASE("below feature level 6 a TTL keeps its shard awake") {

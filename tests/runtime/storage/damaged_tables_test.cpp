@@ -87,7 +87,7 @@ row_map fill_levels(const fs::path& path) {
   REQUIRE(!store->flush_and_wait());
   const auto files = store->figures().files;
   CHECK(std::ranges::count_if(files, [](auto count) { return count > 0; }) >= 3);
-  CHECK(files[1] + files[2] > 16);  // RocksDB opens the others only when they are read
+  CHECK(files[4] + files[5] + files[6] > 16);  // RocksDB opens the others only when they are read
   return rows;
 }
 
