@@ -10,6 +10,10 @@ namespace quorate {
 namespace {
 
 constexpr std::int64_t share = 100;  // of one core's time
+// A state that gets little more than steps of the lease clock is hashed less often, as long as that is still often.
+constexpr duration quiet_batch_interval = std::chrono::milliseconds{100};
+constexpr std::int64_t quiet_share = 1'000;
+constexpr duration quiet_pause_max = std::chrono::minutes{1};
 constexpr duration at_rest_after = std::chrono::seconds{1};
 constexpr std::uint64_t again_ms = 10'000;  // disks forget, too
 constexpr std::uint64_t step_max = std::uint64_t{1} << 40;
@@ -54,7 +58,10 @@ bool hash_schedule::done(token id, time_point now, duration rested) {
   if (last_ && at > *last_ && now > ended_) {
     const auto pace =
         static_cast<double>(at.value - last_->value) / static_cast<double>((now - ended_).count());
-    const auto wanted = pace * static_cast<double>((took_ * share).count());
+    auto pause = took_ * share;
+    if (pace * static_cast<double>(quiet_batch_interval.count()) < 1)
+      pause = std::max(pause, std::min(took_ * quiet_share, quiet_pause_max));
+    const auto wanted = pace * static_cast<double>(pause.count());
     step_ =
         std::clamp(std::bit_ceil(static_cast<std::uint64_t>(std::min(wanted, 1e12))), step_min_, step_max);
   }

@@ -38,4 +38,21 @@ TEST_CASE("hashing takes a hundredth of the time, and its pauses do not count") 
   CHECK(left_alone(1s, 2s) == 10s);
 }
 
+TEST_CASE("a state with few changes is hashed less often, unless that would leave long gaps") {
+  const auto batches_between_hashes = [](duration batch_every, duration took) {
+    hash_schedule s;
+    std::vector<std::uint64_t> hashed;
+    for (log_index at{1}; hashed.size() < 6; at = at.next())
+      if (const time_point now = batch_every * static_cast<duration::rep>(at.value); s.due(at, now)) {
+        REQUIRE(s.done(s.id(), now + took, 0s));
+        hashed.push_back(at.value);
+      }
+    return hashed[5] - hashed[4];
+  };
+  CHECK(batches_between_hashes(50ms, 30ms) == 64);
+  CHECK(batches_between_hashes(200ms, 1ms) == 64);
+  CHECK(batches_between_hashes(200ms, 30ms) == 256);
+  CHECK(batches_between_hashes(200ms, 300ms) == 512);
+}
+
 }  // namespace hash_schedule_test
