@@ -13,7 +13,8 @@ disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> 
                                      storage_options options, node_logger& log)
     : site_(std::move(where)), directory_(site_.path), journal_(std::move(saved)),
       resources_(options.sizes.scale, options.shard_files / limits::replicas_of_node_max),
-      options_(std::move(options)), log_(log) {
+      journal_folder_(options.sizes.journal), options_(std::move(options)), log_(log) {
+  options_.sizes.journal = journal_folder_;
   options_.sizes.memory = store_resources::memtable_bytes;
   options_.sizes.shared = &resources_;
   directory_.remove_leftovers();

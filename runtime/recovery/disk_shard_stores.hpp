@@ -55,6 +55,7 @@ private:
   const shard_directory directory_;
   const std::shared_ptr<const journal> journal_;
   const store_resources resources_;
+  const std::string journal_folder_;  ///< `options_` refers to it
   storage_options options_;
   node_logger& log_;
   hooks hooks_;

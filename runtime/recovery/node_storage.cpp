@@ -98,7 +98,8 @@ status open_storage(node_storage& node, cluster_spec& spec, const storage_option
   sizes.scale =
       std::clamp(std::max(sizes.reserve, disk_reserve_for(capacity, 0)), store_scale_min, store_scale_max);
   sizes.keeps_staged = std::chrono::minutes{1};
-  sizes.journal = node.disk->journal_path();
+  const std::string journal_folder = node.disk->journal_path();
+  sizes.journal = journal_folder;
   const auto& disk = *node.disk;
   auto opened = disk.fresh() ? rocks_store::open(path, presence, sizes, options.on_damage)
                              : state_check{{path, group_id{0}, disk.boot(), disk.disk(),

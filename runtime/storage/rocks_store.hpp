@@ -46,7 +46,8 @@ public:
     const store_resources* shared = nullptr;  ///< used only during `open`
     /// How long the rows of an unfinished other state are kept for `resume_other`, also after a restart.
     duration keeps_staged{};
-    std::filesystem::path journal = {};  ///< for `space`; empty: it is on the state's file system
+    /// The journal's folder, for `space`; empty if it is on the state's file system. Used only during `open`.
+    std::string_view journal = {};
     /// RocksDB's `max_open_files`, unless `shared` is set. A read of a file that is not open must load its index again.
     int open_files = 128;
   };

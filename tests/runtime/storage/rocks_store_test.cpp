@@ -16,7 +16,7 @@ namespace fs = std::filesystem;
 namespace {
 
 // So small that memtables are flushed by themselves as well.
-const rocks_store::tuning small{64u << 10, 1u << 20, false};
+constexpr rocks_store::tuning small{64u << 10, 1u << 20, false};
 
 std::unique_ptr<rocks_store> open_store(const fs::path& path, const rocks_store::tuning& sizes = small) {
   auto opened = rocks_store::open(path, database::may_be_new, sizes);
