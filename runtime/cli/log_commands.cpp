@@ -88,8 +88,10 @@ int run_log(const invocation& args) {
   auto to = settings.cluster();
   const auto key = args.text("--key");
   auto from = args.number("--from") == 0 ? std::string{} : args.text("--from");
+  std::string keyspace_id;
   for (auto at_end = false; !at_end;) {
-    const auto query = parameters({{"from", from}, {"key", key}, {"limit", "1000"}});
+    const auto query =
+        parameters({{"from", from}, {"key", key}, {"limit", "1000"}, {"keyspace_id", keyspace_id}});
     const auto page = compact_json(ask(to, {"GET", settings.scoped("/log" + query)}).body);
     const auto members = json_parts(page);
     for (const auto entry : json_parts(json_member(members, "entries")))
@@ -98,13 +100,18 @@ int run_log(const invocation& args) {
     const auto next = json_member(members, "next");
     at_end = next == json_member(members, "end");
     from = next;
+    if (std::ranges::any_of(members, [](auto member) { return member.starts_with(R"("keyspace_id":)"); }))
+      keyspace_id = json::parse(json_member(members, "keyspace_id")).get<std::string>();
   }
   if (!args.has("--follow"))
     return done;
   // A start beyond the end waits for that entry.
   from = std::to_string(std::max<std::uint64_t>(std::stoull(from), args.number("--from")));
   follow_events(
-      to, settings.scoped("/log/watch" + parameters({{"from", from}, {"key", key}})), [] {},
+      to,
+      settings.scoped("/log/watch" +
+                      parameters({{"from", from}, {"key", key}, {"keyspace_id", keyspace_id}})),
+      [] {},
       [&](const std::string& data, std::string&) {
         if (!data.empty())
           print_entry(args.as_json(), compact_json(data));

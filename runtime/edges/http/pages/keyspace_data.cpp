@@ -8,6 +8,8 @@
 #include "runtime/machines/kv/limits.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
+#include "runtime/observe/hexadecimal.hpp"
+#include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
@@ -154,11 +156,35 @@ page_result route_stream(stream_wish stream, shard_selector part, const keyspace
   return stream;
 }
 
+/// Log indices begin again in a re-created keyspace, so a client names the keyspace that its position belongs to.
+std::optional<http_answer> refuse_other_identity(const page_request& asked,
+                                                 const shards::Keyspace& keyspace) {
+  const auto* expected = asked.query.find("keyspace_id");
+  const auto id = hexadecimal(identity_of(keyspace));
+  if (expected == nullptr || *expected == id)
+    return std::nullopt;
+  return error_answer(http_error::no_such_keyspace,
+                      "The keyspace " + in_quotes(keyspace.name()) + " has the ID " + id + ", not " +
+                          in_quotes(*expected) +
+                          ". It is another keyspace of that name; read it from the start.");
+}
+
+own_request with_identity_in_page(client_request read, const shards::Keyspace& keyspace) {
+  return {std::move(read), [id = hexadecimal(identity_of(keyspace))](std::string_view body) {
+            auto page = log_answer(body, {});
+            if (page.status == 200)
+              page.body.insert(page.body.size() - 1, R"(,"keyspace_id":")" + id + '"');
+            return page;
+          }};
+}
+
 page_result route_in_keyspace(const keyspace_row& row, const page_request& asked, const keyspace_entry& entry,
                               const edge_backend& node) {
   const auto& keyspace = entry.settings;
   std::optional<std::uint32_t> shard;
-  auto wrong = refuse_machine(row, keyspace);
+  auto wrong = refuse_other_identity(asked, keyspace);
+  if (!wrong)
+    wrong = refuse_machine(row, keyspace);
   if (!wrong)
     wrong = read_shard(asked, entry, shard);
   // The keyspace may have just been created again, with other settings.
@@ -198,9 +224,15 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
 
 page_result handle_in_keyspace(const keyspace_row& row, const page_request& asked, const edge_backend& node) {
   auto found = find_keyspace(asked, node);
-  if (const auto* known = std::get_if<found_keyspace>(&found))
-    return route_in_keyspace(row, asked, *known->entry, node);
-  return std::get<page_result>(std::move(found));
+  const auto* known = std::get_if<found_keyspace>(&found);
+  if (known == nullptr)
+    return std::get<page_result>(std::move(found));
+  auto result = route_in_keyspace(row, asked, *known->entry, node);
+  // Only from this level on does every node accept the ID as a parameter.
+  if (auto* read = std::get_if<client_request>(&result);
+      read != nullptr && row.plain == get_log && known->view->record->level() >= keyspace_identity_level)
+    return with_identity_in_page(std::move(*read), known->entry->settings);
+  return result;
 }
 
 /// A handler has no context, so each row gets a function of its own.
@@ -228,6 +260,7 @@ std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows) {
         std::ranges::find(parameters, "key") == parameters.end())
       parameters.emplace_back("key");
     parameters.emplace_back("shard");
+    parameters.emplace_back("keyspace_id");
     page.parameters = parameters;
     page.path = paths.emplace_back(std::string{"/keyspaces/{keyspace}"}.append(page.path));
     page.handle = handlers[static_cast<std::size_t>(row - keyspace_rows.begin())];
