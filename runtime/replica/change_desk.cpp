@@ -435,6 +435,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     // Nodes repeat their own requests, and must not queue them.
     if (obstacle->lasting || w.asked.what.what != cluster_wish::kind::replace) {
       reply(w, errc::no_majority, obstacle->why, out);
+      if (w.asked.what.what == cluster_wish::kind::relieve)
+        out.warnings.push_back("the standby does not replace " + w.asked.what.node.name + ": " + obstacle->why);
       return true;
     }
     enter(w, stage::waiting, around.now, std::move(obstacle->why));
