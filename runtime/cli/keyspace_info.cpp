@@ -49,7 +49,7 @@ std::string shard_info::detail() const {
   for (const auto& one : replicas)
     if (is_impaired(one))
       parts.push_back(one.node + " is " + (one.state == "catching_up" ? "catching up" : one.state));
-  return listed(parts);
+  return parts.empty() ? "" : listed(parts);
 }
 
 bool shard_info::is_moving() const {
