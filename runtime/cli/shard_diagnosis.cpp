@@ -153,10 +153,11 @@ private:
           "unavailable, run quorate keyspace recover " +
           keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
     else if (missing.empty())
-      remedy = "Read the logs of these nodes. Quarantined replicas repair themselves while one replica is "
-               "sound. If none "
-               "is, run quorate keyspace restore " +
-               keyspace_ + " DIR.";
+      remedy = "Read the nodes' logs. Quarantined replicas repair themselves while one replica is sound. "
+               "Otherwise run "
+               "quorate keyspace restore " +
+               keyspace_ + " DIR, or quorate keyspace recover " + keyspace_ +
+               ", with --empty if neither a replica nor a backup is left.";
     fail("shard_majority", "",
          "there is no majority in " + shards_text(stopped, keyspace_) +
              ", so requests for those keys fail: " +

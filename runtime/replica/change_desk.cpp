@@ -42,6 +42,20 @@ std::string request_text(const cluster_wish& what) {
                                                       : what.node.name);
 }
 
+/// Returns a record with only the earlier disk of this member, if a shard still lists one.
+std::optional<wire::Epoch> predecessor_in(const shard_map& map, const wire::Epoch& record,
+                                          const std::string& name) {
+  const auto* current = member_named(record, name);
+  for (const auto& row : map.rows())
+    for (const auto& holder : row->holders())
+      if (current != nullptr && holder.name() == name && holder.id() < current->id()) {
+        wire::Epoch before;
+        *before.add_members() = holder;
+        return before;
+      }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string_view to_string(change_desk::stage stage) {
@@ -373,6 +387,10 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return true;
     }
   }
+  // A copy may outlast this process. After a restart, only the map shows that the request resumes a replacement.
+  if (is_new && around.map && w.asked.what.what == cluster_wish::kind::replace)
+    if (const auto before = predecessor_in(*around.map, record, w.asked.what.node.name))
+      planner_.epoch_changed(*before, record);
   auto decided = planner_.plan(w.asked.what, record, around.now);
   // While the replicas are copied, that disk may be lost too. Only a further request accepts the next one.
   if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying) {
@@ -436,7 +454,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     if (obstacle->lasting || w.asked.what.what != cluster_wish::kind::replace) {
       reply(w, errc::no_majority, obstacle->why, out);
       if (w.asked.what.what == cluster_wish::kind::relieve)
-        out.warnings.push_back("the standby does not replace " + w.asked.what.node.name + ": " + obstacle->why);
+        out.warnings.push_back("the standby does not replace " + w.asked.what.node.name + ": " +
+                               obstacle->why);
       return true;
     }
     enter(w, stage::waiting, around.now, std::move(obstacle->why));

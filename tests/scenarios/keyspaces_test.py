@@ -82,7 +82,7 @@ class KeyspaceTest(unittest.TestCase):
         state = placement(self.n2.ok("GET", USERS).json())
         self.assertEqual(state | {"shards": len(state["shards"])}, {
             "name": "users", "machine": "key_value", "protocol": "mencius", "replicas": 3, "stable": True,
-            "shards": 12})
+            "shards": 12, "id": state["id"]})
         for number, shard in enumerate(state["shards"]):
             self.assertEqual(shard, {"shard": number, "members": shard["target"], "target": shard["target"],
                                      "why": ""})

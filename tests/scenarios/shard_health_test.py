@@ -58,6 +58,10 @@ class ShardHealth(CommandLine, unittest.TestCase):
         n3.start()
         wait_until("the new disk", lambda: n1.request(
             "POST", "/cluster/nodes/n3/replace?timeout_ms=500").json().get("state") == "copying")
+        # The request can be resumed after a restart of the node that took it.
+        n1.stop().start().wait_until_ready()
+        wait_until("the resumed change", lambda: n1.request(
+            "POST", "/cluster/nodes/n3/replace?timeout_ms=2000").json().get("state") == "copying")
         self.fails(4, "1 shard replica of n3 left", "member", "replace", "n3", "--wait=1s",
                    f"--endpoints={n1.address}")
         report = json.loads(self.run_cli("--json", "doctor", code=1).stdout)

@@ -2,6 +2,7 @@
 // In a simulated cluster, "done", "ready" and "serving" are true, and changes of the nodes cost no shard its majority.
 #include "protocols/registry.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/membership.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/membership_guard.hpp"
@@ -128,7 +129,7 @@ constexpr node_id lost_disk{3};
 
 scenario replacing(std::uint64_t seed) {
   auto s = short_run(seed, 0, 3, 6s);
-  s.network.loss = seed % 2 * 5;
+  s.network.loss = seed % 2 == 0 ? 0 : 5;
   add_fault(s, 1500ms, fault_kind::wipe, {lost_disk.value}, 50ms);
   add_fault(s, 2500ms, fault_kind::replace_node, {lost_disk.value});
   return s;
