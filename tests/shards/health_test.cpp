@@ -301,11 +301,10 @@ scenario moving_with_losses(std::uint64_t seed) {
 void check_views_agree(run_facts& facts, const report&) {
   for (const auto& [node, view] : facts.views)
     for (const auto& row : view->map->rows()) {
-      const auto health = shard_judge{*view}.health_of(*row);
-      facts.require(
-          health.serving() == 4 &&
-              std::ranges::all_of(health.replicas, [](const auto& one) { return one.load.has_value(); }),
-          text(node) + " never learns that all replicas serve");
+      for (const auto& one : shard_judge{*view}.health_of(*row).replicas)
+        facts.require(one.state == replica_state::serving && one.load,
+                      text(node) + " still believes that the replica on " + one.name + " is " +
+                          state_text(one.state));
     }
 }
 

@@ -39,6 +39,18 @@ metric_facts full() {
   f.page.shards.replicas[group_id{1}] = {.keyspace = "users", .shard = 0, .asleep = true};
   f.page.shards.replicas[group_id{2}] = {.keyspace = "users", .shard = 1};
   f.page.shards.totals["users"].commands = 9;
+  shards::Shard row;
+  row.set_keyspace("users");
+  row.set_group(1);
+  keyspace_entry users{{}, {std::make_shared<const shards::Shard>(row)}};
+  users.settings.set_name("users");
+  shard_view view{std::make_shared<const shard_map>(shard_map::of(1, {users})),
+                  std::make_shared<const wire::Epoch>(),
+                  nullptr,
+                  {}};
+  view.reports[f.page.self] = std::make_shared<const node_report>(
+      node_report{{{group_id{1}, {.state = replica_state::serving, .load = {4'096, 7, 3}}}}});
+  f.page.shards.view = std::make_shared<const shard_view>(std::move(view));
   for (const auto* name : {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_live_bytes",
                            "kv_history_bytes", "other"})
     f.machine.emplace_back(name, 5);
@@ -91,6 +103,7 @@ TEST_CASE("every metric in the table is on the page, each family once, and label
 TEST_CASE("shard metrics are sums by keyspace") {
   const auto page = metrics_page(full());
   CHECK(page.find(R"(quorate_shard_replicas{keyspace="users"} 2)") != std::string::npos);
+  CHECK(page.find(R"(quorate_shard_keys{keyspace="users",shard="0"} 7)") != std::string::npos);
   CHECK(page.find(R"(quorate_shard_awake{keyspace="users"} 1)") != std::string::npos);
   CHECK(page.find(R"(quorate_shard_commands_total{keyspace="users"} 9)") != std::string::npos);
 }

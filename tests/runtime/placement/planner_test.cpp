@@ -364,7 +364,7 @@ TEST_CASE("a drained node is removed once it holds nothing, also if it is dead")
   CHECK(c.removals == std::vector<std::string>{"n4"});
 
   const auto forced = c.drain("n3", true);
-  CHECK((forced.code == errc::ok && forced.body == node_is_drained));
+  CHECK((forced.code == errc::ok && forced.body.view() == node_is_drained));
   CHECK(c.map->is_abandoned(node_id{3}));
 }
 
@@ -373,7 +373,7 @@ TEST_CASE("a node that is drained right after joining gets no replicas") {
   REQUIRE(c.put("users").code == errc::ok);
   add_observer(c.record, 4);
   c.publish();
-  CHECK(c.drain("n4").body == node_is_drained);
+  CHECK(c.drain("n4").body.view() == node_is_drained);
   c.pass(100ms);
   CHECK(c.targets_on(4) == 0);
 }
