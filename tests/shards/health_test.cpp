@@ -308,11 +308,11 @@ void check_views_agree(run_facts& facts, const report&) {
     }
 }
 
-defect never_ask_again(run_facts&, role_kind kind, const role_identity&) {
+defect keep_first_version(run_facts&, role_kind kind, const role_identity&) {
   if (kind != role_kind::membership)
     return {};
   return {[](effect_list& list) {
-    change<wire::Heartbeat>(list, [](wire::Heartbeat& beat) { beat.clear_reports_wanted(); });
+    change<wire::Heartbeat>(list, [](wire::Heartbeat& beat) { beat.set_reports_version(1); });
   }};
 }
 
@@ -400,7 +400,7 @@ TEST_CASE("a restarted replica reports that it serves only once it has caught up
 }
 
 TEST_CASE("every node learns the state of every replica, although heartbeats are lost") {
-  check_with_mutant({moving_with_losses, nullptr, check_views_agree}, never_ask_again);
+  check_with_mutant({moving_with_losses, nullptr, check_views_agree}, keep_first_version);
 }
 
 TEST_CASE("a node whose drain is cancelled stays in the cluster") {
