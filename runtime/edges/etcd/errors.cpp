@@ -2,6 +2,7 @@
 #include "runtime/edges/etcd/errors.hpp"
 
 #include "runtime/machines/kv/refusals.hpp"
+#include "runtime/messages/query_notice.hpp"
 
 namespace quorate::etcd {
 
@@ -55,7 +56,7 @@ error error_of(errc code, std::string_view message) {
   case errc::unknown_outcome:
     return errors::timed_out;
   case errc::overloaded:
-    return errors::too_many_requests;
+    return message == query_notice::deadline_text ? errors::timed_out : errors::too_many_requests;
   case errc::disk_full:
     return errors::no_space;
   case errc::corrupt:

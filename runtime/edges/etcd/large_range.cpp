@@ -3,6 +3,7 @@
 
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/kv.pb.h"
+#include "runtime/messages/query_notice.hpp"
 
 #include <utility>
 
@@ -106,7 +107,7 @@ private:
   void receive(const client_reply& reply) {
     if (call_->ended())
       return;
-    if (reply.code == errc::overloaded)
+    if (reply.code == errc::overloaded && reply.body.view() != query_notice::deadline_text)
       return retry();
     if (reply.code != errc::ok)
       return fail(*call_, error_of(reply.code, reply.body.view()));
