@@ -11,11 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import full_disk_test
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until
+from damaged_state_test import flip_bit
 from full_disk_test import in_private_mounts
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/fragile_node"
 PLAIN = ""
 SHARDED = "/keyspaces/books"
+REPAIR = "rebuilding the state"
 AWAITING = "a query awaits its file"
 
 
@@ -110,6 +112,40 @@ class OfflineTools(unittest.TestCase):
             add(survivor, PLAIN, 1)
             self.assertEqual(survivor.request("GET", "/kv/later", identity=None).status, 401)
             self.assertEqual(total(survivor.kill().start(program=PROGRAM), PLAIN), 8)
+
+    def test_the_stock_program_recovers_a_cluster_with_a_custom_service(self):
+        with Cluster(2, tls=False) as cluster:
+            survivor, lost = cluster.start(program=PROGRAM, CUSTOM_SERVICE="1")
+            survivor.ok("POST", "/command?service=64&key=k&wait=true&timeout_ms=60000", "+")
+            kill_after_writes(survivor, PLAIN)
+            lost.wipe()
+            run_offline(survivor, "--force-new-epoch", "demo\n")
+            self.assertEqual(total(survivor.start(program=PROGRAM, CUSTOM_SERVICE="1"), PLAIN), 7)
+            self.assertEqual(survivor.ok("POST", "/query?service=64", "k").body, b"1")
+
+
+def reads_own_value(node, scope):
+    return node.request("POST", f"{scope}/actors/ledger/Ask?consistency=local", {"how": "read"}).status == 200
+
+
+class Repair(unittest.TestCase):
+    def test_an_embedded_node_repairs_the_states_of_its_actors(self):
+        value = base64.b64encode(full_disk_test.VALUE).decode()
+        with Cluster(3, tls=False) as cluster:
+            node = cluster.start(program=PROGRAM)[0]
+            create_keyspace(node, 3)
+            for scope, states in [(PLAIN, "state"), (SHARDED, "shards/*")]:
+                add(node, scope, 7)
+                self.assertEqual(call(node, scope, "Store", key=1, value=value).status, 200)
+                self.assertEqual(total(node, scope), 7)
+                earlier = len(node.stop().log())
+                files = [*node.directory.glob(f"{states}/*.sst"), *node.directory.glob(f"{states}/*.blob")]
+                flip_bit(max(files, key=lambda file: file.stat().st_size))
+                node.start(program=PROGRAM, EMBEDDED="1")
+                wait_until("the repair", lambda: reads_own_value(node, scope) and REPAIR in node.log()[earlier:])
+                self.assertEqual(total(node, scope), 7)
+                self.assertIsNone(node.process.poll())
+                node.kill().start(program=PROGRAM).wait_until_ready()
 
 
 class Crashes(unittest.TestCase):

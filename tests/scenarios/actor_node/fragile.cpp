@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node whose actor has bugs, for actor_safety_test.py. RELEASE selects a variant of the program. With EMBEDDED
-// set, it runs an embedded_node.
+// set, it runs an embedded_node. CUSTOM_SERVICE adds a state machine.
 #include "actors/sanitized.hpp"
 #include "quorate/node.hpp"
 #include "quorate/replicate.hpp"
 #include "runtime/process.hpp"
 #include "runtime/process_start.hpp"
+#include "tests/runtime/machines/tally_machine.hpp"
 #include "tests/scenarios/actor_node/fragile.pb.h"
 
 #include <caf/actor_system.hpp>
@@ -62,7 +63,11 @@ struct ledger {
     state.value<int>("total").put(-1);
     misbehave(fail.how());
   }
-  void on(const Ask& ask, const quorate::state&) const { misbehave(ask.how()); }
+  void on(const Ask& ask, const quorate::state& state) const {
+    if (ask.how() == "read" && !state.map<int, std::string>("values").get(1))
+      throw quorate::rejection{"The value is missing."};
+    misbehave(ask.how());
+  }
   void on(const Await& await, const quorate::state&) const {
     std::fputs("a query awaits its file\n", stderr);
     while (!std::filesystem::exists(await.file()))
@@ -89,14 +94,17 @@ std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
   caf::actor_system_config config;
   config.set("caf.scheduler.policy", "sharing");
   caf::actor_system system{config};
-  const quorate::node_options options{.name = value(argv[2]),
-                                      .data_dir = value(argv[3]),
-                                      .on_failure =
-                                          [](const std::string& why) {
-                                            std::fprintf(stderr, "%s\n", why.c_str());
-                                            std::_Exit(1);
-                                          },
-                                      .report_crashes = true};
+  const quorate::node_options options{
+      .name = value(argv[2]),
+      .data_dir = value(argv[3]),
+      .on_log = [](quorate::log_level,
+                   std::string_view line) { std::fprintf(stderr, "%s\n", std::string{line}.c_str()); },
+      .on_failure =
+          [](const std::string& why) {
+            std::fprintf(stderr, "%s\n", why.c_str());
+            std::_Exit(1);
+          },
+      .report_crashes = true};
   const quorate::embedded_node node{system, std::filesystem::path{value(argv[1])}, options,
                                     std::move(actors)};
   for (;;)
@@ -113,5 +121,7 @@ int main(int argc, char** argv) {
   quorate::begin_process();
   quorate::program_parts parts;
   parts.actors = std::move(actors);
+  if (std::getenv("CUSTOM_SERVICE") != nullptr)
+    parts.services.push_back({64, "tally", [] { return std::make_unique<quorate::testing::tally>(); }});
   return quorate::run_process(argc, argv, std::move(parts));
 }
