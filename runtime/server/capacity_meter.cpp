@@ -27,7 +27,8 @@ disk_room room_for_shards(const disk_sample& sample, std::uint64_t log_bytes) {
   if (sample.level >= disk_level::full) {
     room.free_bytes = 0;
     // If only the journal's disk is full, the node sheds one replica at a time.
-    room.excess_bytes = coarse_bytes(std::max(needed_for(0), disk.free + 1) - disk.free);
+    const auto excess = std::max(needed_for(0), disk.free + 1) - disk.free;
+    room.excess_bytes = coarse_bytes(excess + excess / 16);
     return room;
   }
   std::uint64_t fits = 0;

@@ -56,7 +56,7 @@ scenario small_newcomer() {
   auto plan = growing(1, 6, 1, 9s);
   plan.clients.think_max = 60ms;
   plan.shards.move_bytes = 10'000;
-  add_fault(plan, 0s, fault_kind::low_disk, {4}, 1h, 6'000);
+  add_fault(plan, 0s, fault_kind::low_disk, {4}, 1h, 2'000);
   add_fault(plan, 7s, fault_kind::join, {4});
   return plan;
 }
