@@ -214,7 +214,7 @@ private:
     std::map<std::string, shard_numbers> by_cause;
     for (const auto& shard : keyspace.shards)
       if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
-          !shard.why.starts_with("the replica on"))
+          (!shard.why.starts_with("the replica on") || shard.why.find("waiting for") != std::string::npos))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
     for (const auto& [why, shards] : by_cause)
       // Only these causes need an operator: they name a node or disk space that is missing.
