@@ -13,6 +13,8 @@ namespace {
 
 /// A plan of this many moves fits into one command. The next plan has the rest.
 constexpr int plan_moves_max = 4'096;
+/// Programs that know this feature level report their room, whatever the cluster's level is.
+constexpr std::uint32_t room_reported_from_level = 6;
 
 void judge_health(node_state& node, const shard_view& view, node_id self, bool at_member) {
   node.unheard = view.map->is_unheard(node.id);
@@ -31,6 +33,12 @@ void judge_health(node_state& node, const shard_view& view, node_id self, bool a
   } else {
     node.unreachable = true;
   }
+}
+
+/// Whether the node will say how much room it has, but has not done so yet. Only members get every node's report.
+bool is_room_awaited(const node_state& node, const shard_view& view, node_id self) {
+  const auto reports = view.reports.contains(self) && node.described->level() >= room_reported_from_level;
+  return reports && is_member(*view.record, self) && !node.room().replicas_max;
 }
 
 /// `replacing`: nodes that are unheard for `replace_after` lose their replicas.
@@ -113,6 +121,8 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
     const auto since = unheard_for.find(node.id);
     node.standing = standing_of(node, *view.map, setup,
                                 since == unheard_for.end() ? duration{0} : since->second, replacing);
+    if (node.standing == node_standing::open && is_room_awaited(node, view, setup.self))
+      node.standing = node_standing::absent;
   }
   return nodes;
 }
@@ -182,8 +192,11 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
 
   auto placed = placement_of(map, nodes);
   for (auto& keyspace : placed)
-    for (const auto& row : map.find(keyspace.name)->shards)
-      keyspace.shards[row->shard()].barred = history.barred(group_id{row->group()});
+    for (const auto& row : map.find(keyspace.name)->shards) {
+      auto& shard = keyspace.shards[row->shard()];
+      shard.barred = history.barred(group_id{row->group()});
+      shard.bytes = std::max(shard.bytes, history.bytes_before_move(group_id{row->group()}));
+    }
   auto candidates = placement_nodes(nodes);
   for (auto& node : candidates)
     if (history.is_erasing(node.id))

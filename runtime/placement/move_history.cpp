@@ -16,6 +16,7 @@ void move_history::failed_copy::fail(time_point now) {
 
 void move_history::observe(const shard_view& view, time_point now) {
   std::erase_if(failed_, [&](const auto& one) { return !view.map->find(one.first); });
+  std::erase_if(moved_, [&](const auto& one) { return !view.map->find(one.first); });
   std::map<node_id, full_node> full;
   for (const auto& [node, health] : view.health) {
     if (health.disk < disk_level::full)
@@ -37,9 +38,13 @@ void move_history::observe(const shard_view& view, time_point now) {
 void move_history::observe_copies(const shard_view& view, time_point now) {
   const auto before = std::exchange(stalled_, {});
   for (const auto& row : view.map->rows()) {
-    if (is_stable(*row))
-      continue;
     const group_id group{row->group()};
+    if (is_stable(*row)) {
+      if (const auto moved = moved_.find(group); moved != moved_.end() && !moved->second.settled_at)
+        moved->second.settled_at = now + sizes_settle_within;
+      continue;
+    }
+    moved_[group] = {std::max(bytes_before_move(group), shard_bytes(*row, view.reports)), std::nullopt};
     for (const auto& member : row->target()) {
       const node_id node{member.id()};
       const auto* replica = find_report(view.reports, node, group);
@@ -69,6 +74,11 @@ std::set<node_id> move_history::barred(group_id group) const {
   return nodes;
 }
 
+std::uint64_t move_history::bytes_before_move(group_id group) const {
+  const auto found = moved_.find(group);
+  return found == moved_.end() ? 0 : found->second.bytes;
+}
+
 bool move_history::is_erasing(node_id node) const {
   const auto found = full_.find(node);
   return found != full_.end() && found->second.erasing_until;
@@ -84,6 +94,11 @@ time_point move_history::expire(time_point now) {
         next = std::min(next, copy.until);
     }
   }
+  std::erase_if(moved_, [&](const auto& one) {
+    return one.second.bytes == 0 || one.second.settled_at.value_or(time_point::max()) <= now;
+  });
+  for (const auto& [group, moved] : moved_)
+    next = std::min(next, moved.settled_at.value_or(next));
   for (const auto& [copy, stall] : stalled_)
     next = std::min(next, stall.since + stall_max);
   for (auto& [node, state] : full_) {

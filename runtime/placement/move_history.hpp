@@ -19,6 +19,8 @@ public:
   /// A copy has failed if it makes no progress for this long, while its destination has no room for the rest. A snapshot
   /// waits like that, instead of filling the disk.
   static constexpr duration stall_max = std::chrono::seconds{10};
+  /// After a move, the new members may report the size of a part of their copy for this long.
+  static constexpr duration sizes_settle_within = std::chrono::seconds{15};
 
   /// Call it whenever the map or the nodes' health changes.
   void observe(const shard_view& view, time_point now);
@@ -27,9 +29,11 @@ public:
 
   /// The nodes that the group must not be copied to.
   [[nodiscard]] std::set<node_id> barred(group_id group) const;
+  /// The shard's size before its last move, if that has just finished; otherwise 0.
+  [[nodiscard]] std::uint64_t bytes_before_move(group_id group) const;
   /// Whether the node's excess may include replicas that have already left.
   [[nodiscard]] bool is_erasing(node_id node) const;
-  /// Ends the bars and erasures that are due. Returns when the next one ends or a copy may fail, or time_point::max().
+  /// Ends all that is due. Returns when the next one ends or a copy may fail, or time_point::max().
   time_point expire(time_point now);
 
 private:
@@ -44,6 +48,10 @@ private:
     std::uint64_t bytes = 0;  ///< copied so far
     time_point since{};
   };
+  struct moved_shard {
+    std::uint64_t bytes = 0;
+    std::optional<time_point> settled_at;  ///< unset while it moves
+  };
   struct full_node {
     std::size_t replicas = 0;
     std::optional<time_point> erasing_until;
@@ -51,6 +59,7 @@ private:
 
   std::map<group_id, std::map<node_id, failed_copy>> failed_;
   std::map<std::pair<group_id, node_id>, stalled_copy> stalled_;
+  std::map<group_id, moved_shard> moved_;
   std::map<node_id, full_node> full_;
 };
 

@@ -83,13 +83,16 @@ bool is_dispensable(const pause_facts& facts) {
   return 2 * (begun + (votes ? 1 : 0)) > newest.members.size();
 }
 
-std::optional<std::uint64_t> largest_peer_bytes(const pause_facts& facts) {
-  std::optional<std::uint64_t> largest;
-  for (const auto& holder : facts.row.holders())
-    if (const auto* report = peer_report(facts, node_id{holder.id()});
-        report != nullptr && report->load.bytes > 0)
-      largest = std::max(largest.value_or(0), report->load.bytes);
-  return largest;
+/// The sizes of the other members that run. Replicas of equal content differ in size, so each use takes the bound that lets a
+/// needed replica try to catch up.
+std::set<std::uint64_t> member_sizes(const pause_facts& facts) {
+  std::set<std::uint64_t> sizes;
+  for (const auto id : facts.row.stable_members())
+    if (const auto* report = peer_report(facts, node_id{id}); report != nullptr && report->load.bytes > 0 &&
+                                                              report->state != replica_state::stopped &&
+                                                              is_reachable_peer(facts, node_id{id}))
+      sizes.insert(report->load.bytes);
+  return sizes;
 }
 
 }  // namespace
@@ -102,8 +105,8 @@ bool replica_pause::update(const pause_facts& facts) {
   const auto was_paused = std::exchange(paused_, is_full && (!needed || lacks_space_to_catch_up(facts)));
   if (!paused_)
     bytes_at_pause_.reset();
-  else if (!bytes_at_pause_)
-    bytes_at_pause_ = largest_peer_bytes(facts);
+  else if (const auto sizes = member_sizes(facts); !bytes_at_pause_ && !sizes.empty())
+    bytes_at_pause_ = *sizes.rbegin();
   return paused_ != was_paused;
 }
 
@@ -116,8 +119,13 @@ bool replica_pause::lacks_space_to_catch_up(const pause_facts& facts) {
   const auto behind = facts.progress != nullptr && facts.progress->behind;
   if (!paused_)
     return behind && free < *free_min_;
-  const auto now = largest_peer_bytes(facts).value_or(0);
-  const auto missed = now - std::min(now, bytes_at_pause_.value_or(now));
+  const auto sizes = member_sizes(facts);
+  const auto now = sizes.empty() ? 0 : *sizes.begin();
+  // The reports at the time of the pause lacked the last writes that this replica executed.
+  const auto own = facts.disk.store_bytes.find(group_id{facts.row.group()});
+  const auto had =
+      std::max(bytes_at_pause_.value_or(now), own == facts.disk.store_bytes.end() ? 0 : own->second);
+  const auto missed = now - std::min(now, had);
   // The missed commands go into the journal and into the store.
   return 2 * missed > usable || (behind && usable < *free_min_ / 16);
 }

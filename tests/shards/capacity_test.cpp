@@ -53,7 +53,7 @@ scenario only_small_disks() {
 
 /// A node joins that has no room for any of the shards. Copies are slow, as they are compared with a real reserve.
 scenario small_newcomer() {
-  auto plan = growing(1, 6, 1, 9s);
+  auto plan = growing(1, 2, 3, 9s);
   plan.clients.think_max = 60ms;
   plan.shards.move_bytes = 10'000;
   add_fault(plan, 0s, fault_kind::low_disk, {4}, 1h, 2'000);
@@ -138,7 +138,8 @@ void hide_full_disks(health_by_node& health) {
 
 void hide_limits(shard_view& view) {
   for (auto& [node, report] : view.reports)
-    report = std::make_shared<const node_report>(node_report{report->replicas});
+    report = std::make_shared<const node_report>(
+        node_report{report->replicas, {std::nullopt, limits::replicas_of_node_max}});
 }
 
 std::string failed_check(const scenario& plan, const options& how) {
@@ -165,6 +166,8 @@ TEST_CASE("a replica with nowhere to go pauses, keeps its place, and catches up 
   auto plan = one_small_disk_of_three();
   SUBCASE("while it runs") {}
   SUBCASE("across a restart") {
+    // The simulated size lacks the journal, and so drops with the writes that a crash takes from the stores.
+    add_fault(plan, 3900ms, fault_kind::low_disk, {1}, 2s);
     add_fault(plan, 4s, fault_kind::crash, {1}, 200ms);
   }
   with_every_protocol(plan, [](const report& result) {

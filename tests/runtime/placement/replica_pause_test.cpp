@@ -127,6 +127,16 @@ TEST_CASE("a member that is needed again catches up with at most half of the res
   CHECK_FALSE(f.is_paused());
 }
 
+TEST_CASE("writes that a replica has executed do not count as missed, however late the others report them") {
+  full_node f;
+  f.report_bytes(n3, 5'000);
+  REQUIRE(f.is_paused());
+  f.peers.nodes[n2] = {false};
+  f.report_bytes(n3, 9'000);
+  f.disk.store_bytes[group] = 8'900;
+  CHECK_FALSE(f.is_paused());
+}
+
 TEST_CASE("each copy that fills its destination bars that node for longer") {
   shards::Keyspace keyspace;
   keyspace.set_name("k");
