@@ -40,14 +40,14 @@ scenario two_small_disks() {
 /// The replicas of n1 have nowhere to go.
 scenario one_small_disk_of_three() {
   auto plan = growing(0, 2, 3, 6s);
-  add_fault(plan, 0s, fault_kind::low_disk, {1}, 6s, small_disk);
+  add_fault(plan, 0s, fault_kind::low_disk, {1}, 5600ms, small_disk);
   return plan;
 }
 
 scenario only_small_disks() {
   auto plan = growing(0, 2, 3, 6s);
   for (const std::uint32_t place : {1U, 2U, 3U})
-    add_fault(plan, 0s, fault_kind::low_disk, {place}, 6s, small_disk + 1'000 * place);
+    add_fault(plan, 0s, fault_kind::low_disk, {place}, 5600ms, small_disk + 1'000 * place);
   return plan;
 }
 
@@ -167,7 +167,7 @@ TEST_CASE("a replica with nowhere to go pauses, keeps its place, and catches up 
   SUBCASE("while it runs") {}
   SUBCASE("across a restart") {
     // The simulated size lacks the journal, and so drops with the writes that a crash takes from the stores.
-    add_fault(plan, 3900ms, fault_kind::low_disk, {1}, 2s);
+    add_fault(plan, 3900ms, fault_kind::low_disk, {1}, 1700ms);
     add_fault(plan, 4s, fault_kind::crash, {1}, 200ms);
   }
   with_every_protocol(plan, [](const report& result) {
