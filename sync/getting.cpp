@@ -469,6 +469,8 @@ void exchange::on(node_id, const came_to& msg, out& o) {
     t.begun = false;
     t.installed = true;
     t.snapshot.reset();
+    if (again_)
+      again_->whole = false;  // a replica that still needs a whole state asks again
     begin_anew(t);
     continue_with_log(o);
     return;

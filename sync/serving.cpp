@@ -156,7 +156,8 @@ void exchange::pump(node_id peer, serving& s, out& o) {
     send_parts(peer, s, !reading_ || slices_.is_fastest(), o);
   } else if (s.credits > 0 && !s.fetching && !s.awaits) {
     s.fetching = s.next;
-    o.send(setup_.self, fetch_log{peer, s.id, s.next, s.chunk_bytes, false, s.state, s.beside});
+    // No snapshot follows an unasked offer either, so it must not move the peer's hold on the log.
+    o.send(setup_.self, fetch_log{peer, s.id, s.next, s.chunk_bytes, false, s.state, s.beside || s.unasked});
   }
 }
 
