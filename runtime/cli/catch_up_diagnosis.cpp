@@ -30,21 +30,21 @@ finding snapshot_finding(const std::string& node, const std::string& what, const
 void diagnose_catch_up(const std::vector<const node_report*>& nodes, std::vector<finding>& findings) {
   for (const auto* node : nodes) {
     const auto name = node->name();
-    const auto own = node->view.value("catching_up", nlohmann::json::object());
-    if (own.contains("snapshot")) {
-      if (own["snapshot"].value("state_dropped", false))
+    const auto add = [&](const std::string& keyspace, const std::string& what, const std::string& source,
+                         const nlohmann::json& snapshot) {
+      if (snapshot.value("state_dropped", false))
         std::erase_if(findings, [&](const finding& f) {
-          return f.check == "diverged" && f.node == name && !f.is_warning;
+          return f.check == "diverged" && f.node == name && f.keyspace == keyspace && !f.is_warning;
         });
-      findings.push_back(snapshot_finding(name, "", text_of(own, "from"), own["snapshot"]));
-    }
+      findings.push_back(snapshot_finding(name, what, source, snapshot));
+      findings.back().keyspace = keyspace;
+    };
+    if (const auto own = node->view.value("catching_up", nlohmann::json::object()); own.contains("snapshot"))
+      add("", "", text_of(own, "from"), own["snapshot"]);
     for (const auto& shard : list_of(node->view, "shards"))
-      if (shard.contains("snapshot")) {
-        const auto keyspace = text_of(shard, "keyspace");
-        const auto what = " for shard " + std::to_string(shard.value("shard", 0U)) + " of " + keyspace;
-        findings.push_back(snapshot_finding(name, what, text_of(shard, "copying_from"), shard["snapshot"]));
-        findings.back().keyspace = keyspace;
-      }
+      if (const auto keyspace = text_of(shard, "keyspace"); shard.contains("snapshot"))
+        add(keyspace, " for shard " + std::to_string(shard.value("shard", 0U)) + " of " + keyspace,
+            text_of(shard, "copying_from"), shard["snapshot"]);
   }
 }
 

@@ -50,12 +50,12 @@ public:
       check_state(*node);
       check_resources(*node);
     }
-    diagnose_catch_up(nodes_, findings_);
     check_versions();
     check_endpoints();
     if (reference_ != nullptr)
       for (auto& about_shards : diagnose_shards(*reference_, nodes_, reports_))
         findings_.push_back(std::move(about_shards));
+    diagnose_catch_up(nodes_, findings_);
     return std::move(findings_);
   }
 
