@@ -232,6 +232,10 @@ void exchange::mind_silence(out& o) {
   if (t.silences > 1 && o.now() - t.silent_since >= silence_max(t, o.now())) {
     rare(o, "sync: gives up a peer that is silent");
     t.given_up_id = t.id;
+    // A peer whose journal is slow drops the result of a read when the next token arrives, so it never responds late.
+    if (t.question == 0 && t.given_up >= t.peers.size() && alive_ && o.now() - alive_at_ < alive_valid_for &&
+        std::ranges::count(*alive_, peer) > 0)
+      t.late = std::min(t.late + 1, late_max);
     silent_ = peer;
     give_up_peer(t);
     begin_anew(t);

@@ -17,6 +17,7 @@ constexpr std::uint64_t serving_idle_max_ms = 10'000;
 /// A view that is being copied is kept this many times as long, since losing it costs a pass over the state.
 constexpr int copied_view_idle_factor = 12;
 constexpr duration hold_renewed_every = std::chrono::seconds{1};
+constexpr std::uint64_t reports_per_list_max = 8;
 constexpr token news{UINT64_MAX};  // the transfer of those that have all there is
 
 with_payload<wire::Entries> chunk_of(const log_part& msg, std::size_t skip) {
@@ -315,6 +316,9 @@ void exchange::send_parts(node_id peer, serving& s, bool may_read, out& o) {
     // A short or empty part reports progress. Messages leave when the step ends, so that step does not read.
     if (s.has_read && o.now() - s.reported_at >= setup_.again / 4) {
       send_part(peer, s, o);
+      // The receiver advances, and can resume, only by whole lists of leaves.
+      if (s.made >= reports_per_list_max)
+        s.answers->shorten();
     } else if (may_read && s.answers->read(slices_.bytes())) {
       s.has_read = true;
       slices_.slice_began(o.now());

@@ -221,7 +221,8 @@ bool state_answers::add_row(std::string_view key, std::string_view value) {
 bool state_answers::add_to_leaves(std::string_view key, std::string_view value) {
   auto& leaves = scan_.list.leaves;
   if (scan_.rows % sizes_.rows == 0) {
-    if (leaves.size() == sizes_.leaves || scan_.bytes >= sizes_.bytes) {
+    if (leaves.size() == sizes_.leaves || scan_.bytes >= sizes_.bytes ||
+        (scan_.shortened && !leaves.empty())) {
       scan_.list.to_the_end = false;
       return false;
     }

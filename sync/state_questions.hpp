@@ -112,6 +112,8 @@ public:
   }
   /// Reads at least one row, and stops after `bytes`. \returns whether there may be more to read
   bool read(std::size_t bytes);
+  /// Ends a list of leaves with the current one. Other answers do not change.
+  void shorten() { scan_.shortened = true; }
   /// Takes up to `bytes_max` bytes of what has been read, possibly none. \pre the last part has not been taken
   [[nodiscard]] part take(std::size_t bytes_max);
   /// Reads as much as the next part needs, and takes it.
@@ -123,6 +125,7 @@ private:
     std::size_t rows = 0;
     std::size_t bytes = 0;
     leaf_list list = {true, {}};
+    bool shortened = false;
     std::vector<leaf_prints> asked = {};
     std::size_t wanted = 0;  ///< the first of `asked` that is not finished
     std::unordered_map<std::uint64_t, std::size_t> prints = {};  ///< of that leaf, with their positions

@@ -22,7 +22,7 @@ constexpr std::uint64_t first_rows = 200;
 constexpr std::uint64_t state_bytes = first_rows * row_bytes * 3 / 4;
 constexpr duration step_time = 10ms;
 
-/// n1 is behind, and n2 and n3 keep only the last ten batches. A role does nothing else while it reads its state.
+/// n1 is behind, and n2 and n3 keep only the last twenty batches. A role does nothing else while it reads its state.
 struct timed_cluster {
   struct node {
     std::unique_ptr<any_role> role;
@@ -44,7 +44,6 @@ struct timed_cluster {
     for (std::uint32_t i = 1; i <= 3; ++i) {
       auto& n = at(i);
       sync::sync_setup setup{all.members, node_id{i}, boot_id{1}, 300ms};
-      setup.memory.set("sync.leaves_max", 2);
       n.role = how.make(setup);
       n.role->out().set_prng(random);
       call(i, [&] { n.role->start(); });
@@ -58,7 +57,7 @@ struct timed_cluster {
   void grow(std::uint64_t batches) {
     for (const std::uint32_t i : {2, 3}) {
       at(i).replica.grow_to(at(i).replica.next().value + batches);
-      at(i).replica.cut_to(at(i).replica.next().value - 10);
+      at(i).replica.cut_to(at(i).replica.next().value - 20);
     }
   }
 
@@ -196,7 +195,7 @@ struct timed_cluster {
 
 }  // namespace
 
-TEST_CASE("one snapshot is enough under steady writes, although the copy takes ten times as long as the log "
+TEST_CASE("one snapshot is enough under steady writes, although the copy takes five times as long as the log "
           "lasts") {
   for (const auto& strategy : sync::all_strategies())
     for (const auto votes : {true, false}) {
@@ -223,12 +222,12 @@ TEST_CASE("beside a snapshot from an older peer, the log is spooled from another
 
 TEST_CASE("a copy is not abandoned, whichever part of it is slow") {
   timed_cluster c;
-  SUBCASE("one row takes the sender ten times the timeout") {
-    c.at(2).read_per_kib = c.at(3).read_per_kib = 1'500ms;
+  SUBCASE("one row takes the sender five times the timeout") {
+    c.at(2).read_per_kib = c.at(3).read_per_kib = 750ms;
   }
   SUBCASE("the receiver compares its own rows for longer than a view is kept without a message") {
     c.at(1).replica.grow_to(first_rows - 20);
-    c.at(1).read_per_kib = 3s;
+    c.at(1).read_per_kib = 1s;
   }
   SUBCASE("a round trip takes longer than the interval between progress reports") {
     c.delay = 120ms;

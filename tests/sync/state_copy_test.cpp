@@ -182,6 +182,8 @@ TEST_CASE(
       REQUIRE(answers.ask(copy.question()));
       for (auto last = false; !last;) {
         answers.read(random.below(100));
+        if (random.chance(10))
+          answers.shorten();
         const auto part = answers.take(1 + random.below(100));
         last = part.last;
         REQUIRE(!copy.receive(part.bytes, part.last, part.digest));

@@ -309,8 +309,11 @@ void allow_for_state_copies(scenario& s, duration round_trip) {
 void draw_slow_reads(scenario& s) {
   prng random{s.seed * 31 + s.members + 17'011};
   s.read_per_kib = milliseconds(random.between(5, 200));
-  s.clients.value_bytes_max = std::min<std::uint64_t>(s.clients.value_bytes_max, 400);
-  s.clients.operations_max = std::min<std::uint64_t>(s.clients.operations_max, 60);
+  s.clients.value_bytes_max = random.between(50, 400);
+  // The clients go on writing while a member is away.
+  s.clients.operations_max = 60;
+  s.clients.think_max = s.faults_for / 30;
+  s.clients.burst = 1;
   std::erase_if(s.faults, [](const fault& f) { return f.kind == fault_kind::flood; });
   s.log.entries_max = random.between(1, 6);
   s.timings.flush_every = milliseconds(random.between(20, 100));
