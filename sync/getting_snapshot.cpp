@@ -116,6 +116,9 @@ void exchange::wait_for_space(const other_begun& msg, out& o) {
   if (msg.next > t.applied && !t.whole) {
     // The protocol has advanced the replica, so the log may be enough now.
     t.applied = msg.next;
+    snapshot.progress = {};
+    snapshot.retry_at.reset();
+    ask(o);
     return;
   }
   snapshot.retry_at = o.now() + (snapshot.warned_at ? space_retry_every : space_first_retry);

@@ -122,6 +122,9 @@ class CatchUp(unittest.TestCase):
         self.check_values(n3, dict([max(values.items(), key=lambda item: int(item[0].split("/k")[-1]))]))
         n3.stop()
         values |= fill(n1, prefix + "/kv/new", 80)
+        # The protocol would otherwise serve the missing batches from memory.
+        for node in n1, n2:
+            node.stop().start().wait_until_ready()
         space = os.statvfs(n3.directory)
         (n3.directory / "ballast").write_bytes(bytes(space.f_bavail * space.f_frsize - (40 << 20)))
         return values
@@ -137,7 +140,7 @@ class CatchUp(unittest.TestCase):
             self.assertIn("fewer than two reachable nodes", findings(cluster, n3)["catch_up_space"])
             self.assertEqual(n3.ok("GET", "/kv/k0?consistency=local").body, values["/kv/k0"])
             n2.start()
-            self.check_values(n3.wait_until_ready(), values)
+            self.check_values(n3, values)
             self.assertIn("dropping the state", n3.log())
             self.assertEqual(n3.log().count(" boot "), 2)
 

@@ -226,7 +226,7 @@ TEST_CASE("a copy is not abandoned, whichever part of it is slow") {
     c.at(2).read_per_kib = c.at(3).read_per_kib = 750ms;
   }
   SUBCASE("the receiver compares its own rows for longer than a view is kept without a message") {
-    c.at(1).replica.grow_to(first_rows - 20);
+    c.at(1).replica.grow_to(first_rows - 30);
     c.at(1).read_per_kib = 1s;
   }
   SUBCASE("a round trip takes longer than the interval between progress reports") {
