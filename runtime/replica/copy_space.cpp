@@ -17,6 +17,12 @@ std::uint64_t excess(std::uint64_t bytes, std::uint64_t over) {
 
 }  // namespace
 
+std::uint64_t preferred_floor(const disk_space& space, std::uint64_t state_bytes) {
+  // The headroom for deletes grows with the state; see disk_gauge.hpp.
+  constexpr std::uint64_t headroom_max = std::uint64_t{128} << 20;
+  return space.reserve + space.reserve / 8 + 2 * std::min(state_bytes, headroom_max / 2) + step_bytes_min;
+}
+
 std::uint64_t floor_of(const disk_space& space, bool optional_replica) {
   return optional_replica ? space.reserve : std::min(space.reserve / 2, floor_bytes_max);
 }
@@ -27,8 +33,8 @@ verdict judge(const disk_space& space, const request& wanted) {
   const auto room = excess(space.free, wanted.floor);
   const auto least = rest - rest / 3;
   // A state that is small beside the snapshot is not worth losing.
-  const auto needs_own =
-      rest > room && least <= room + space.state && (least > room || space.state >= rest / 8);
+  const auto needs_own = rest > room && least <= excess(space.free + space.state, wanted.floor_alone) &&
+                         (least > room || space.state >= rest / 8);
   return {least <= room, needs_own, excess(rest, room)};
 }
 

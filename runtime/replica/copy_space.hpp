@@ -8,7 +8,11 @@
 
 namespace quorate::copy_space {
 
-/// The free bytes that staging leaves. A replica that the node could do without respects the whole reserve. Any other may use
+/// The free bytes that keep the node from counting as full while it holds states of `state_bytes`. A full node pauses its shard
+/// replicas, including one that is catching up.
+[[nodiscard]] std::uint64_t preferred_floor(const disk_space& space, std::uint64_t state_bytes);
+
+/// The free bytes that staging leaves if it cannot keep the preferred floor. A replica that the node could do without respects the whole reserve. Any other may use
 /// part of it, since the cluster's data can only be deleted while enough replicas are up to date.
 [[nodiscard]] std::uint64_t floor_of(const disk_space& space, bool optional_replica);
 
@@ -16,6 +20,7 @@ struct request {
   std::uint64_t floor = 0;
   std::uint64_t disk_bytes = 0;  ///< of the snapshot at its sender; 0: unknown
   bool ran_out = false;          ///< staging has reached the floor before, so `disk_bytes` may be too low
+  std::uint64_t floor_alone = floor;  ///< the floor once the current state is gone
 };
 
 struct verdict {

@@ -21,6 +21,9 @@ constexpr std::uint64_t held_in_memory_bytes_max = std::uint64_t{1} << 30;
 /// Compaction gets this long to free a dropped state before the lack of space is reported.
 constexpr duration dropped_state_freed_within = std::chrono::minutes{1};
 
+/// After a start, members get this long to report before a state is kept because they might be down.
+constexpr duration members_report_within = std::chrono::seconds{3};
+
 /// Saves a diverged state for inspection, and returns a line for the log.
 std::string keep_diverged(store& state, log_index diverged) {
   // There may be one of the same index already: of a start that was cut off, or of another fault.
@@ -78,48 +81,70 @@ void replica::on(node_id, const begin_other& msg, out& o) {
     answer.keep = [state = setup_.state, at = *diverged] { return keep_diverged(*state, at); };
   // A diverged replica has the log itself, and a restart erases the spool. The sender holds the log for those.
   if (!diverged && !quarantine_.restarts())
-    answer.may_spool = [disk, size = msg.disk_bytes](std::uint64_t bytes, bool installed) {
-      return disk != nullptr ? copy_space::may_spool(disk->space(), installed ? 0 : size)
-                             : bytes < held_in_memory_bytes_max;
+    answer.may_spool = [disk, size = msg.disk_bytes, pauses = shard_.has_value()](std::uint64_t bytes,
+                                                                                  bool installed) {
+      if (disk == nullptr)
+        return bytes < held_in_memory_bytes_max;
+      auto space = disk->space();
+      if (pauses)
+        space.reserve = copy_space::preferred_floor(space, space.state + size);
+      return copy_space::may_spool(space, installed ? 0 : size);
     };
   o.send_now(setup_.self, std::move(answer));
 }
 
 void replica::make_room(disk_backed& disk, const begin_other& msg, other_begun& answer, out& o) {
-  const auto floor = copy_space::floor_of(disk.space(), shard_ && !is_member() && !quarantine_.restoring());
-  auto begun = disk.resume_other(floor);
-  if (auto* other = std::get_if<std::shared_ptr<other_state>>(&begun))
-    answer.other = std::move(*other);
-  else if (const auto& failed = std::get<failure>(begun); failed.code != errc::disk_full)
-    fatal_storage_error(failed.message);
-
-  // Only now, because `resume_other` may have deleted the files of a damaged state.
+  const auto stage_down_to = [&](std::uint64_t floor) {
+    auto begun = disk.resume_other(floor);
+    auto* other = std::get_if<std::shared_ptr<other_state>>(&begun);
+    if (other == nullptr && std::get<failure>(begun).code != errc::disk_full)
+      fatal_storage_error(std::get<failure>(begun).message);
+    answer.other = other != nullptr ? std::move(*other) : nullptr;
+  };
+  // This may delete the files of a damaged state, so the space is measured afterwards.
+  stage_down_to(0);
   const auto space = disk.space();
-  const auto verdict = copy_space::judge(space, {floor, msg.disk_bytes, msg.ran_out});
-  std::string stays;
-  if (verdict.needs_own && answer.other && !quarantine_.restoring()) {
-    stays = why_state_stays(msg.at, o.now());
-    if (stays.empty()) {
-      o.note(severity::warning, "the disk has no room for a snapshot beside this node's state (" +
-                                    sync::bytes_text(verdict.missing) +
-                                    " missing): dropping the state at index " + std::to_string(next().value) +
-                                    ", of which other nodes have a newer one");
-      drop_state(o);
-    }
+  const auto size = msg.disk_bytes > 0 ? msg.disk_bytes : space.state;
+  auto floor = copy_space::preferred_floor(space, space.state + size);
+  auto verdict =
+      copy_space::judge(space, {floor, size, msg.ran_out, copy_space::preferred_floor(space, size)});
+
+  const auto stays = quarantine_.restoring() ? std::string{} : why_state_stays(msg.at, o.now());
+  const auto may_drop = !quarantine_.restoring() && stays.empty() && answer.other;
+  if (dropped_at_ == time_point{})
+    dropped_at_ = o.now();
+  const auto awaits_members = !stays.empty() && o.now() - dropped_at_ < members_report_within &&
+                              std::ranges::any_of(roster_.members, [&](const member& m) {
+                                return m.id != setup_.self && !peers_.heard_at(m.id);
+                              });
+  const auto is_freeing = [&] {
+    return quarantine_.dropped() && !quarantine_.restarts() &&
+           o.now() - dropped_at_ < dropped_state_freed_within;
+  };
+  if (!verdict.fits && !(verdict.needs_own && (may_drop || awaits_members || is_freeing()))) {
+    floor = copy_space::floor_of(space, shard_ && !is_member() && !quarantine_.restoring());
+    verdict = copy_space::judge(space, {floor, size, msg.ran_out});
+  }
+  if (verdict.needs_own && may_drop) {
+    o.note(severity::warning, "the disk has no room for a snapshot beside this node's state (" +
+                                  sync::bytes_text(verdict.missing) +
+                                  " missing): dropping the state at index " + std::to_string(next().value) +
+                                  ", of which other nodes have a newer one");
+    drop_state(o);
   }
   // The snapshot must not take the space that compaction needs to free a dropped state.
-  const auto freeing = quarantine_.dropped() && !quarantine_.restarts() &&
-                       (verdict.needs_own || !verdict.fits) &&
-                       o.now() - dropped_at_ < dropped_state_freed_within;
-  if (verdict.fits && answer.other && !freeing)
+  const auto soon = verdict.needs_own ? awaits_members || is_freeing() : !verdict.fits && is_freeing();
+  if (verdict.fits && !soon)
+    stage_down_to(floor);
+  if (verdict.fits && !soon && answer.other)
     return;
   answer.missing_bytes = std::max<std::uint64_t>(verdict.missing, 1);
-  if (freeing)
+  if (soon)
     return;
   answer.obstacle = "the snapshot needs about " + sync::bytes_text(answer.missing_bytes) +
                     " more disk space (" + sync::bytes_text(space.free) + " are free, of which " +
                     sync::bytes_text(floor) + " must stay free); free space or enlarge the file system";
-  if (!stays.empty())
+  if (verdict.needs_own && !stays.empty())
     answer.obstacle += ". It would fit in place of the outdated state, which is kept because " + stays;
 }
 

@@ -108,35 +108,36 @@ class CatchUp(unittest.TestCase):
             self.check_values(n3.start(), values)
             self.assertLess(metric(n3, "sync_received_bytes_total"), 15_000_000)
 
-    def fall_behind_on_a_small_disk(self, cluster, prefix=""):
+    def fall_behind_on_a_small_disk(self, cluster, free_mib, prefix=""):
         """Returns the values. n3 is stopped, and has room for them once."""
         n1, n2, n3 = cluster.nodes
         n3.directory.mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=200m,mode=700", "small", n3.directory], check=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "small", n3.directory], check=True)
         cluster.callback(subprocess.run, ["umount", "--lazy", n3.directory])
         cluster.start()
         if prefix:
             n1.ok("PUT", f"{prefix}?timeout_ms=60000", {"shards": 1, "replicas": 3})
             n1.wait_until_stable(prefix.split("/")[-1])
         values = fill(n1, prefix + "/kv/k", 400)
-        self.check_values(n3, dict([max(values.items(), key=lambda item: int(item[0].split("/k")[-1]))]))
+        self.check_values(n3, dict(list(values.items())[-1:]))
         n3.stop()
         values |= fill(n1, prefix + "/kv/new", 80)
         # The protocol would otherwise serve the missing batches from memory.
         for node in n1, n2:
             node.stop().start().wait_until_ready()
         space = os.statvfs(n3.directory)
-        (n3.directory / "ballast").write_bytes(bytes(space.f_bavail * space.f_frsize - (40 << 20)))
+        (n3.directory / "ballast").write_bytes(bytes(space.f_bavail * space.f_frsize - (free_mib << 20)))
         return values
 
     @in_private_mounts
     def test_a_state_is_dropped_for_a_snapshot_only_while_two_others_have_one(self):
         with Cluster(settings=SETTINGS, tls=False) as cluster:
             _, n2, n3 = cluster.nodes
-            values = self.fall_behind_on_a_small_disk(cluster)
+            values = self.fall_behind_on_a_small_disk(cluster, 44)
             n2.stop()
             n3.start()
-            wait_until("the lack of space", lambda: metric(n3, "sync_snapshot_missing_bytes") > 0)
+            wait_until("the lack of space", lambda: snapshot_of(n3).get("obstacle"))
+            self.assertGreater(metric(n3, "sync_snapshot_missing_bytes"), 0)
             self.assertIn("fewer than two reachable nodes", findings(cluster, n3)["catch_up_space"])
             self.assertEqual(n3.ok("GET", "/kv/k0?consistency=local").body, values["/kv/k0"])
             n2.start()
@@ -149,7 +150,7 @@ class CatchUp(unittest.TestCase):
     def test_a_shard_replica_drops_its_state_and_survives_kills(self):
         with Cluster(settings=SETTINGS, tls=False) as cluster:
             n3 = cluster.nodes[2]
-            values = self.fall_behind_on_a_small_disk(cluster, "/keyspaces/users")
+            values = self.fall_behind_on_a_small_disk(cluster, 150, "/keyspaces/users")
             n3.start()
             wait_until("the state to be dropped", lambda: "dropping the state" in n3.log())
             n3.kill().start()

@@ -30,7 +30,7 @@ struct cramped_replica : replica_fixture {
     restart();
     session = open();
     count(session, 0, 9);
-    tick();
+    pass_and_tick();
   }
   other_begun offer(std::uint64_t at) {
     on(n1, begin_other{token{6}, log_index{at}, 300 * mib});
@@ -91,7 +91,11 @@ TEST_CASE("a replica keeps its state unless two live nodes have a newer one on d
   cramped_replica d;
   std::uint64_t at = 50;
   d.on(n2, applied(50, 50));
-  SUBCASE("the third was never heard") {}
+  SUBCASE("the third was never heard") {
+    CHECK(d.offer(at).obstacle.empty());
+    d.pass_and_tick(3s);
+    d.on(n2, applied(50, 50));
+  }
   SUBCASE("the third is no further") {
     d.on(n3, applied(10, 10));
   }
@@ -117,6 +121,23 @@ TEST_CASE("a replica keeps its state unless two live nodes have a newer one on d
   CHECK(begun.missing_bytes == 220 * mib);
   CHECK(has(begun.obstacle, "which is kept because"));
   CHECK(d.count_of_x() == "9");
+}
+
+TEST_CASE("a replica drops its state rather than make its node full, and uses the reserve if the state has "
+          "to stay") {
+  cramped_replica d;
+  d.own.disk.free = 350 * mib;
+  d.on(n2, applied(50, 50));
+  SUBCASE("two others have it") {
+    d.on(n3, applied(50, 50));
+    CHECK(d.offer(50).state_dropped);
+  }
+  SUBCASE("one other has it") {
+    d.on(n3, applied(10, 10));
+    const auto begun = d.offer(50);
+    CHECK(!begun.state_dropped);
+    CHECK(begun.missing_bytes == 0);
+  }
 }
 
 TEST_CASE("a replica without its state applies, hashes and serves nothing, and goes on after the snapshot") {
