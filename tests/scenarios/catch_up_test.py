@@ -25,6 +25,12 @@ def fill(node, prefix, count):
     return {f"{prefix}{number}": put(node, f"{prefix}{number}") for number in range(count)}
 
 
+def restart(nodes, **environment):
+    """Empties the caches from which the protocol would serve a node that is behind."""
+    for node in nodes:
+        node.stop().start(**environment).wait_until_ready()
+
+
 def snapshot_of(node):
     """Returns the node's snapshot transfer, of group 0 or of a shard, or an empty dictionary."""
     view = node.ok("GET", "/cluster").json()
@@ -77,6 +83,7 @@ class CatchUp(unittest.TestCase):
         values = fill(n1, "/kv/k", count)
         for node in cluster.nodes[:2]:
             wait_until("the log to be truncated", lambda: metric(node, "log_first_index") > 20)
+        restart(cluster.nodes[:2], **slow)
         (cluster.path / "slow").touch()
         return values
 
@@ -122,9 +129,7 @@ class CatchUp(unittest.TestCase):
         self.check_values(n3, dict(list(values.items())[-1:]))
         n3.stop()
         values |= fill(n1, prefix + "/kv/new", 80)
-        # The protocol would otherwise serve the missing batches from memory.
-        for node in n1, n2:
-            node.stop().start().wait_until_ready()
+        restart([n1, n2])
         space = os.statvfs(n3.directory)
         (n3.directory / "ballast").write_bytes(bytes(space.f_bavail * space.f_frsize - (free_mib << 20)))
         return values
