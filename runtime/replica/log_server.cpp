@@ -60,8 +60,17 @@ void log_server::renew_hold(node_id peer, log_index at, time_point now) {
 }
 
 void log_server::advance_hold(node_id peer, log_index from, time_point now) {
-  if (const auto found = holds_.find(peer); found != holds_.end() && from >= found->second.from)
-    found->second = {from, now + hold_time_};
+  constexpr std::size_t reads_trailed = 8;
+  const auto found = holds_.find(peer);
+  if (found == holds_.end() || from < found->second.from)
+    return;
+  auto& held = found->second;
+  held.until = now + hold_time_;
+  held.reads.push_back(from);
+  if (held.reads.size() <= reads_trailed)
+    return;
+  held.from = std::ranges::min(held.reads);
+  held.reads.pop_front();
 }
 
 std::optional<log_index> log_server::held_from(log_index first, const peer_progress& peers,

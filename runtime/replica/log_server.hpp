@@ -43,7 +43,8 @@ public:
   void hold_for(node_id peer, log_index at, time_point now);
   /// The peer still copies the snapshot at `at`: extends its hold, or makes one.
   void renew_hold(node_id peer, log_index at, time_point now);
-  /// Moves a peer's hold, if it has one, to the index that it reads, and extends it.
+  /// Extends a peer's hold, if it has one, and moves it along with its reads. It trails them by more than can be in flight,
+  /// since the peer may request those entries again.
   void advance_hold(node_id peer, log_index from, time_point now);
   /// The lowest index that is held, and that its peer has not passed durably. Holds below `first` cannot be served, and do not count.
   [[nodiscard]] std::optional<log_index> held_from(log_index first, const peer_progress& peers,
@@ -73,6 +74,7 @@ private:
   struct hold {
     log_index from;
     time_point until;
+    std::deque<log_index> reads = {};  ///< the latest, whose entries may not have arrived
   };
   memory_share share_;
   std::size_t chunk_bytes_max_;

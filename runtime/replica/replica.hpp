@@ -312,9 +312,9 @@ private:
   quorate::quarantine quarantine_;
   std::weak_ptr<other_state> staged_;  ///< the snapshot that sync is copying
   log_index staged_at_;
-  time_point dropped_at_{};  ///< when the state was dropped for it
-  log_index marked_;         ///< the log is durable up to here
-  log_index told_;           ///< last told to others as applied
+  time_point room_wanted_at_{};  ///< when the first one was offered, or the state was last dropped for one
+  log_index marked_;             ///< the log is durable up to here
+  log_index told_;               ///< last told to others as applied
   time_point told_at_{};
   log_index forgotten_;
   bool leftover_ = false;  ///< the journal has rows that the recovered log does not

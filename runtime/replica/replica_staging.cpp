@@ -111,15 +111,15 @@ void replica::make_room(disk_backed& disk, const begin_other& msg, other_begun& 
 
   const auto stays = quarantine_.restoring() ? std::string{} : why_state_stays(msg.at, o.now());
   const auto may_drop = !quarantine_.restoring() && stays.empty() && answer.other;
-  if (dropped_at_ == time_point{})
-    dropped_at_ = o.now();
-  const auto awaits_members = !stays.empty() && o.now() - dropped_at_ < members_report_within &&
+  if (room_wanted_at_ == time_point{})
+    room_wanted_at_ = o.now();
+  const auto awaits_members = !stays.empty() && o.now() - room_wanted_at_ < members_report_within &&
                               std::ranges::any_of(roster_.members, [&](const member& m) {
                                 return m.id != setup_.self && !peers_.heard_at(m.id);
                               });
   const auto is_freeing = [&] {
     return quarantine_.dropped() && !quarantine_.restarts() &&
-           o.now() - dropped_at_ < dropped_state_freed_within;
+           o.now() - room_wanted_at_ < dropped_state_freed_within;
   };
   if (!verdict.fits && !(verdict.needs_own && (may_drop || awaits_members || is_freeing()))) {
     floor = copy_space::floor_of(space, shard_ && !is_member() && !quarantine_.restoring());
@@ -166,7 +166,7 @@ std::string replica::why_state_stays(log_index at, time_point now) const {
 /// One write does it, so a crash leaves the old state or a placeholder. The journal, which has the votes, is not touched.
 void replica::drop_state(out& o) {
   quarantine_.state_dropped(next());
-  dropped_at_ = o.now();
+  room_wanted_at_ = o.now();
   release_clients(o);
   if (const auto failed =
           setup_.state->write(state_restore::dropping(*setup_.state, next(), newest()), next()))

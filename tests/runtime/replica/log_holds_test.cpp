@@ -19,13 +19,16 @@ TEST_CASE("the log is kept for the receiver of a snapshot until it stops reading
     CHECK(server.with_holds({}, 61s).empty());
   }
   SUBCASE("it reads on") {
-    server.advance_hold(receiver, log_index{20}, 60s);
+    // The entries of the last reads may be lost.
+    for (std::uint64_t from = 15; from <= 28; ++from)
+      server.advance_hold(receiver, log_index{from}, 60s);
     server.advance_hold(node_id{5}, log_index{1}, 60s);
     CHECK(server.with_holds({}, 119s) == needs{{receiver, log_index{20}}});
     CHECK(server.with_holds({}, 120s).empty());
   }
   SUBCASE("it still copies, and its spool is further") {
-    server.advance_hold(receiver, log_index{20}, 2s);
+    for (int i = 0; i < 10; ++i)
+      server.advance_hold(receiver, log_index{20}, 2s);
     server.renew_hold(receiver, log_index{10}, 60s);
     CHECK(server.with_holds({}, 119s) == needs{{receiver, log_index{20}}});
   }
