@@ -142,7 +142,8 @@ class Repair(unittest.TestCase):
                 files = [*node.directory.glob(f"{states}/*.sst"), *node.directory.glob(f"{states}/*.blob")]
                 flip_bit(max(files, key=lambda file: file.stat().st_size))
                 node.start(program=PROGRAM, EMBEDDED="1")
-                wait_until("the repair", lambda: reads_own_value(node, scope) and REPAIR in node.log()[earlier:])
+                wait_until("the repair",
+                           lambda: reads_own_value(node, scope) and REPAIR in node.log()[earlier:])
                 self.assertEqual(total(node, scope), 7)
                 self.assertIsNone(node.process.poll())
                 node.kill().start(program=PROGRAM).wait_until_ready()
@@ -170,7 +171,8 @@ class Crashes(unittest.TestCase):
             with ThreadPoolExecutor() as pool:
                 pool.submit(send_to_dying_node, nodes[0], SHARDED, "Fail", "abort")
                 crashed = wait_until("a crash", lambda: [node for node in nodes if node.process.poll()])
-                self.assertRegex(last_line(crashed[0]), self.NAMED + r'\d+ \(shard \d of the keyspace "books"\)')
+                self.assertRegex(last_line(crashed[0]),
+                                 self.NAMED + r'\d+ \(shard \d of the keyspace "books"\)')
                 for node in nodes:
                     node.kill()
             for node in cluster.start(program=PROGRAM, RELEASE="repaired"):
