@@ -29,11 +29,11 @@ scenario growing(std::size_t observers, std::uint32_t shards, std::uint32_t repl
   return plan;
 }
 
-/// Two of five nodes fill up, and never get space back.
+/// Two of five nodes fill up, and never get space back. Their replicas have left well before the faults end.
 scenario two_small_disks() {
-  auto plan = growing(2, 3, 3, 6s);
-  add_fault(plan, 0s, fault_kind::low_disk, {1}, 1h, small_disk);
-  add_fault(plan, 0s, fault_kind::low_disk, {2}, 1h, small_disk);
+  auto plan = growing(2, 3, 3, 9s);
+  add_fault(plan, 0s, fault_kind::low_disk, {1}, 1h, small_disk * 2 / 3);
+  add_fault(plan, 0s, fault_kind::low_disk, {2}, 1h, small_disk * 2 / 3);
   return plan;
 }
 
@@ -156,7 +156,7 @@ TEST_CASE("full nodes shed their replicas, and writes go on") {
   }
   with_every_protocol(plan, [](const report& result) {
     CHECK(has_paused(result));
-    CHECK(results(result, request_kind::write, 5s, 6s).contains(errc::ok));
+    CHECK(results(result, request_kind::write, 8s, 9s).contains(errc::ok));
     for (const auto& row : result.map->rows())
       CHECK(row->stable_members_size() == 3);
   });
