@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A node that is behind catches up from slow peers, under steady writes, and on a disk that holds the state once."""
+"""A node catches up from slow peers, under steady writes, and on a disk that holds the state once."""
 import contextlib
 import json
 import os
@@ -34,7 +34,8 @@ def restart(nodes, **environment):
 def snapshot_of(node):
     """Returns the node's snapshot transfer, of group 0 or of a shard, or an empty dictionary."""
     view = node.ok("GET", "/cluster").json()
-    return next((entry["snapshot"] for entry in [view["catching_up"], *view["shards"]] if "snapshot" in entry), {})
+    entries = [view["catching_up"], *view["shards"]]
+    return next((entry["snapshot"] for entry in entries if "snapshot" in entry), {})
 
 
 def metric(node, name):
@@ -95,7 +96,7 @@ class CatchUp(unittest.TestCase):
                 n3.start()
                 wait_until("an estimate", lambda: metric(n3, "sync_snapshot_size_bytes") > 4_000_000)
                 self.assertIn("n3 is receiving a snapshot from n", findings(cluster, n3)["catch_up"])
-                wait_until("a current read", lambda: n3.request("GET", "/kv/k0?timeout_ms=1000").status == 200)
+                wait_until("a read", lambda: n3.request("GET", "/kv/k0?timeout_ms=1000").status == 200)
             self.check_values(n3, values)
             self.assertEqual(n3.log().count("installing a snapshot"), 1)
             self.assertEqual((n1.log() + n2.log()).count("created a snapshot"), 1)
@@ -119,7 +120,8 @@ class CatchUp(unittest.TestCase):
         """Returns the values. n3 is stopped, and has room for them once."""
         n1, n2, n3 = cluster.nodes
         n3.directory.mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "small", n3.directory], check=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "small", n3.directory],
+                       check=True)
         cluster.callback(subprocess.run, ["umount", "--lazy", n3.directory])
         cluster.start()
         if prefix:
@@ -159,11 +161,12 @@ class CatchUp(unittest.TestCase):
             n3.start()
             wait_until("the state to be dropped", lambda: "dropping the state" in n3.log())
             n3.kill().start()
-            wait_until("the copy", lambda: snapshot_of(n3).get("done_bytes") or "installing a snapshot" in n3.log()
-                       or "restored the state" in n3.log())
+            wait_until("the copy", lambda: snapshot_of(n3).get("done_bytes")
+                       or "installing a snapshot" in n3.log() or "restored the state" in n3.log())
             n3.kill().start()
 
             def applied(node):
-                return [(shard["applied"], shard["quarantined"]) for shard in node.ok("GET", "/cluster").json()["shards"]]
+                shards = node.ok("GET", "/cluster").json()["shards"]
+                return [(shard["applied"], shard["quarantined"]) for shard in shards]
             wait_until("the replica to return", lambda: applied(n3) == applied(cluster.nodes[0]))
             self.check_values(n3, values)
