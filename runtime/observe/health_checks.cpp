@@ -45,7 +45,10 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
   for (const auto& [other, next] : board.replica.others)
     newest = std::max(newest, next);
   out.push_back({"log"});
-  if (newest > board.replica.next + batches_behind_max)
+  // A few large batches can take minutes to replace, and no read is answered meanwhile.
+  if (board.sync.snapshot.active)
+    out.back() = {"log", "This node is receiving a snapshot.", errc::not_caught_up};
+  else if (newest > board.replica.next + batches_behind_max)
     out.back() = {
         "log", "This node is " + std::to_string(newest - board.replica.next) + " batches behind the others.",
         errc::not_caught_up};

@@ -95,6 +95,7 @@ class CatchUp(unittest.TestCase):
             with steady_writes(n1):
                 n3.start()
                 wait_until("an estimate", lambda: metric(n3, "sync_snapshot_size_bytes") > 4_000_000)
+                self.assertIn(b"receiving a snapshot", n3.request("GET", "/readyz").body)
                 self.assertIn("n3 is receiving a snapshot from n", findings(cluster, n3)["catch_up"])
                 wait_until("a read", lambda: n3.request("GET", "/kv/k0?timeout_ms=1000").status == 200)
             self.check_values(n3, values)
