@@ -28,8 +28,11 @@ public:
   [[nodiscard]] bool comparing() const { return stretch_ && stretch_->next_key; }
   /// Reads at least one of this node's rows, and stops after `bytes`. Fails where the storage does. \pre comparing()
   [[nodiscard]] status compare(std::size_t bytes);
-  /// The size of the keys and values that are known to match the current view.
-  [[nodiscard]] std::uint64_t matched_bytes() const { return matched_bytes_; }
+  /// The size of the keys and values that are known to match the current view, and of the differences that have arrived.
+  [[nodiscard]] std::uint64_t matched_bytes() const {
+    const auto differs = stretch_ && asked_.what == state_question::kind::differences;
+    return matched_bytes_ + (differs ? answer_.size() : 0);
+  }
   [[nodiscard]] bool whole() const { return whole_; }
   /// Of the state. \pre whole()
   [[nodiscard]] std::uint64_t hash() const { return hash_; }

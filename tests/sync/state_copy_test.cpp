@@ -196,6 +196,26 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("progress rises while the differences of one step arrive") {
+  pairs peer;
+  for (int i = 0; i < 20; ++i)
+    peer["k" + std::to_string(i)] = std::string(1'000, 'v');
+  memory_store own;
+  state_copy copy{std::get<std::shared_ptr<other_state>>(own.begin_other()), view_of({{"k0", "old"}})};
+  REQUIRE(!copy.begin_pass());
+  state_answers answers{view_of(peer), {}};
+  while (copy.question().what != state_question::kind::differences) {
+    REQUIRE(answers.ask(copy.question()));
+    const auto part = answers.next(1 << 20);
+    REQUIRE(!copy.take(part.bytes, part.last, part.digest));
+  }
+  REQUIRE(answers.ask(copy.question()));
+  const auto part = answers.next(10'000);
+  REQUIRE(!part.last);
+  REQUIRE(!copy.take(part.bytes, part.last, part.digest));
+  CHECK(copy.matched_bytes() == 10'000);
+}
+
 TEST_CASE("of a state in which one pair of a hundred has changed, at most a twentieth is sent") {
   for (const std::size_t value : {84, 1'000, 20'000}) {
     CAPTURE(value);
