@@ -14,8 +14,6 @@ namespace {
 
 constexpr std::size_t uploads_max = 256;
 constexpr auto upload_abandoned_after = std::chrono::hours{1};
-/// An upload leaves at least this much free, beside the room for the store that is made from it.
-constexpr std::uint64_t upload_reserve_bytes = std::uint64_t{64} << 20;
 
 /// Passes all rows of a shard's snapshot to `take`, and returns its header if the file is intact and
 /// complete.
@@ -76,12 +74,13 @@ status shard_uploads::write(std::uint64_t id, std::uint64_t offset, std::string_
   if (auto failed = files_.make_directories(path_))
     return failed;
   std::error_code error;
-  if (const auto space = std::filesystem::space(path_, error);
-      !error &&
-      space.available < offset + 2 * piece.size() +
-                            std::max(upload_reserve_bytes, disk_reserve_for(space.capacity, disk_reserve_)))
-    return failure{errc::disk_full,
-                   "this node's disk has no room for the snapshot and its store; use another node"};
+  const auto space = std::filesystem::space(path_, error);
+  // The store that is made from the upload takes as much again.
+  const auto needed = offset + 2 * piece.size() + disk_reserve_for(space.capacity, disk_reserve_);
+  if (!error && space.available < needed)
+    return failure{errc::disk_full, "this node's disk has no room for the snapshot and its store: " +
+                                        std::to_string(space.available) + " bytes are free, and at least " +
+                                        std::to_string(needed) + " are needed with the disk reserve"};
   const auto file = files_.open(path, O_WRONLY | O_CREAT);
   if (!file.is_open())
     return durable_files::cannot(path, "created");

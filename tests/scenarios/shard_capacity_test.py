@@ -95,6 +95,18 @@ class ShardCapacity(unittest.TestCase):
         self.check_never_restarted(cluster)
 
     @in_private_mounts
+    def test_a_small_backup_is_restored_on_a_small_disk(self) -> None:
+        cluster = self.cluster(1)
+        mount_small_disk(cluster.nodes[0], 60)
+        [n1] = cluster.start()
+        create(n1, shards=1, replicas=1)
+        put_all(n1, 1)
+        for words in ("backup", "k", "saved"), ("restore", "copy", "saved"):
+            result = cluster.cli("--timeout=30s", "keyspace", *words)
+            self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertEqual(n1.ok("GET", "/keyspaces/copy/kv/k0?timeout_ms=60000").body, VALUE)
+
+    @in_private_mounts
     def test_deletes_free_the_disk_of_a_paused_replica(self) -> None:
         cluster = self.cluster(3)
         mount_small_disk(cluster.nodes[0])
