@@ -28,7 +28,8 @@ std::string shards_text(const shard_numbers& shards, const std::string& keyspace
 class shard_examination {
 public:
   shard_examination(const node_report& reference, const std::vector<const node_report*>& nodes,
-                    const std::vector<node_report>& all) {
+                    const std::vector<node_report>& all)
+      : has_majority_(reference.view.value("majority", true)) {
     for (const auto* list : {"members", "observers"})
       for (const auto& node : list_of(reference.view, list)) {
         const auto name = text_of(node, "name");
@@ -86,6 +87,13 @@ public:
              why.find("ulimit") != std::string::npos
                  ? "Raise its limit on open files and restart it, or add nodes."
                  : "Free or enlarge its disk, or add nodes.");
+    if (const auto kept =
+            node.view.contains("storage") ? node.view.at("storage").value("replicas_set_aside", 0U) : 0U;
+        kept > 0)
+      warn("set_aside", name,
+           name + " keeps the files of " + count_text(kept, "replica") + " of replaced or dropped shards",
+           "They may have writes that were given up. Delete the folders shards/*.set-aside-* in its data "
+           "directory once these are not needed.");
     if (!is_in_cluster && !replicas.empty())
       warn("safe_to_stop", name,
            name + " is not safe to stop: it is outside the cluster, but still holds " +
@@ -127,37 +135,48 @@ private:
     shard_numbers stopped;
     std::set<std::string> missing;
     std::string why;
-    std::string faulty;  // of a shard that lacks more than reachable nodes
+    std::string faulty;            // of a shard that lacks more than reachable nodes
+    std::set<std::string> halted;  // nodes whose replicas have their data, but do not run
     for (const auto& shard : keyspace.shards) {
       if (survives(shard, 0))
         continue;
       stopped.push_back(shard.shard);
       why = shard.why;
-      for (const auto& one : members_of(shard))
+      for (const auto& one : members_of(shard)) {
         if (one.state == "unreachable")
           missing.insert(one.node);
-        else if (one.state == "quarantined" || one.state == "stopped" || one.state == "gone")
+        if (one.state == "stopped")
+          halted.insert(one.node);
+        if (one.state == "quarantined" || one.state == "stopped" || one.state == "gone")
           faulty = shard.why;
+      }
     }
     if (stopped.empty())
       return;
     auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace recover " +
                   keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
-    if (missing.empty() && why.starts_with("being restored"))
+    if (!has_majority_)
+      remedy = "Bring back the cluster's majority first; no shard can be recovered or restored without it.";
+    else if (!halted.empty())
+      remedy =
+          "Free disk space on " + listed(std::vector<std::string>(halted.begin(), halted.end())) +
+          ", or remove the other cause that the log names. Stopped replicas keep their data, and resume.";
+    else if (missing.empty() && why.starts_with("being restored"))
       remedy = "A restored shard serves once it has all its replicas. If there are too few nodes, add some, "
                "or run quorate keyspace create " +
                keyspace_ + " --replicas=N.";
     else if (why.find("forced recovery") != std::string::npos)
-      remedy =
-          "Start the surviving nodes on their old data directories with --join. For the shards that stay "
-          "unavailable, run quorate keyspace recover " +
-          keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
+      remedy = "Repeat a quorate keyspace restore that was interrupted. Otherwise start the surviving nodes "
+               "on their old data directories with --join. For the shards that stay "
+               "unavailable, run quorate keyspace recover " +
+               keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
     else if (missing.empty())
       remedy = "Read the nodes' logs. Quarantined replicas repair themselves while one replica is sound. "
-               "Otherwise run "
+               "Otherwise quorate keyspace recover " +
+               keyspace_ +
+               " continues from the best replica. If there is none, run "
                "quorate keyspace restore " +
-               keyspace_ + " DIR, or quorate keyspace recover " + keyspace_ +
-               ", with --empty if neither a replica nor a backup is left.";
+               keyspace_ + " DIR, or without a backup recover with --empty.";
     fail("shard_majority", "",
          "there is no majority in " + shards_text(stopped, keyspace_) +
              ", so requests for those keys fail: " +
@@ -168,19 +187,27 @@ private:
          remedy);
   }
 
-  void report_replicas(const std::string& node, const std::string& state, const std::string& shards) {
+  /// How to get the replicas of a node rebuilt. A removal is refused unless the other nodes can hold them.
+  [[nodiscard]] std::string rebuild_advice(const std::string& node, const keyspace_info& keyspace) const {
+    if (!has_majority_)
+      return "bring back the cluster's majority.";
+    const auto others = up_.size() - up_.count(node);
+    return std::string{others < keyspace.replicas ? "add a node with --join, and then " : ""} +
+           "run quorate member remove " + node + " to rebuild its replicas on other nodes.";
+  }
+
+  void report_replicas(const keyspace_info& keyspace, const std::string& node, const std::string& state,
+                       const std::string& shards) {
     const auto wait = "Stop no other node until quorate keyspace show " + keyspace_ + " --wait=10m returns.";
     if (state == "unreachable")
       fail("shard_replica", node, node + " is unreachable, with a replica of " + shards,
-           "Start it or repair its links, or run quorate member remove " + node +
-               " to rebuild its replicas on other nodes.");
+           "Start it or repair its links, or " + rebuild_advice(node, keyspace));
     else if (state == "gone")
       fail("shard_replica", node, "the former disk of " + node + " still counts as a replica of " + shards,
            wait);
     else if (state == "quarantined" || state == "stopped")
       fail("shard_replica", node, "the replica of " + shards + " on " + node + " is " + state,
-           "The log of " + node + " has the cause. If it stays so, run quorate member remove " + node +
-               " to rebuild its replicas on other nodes.");
+           "The log of " + node + " has the cause. If it stays so, " + rebuild_advice(node, keyspace));
     else
       fail("shard_replica", node, node + " has not caught up on " + shards, wait);
   }
@@ -198,7 +225,7 @@ private:
           dependent[one.node].push_back(shard.shard);
     }
     for (const auto& [replica, shards] : not_serving)
-      report_replicas(replica.first, replica.second, shards_text(shards, keyspace_));
+      report_replicas(keyspace, replica.first, replica.second, shards_text(shards, keyspace_));
     const auto remedy =
         keyspace.replicas < 3
             ? "To tolerate a failure, run quorate keyspace create " + keyspace_ + " --replicas=3."
@@ -251,6 +278,7 @@ private:
                " zones; the replicas then spread by themselves.");
   }
 
+  bool has_majority_;  ///< group 0, without which no replica can be moved or replaced
   std::set<std::string> up_;
   std::map<std::string, std::string> zones_;  ///< by node
   std::string keyspace_;                      ///< that the next finding is about

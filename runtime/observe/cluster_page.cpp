@@ -211,6 +211,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   disk["state_bytes"] = facts.state_bytes;
   disk["free_bytes"] = facts.room.free;
   disk["reserve_bytes"] = facts.room.reserve;
+  if (facts.replicas_set_aside > 0)
+    disk["replicas_set_aside"] = facts.replicas_set_aside;
   disk["takes_writes"] = board.peers.takes_writes;
   auto& clients = page["clients"];
   clients["connections"] = facts.http.connections;

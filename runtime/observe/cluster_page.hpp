@@ -36,6 +36,7 @@ struct page_facts {
   std::uint64_t lineage = 0;      ///< changes with each restore or forced recovery
   std::string peer_address = {};  ///< this node's, from the config file
   shard_board::contents shards = {};
+  std::size_t replicas_set_aside = 0;
 };
 
 /// The text of a JSON object.

@@ -100,8 +100,13 @@ reconfiguration_planner::decision reconfiguration_planner::plan_unsorted(const c
     take_all_but(request.node.name);
     return include(std::move(p), record, request.node, false, now);
   case cluster_wish::kind::replace:
-    if (member_named(record, request.node.name) == nullptr)
-      break;
+    if (member_named(record, request.node.name) == nullptr) {
+      if (observer_named(record, request.node.name) == nullptr)
+        break;
+      return failure{errc::no_such_node,
+                     request.node.name +
+                         " has no vote, and is replaced by starting it on the new directory with --join"};
+    }
     take_all_but(request.node.name);
     return include(std::move(p), record, request.node, true, now);
   case cluster_wish::kind::remove:

@@ -123,6 +123,7 @@ page_facts node_monitor::facts() const {
   f.journal_bytes = storage_.journal->disk_bytes();
   f.state_bytes = storage_.state->disk_bytes() + storage_.shards->disk_bytes();
   f.shards = parts_.host->shard_figures();
+  f.replicas_set_aside = storage_.shards->set_aside();
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
     f.links[id] = {link->in_flight(), link->dropped()};

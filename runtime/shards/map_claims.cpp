@@ -202,10 +202,12 @@ void take_claim(map_editor& editor, const shards::Claim& claim) {
 std::string why_lost(const shards::Shard& row, const cluster_nodes& nodes) {
   const auto recover = "quorate keyspace recover " + row.keyspace();
   if (row.dropping())
-    return "it cannot end after a forced recovery or a restore; drop the keyspace with force=true";
+    return "it cannot end after a forced recovery or a restore; drop the keyspace with --force, or "
+           "force=true over HTTP";
   if (row.target().empty())
     return "no replica is known after a forced recovery or a restore; start its nodes on their old data "
-           "directories with --join (from feature level 6), restore the keyspace from a backup, or run " +
+           "directories with --join (from feature level 6), restore the keyspace from a backup or repeat an "
+           "interrupted restore, or run " +
            recover + " --empty";
   std::vector<std::string> absent;
   for (const auto& member : row.target())

@@ -9,6 +9,18 @@ namespace quorate {
 namespace {
 
 constexpr const char* erased_extension = ".erased";
+constexpr const char* set_aside_mark = ".set-aside-";
+
+template <class Predicate>
+std::size_t count_names(const std::filesystem::path& directory, Predicate matches) {
+  std::size_t count = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry{directory, error}, end; !error && entry != end;
+       entry.increment(error))
+    if (matches(entry->path().filename().string()))
+      ++count;
+  return count;
+}
 
 }  // namespace
 
@@ -45,19 +57,20 @@ status shard_directory::erase(group_id group) const {
 status shard_directory::set_aside(group_id group) const {
   std::error_code ignored;
   for (unsigned number = 1;; ++number)
-    if (const auto to = path_of(group) += ".set-aside-" + std::to_string(number);
+    if (const auto to = path_of(group) += set_aside_mark + std::to_string(number);
         !std::filesystem::exists(to, ignored))
       return rename_folder(group, to);
 }
 
 std::size_t shard_directory::count() const {
-  std::size_t stores = 0;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry{path_, error}, end; !error && entry != end;
-       entry.increment(error))
-    if (entry->path().filename().string().find_first_not_of("0123456789") == std::string::npos)
-      ++stores;
-  return stores;
+  return count_names(path_, [](const std::string& name) {
+    return name.find_first_not_of("0123456789") == std::string::npos;
+  });
+}
+
+std::size_t shard_directory::count_set_aside() const {
+  return count_names(path_,
+                     [](const std::string& name) { return name.find(set_aside_mark) != std::string::npos; });
 }
 
 void shard_directory::remove_leftovers() const {

@@ -26,6 +26,8 @@ public:
   [[nodiscard]] status set_aside(group_id group) const;
   /// The number of stores' folders.
   [[nodiscard]] std::size_t count() const;
+  /// The number of folders that `set_aside` has made.
+  [[nodiscard]] std::size_t count_set_aside() const;
   /// Deletes what an interrupted `erase` has left.
   void remove_leftovers() const;
 
