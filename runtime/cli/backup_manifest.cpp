@@ -114,6 +114,22 @@ void backup_manifest::write(const std::filesystem::path& directory) const {
   file.commit();
 }
 
+void backup_manifest::copy(const std::filesystem::path& directory, const std::filesystem::path& to) const {
+  std::filesystem::create_directory(to);
+  auto kept = *this;
+  for (auto& one : kept.shards) {
+    if (one.file.empty() || !std::filesystem::exists(directory / one.file)) {
+      one = {};
+      continue;
+    }
+    std::error_code not_linked;
+    std::filesystem::create_hard_link(directory / one.file, to / one.file, not_linked);
+    if (not_linked)
+      std::filesystem::copy_file(directory / one.file, to / one.file);
+  }
+  kept.write(to);
+}
+
 bool backup_manifest::is_of(const std::string& name, const std::string& keyspace_id,
                             const std::string& restored_from) const {
   if (id.empty() || keyspace_id.empty())

@@ -31,6 +31,8 @@ struct backup_manifest {
   [[nodiscard]] static bool exists_in(const std::filesystem::path& directory);
   [[nodiscard]] static backup_manifest read(const std::filesystem::path& directory);
   void write(const std::filesystem::path& directory) const;
+  /// Makes the new directory `to` a second complete backup, with hard links where possible.
+  void copy(const std::filesystem::path& directory, const std::filesystem::path& to) const;
 
   /// Whether this is a backup of the keyspace with these properties, or of the one from which that was restored. Without
   /// identities, the name decides.

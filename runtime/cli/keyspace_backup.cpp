@@ -49,6 +49,13 @@ void check_not_older(const backup_manifest& manifest, const backup_manifest& pre
                              ": its replicas that respond are older than the backup in this directory"};
 }
 
+/// A shard that was restored, recovered or emptied since the previous backup may lack data of which that is the only copy.
+bool has_replaced_shard(const backup_manifest& manifest, const backup_manifest& previous) {
+  return !std::ranges::equal(manifest.shards, previous.shards, [](const auto& now, const auto& before) {
+    return before.group == 0 || before.group == now.group;
+  });
+}
+
 int run_keyspace_backup(const invocation& args) {
   const std::filesystem::path directory = args.text("directory");
   if (directory.empty())
@@ -102,6 +109,11 @@ int run_keyspace_backup(const invocation& args) {
   }
   if (saved.empty())
     throw std::runtime_error{"no backup was saved: no shard has a replica on a node that responds"};
+  if (previous && has_replaced_shard(manifest, *previous)) {
+    const auto kept = (directory / ("earlier" + suffix)).replace_extension();
+    previous->copy(directory, kept);
+    print_note("shards have been replaced since the previous backup, so it is kept in " + kept.string());
+  }
   manifest.write(directory);
   if (previous)
     previous->remove_files(directory);

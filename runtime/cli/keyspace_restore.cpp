@@ -126,6 +126,13 @@ int run_keyspace_restore(const invocation& args) {
       losses.push_back(std::move(loss));
   }
   cluster.confirm(losses);
+  const auto may_return = [&](std::uint32_t shard) {
+    const auto& one = cluster.keyspace()->shards[shard];
+    return one.lost && one.group != 0U && cluster.keyspace()->info.shards[shard].target.empty();
+  };
+  if (cluster.keyspace() && std::ranges::any_of(shards, may_return))
+    print_note("nodes from before the cluster's recovery may have later writes; if they return with --join, "
+               "their replicas appear in a keyspace whose name ends in -recovered");
   for (const auto shard : shards)
     cluster.replace(shard, directory / backup.shards[shard].file, backup.replicas);
   cluster.finish(lacking == 0);
@@ -141,7 +148,9 @@ int run_keyspace_restore(const invocation& args) {
 /// A private directory under TMPDIR that is removed with its content.
 class scratch_directory {
 public:
-  scratch_directory() : path_((std::filesystem::temp_directory_path() / "quorate-recover-XXXXXX").string()) {
+  scratch_directory() {
+    const char* parent = std::getenv("TMPDIR");
+    path_ = std::string{parent != nullptr && *parent != '\0' ? parent : "/tmp"} + "/quorate-recover-XXXXXX";
     if (::mkdtemp(path_.data()) == nullptr)
       throw_system_error(path_ + " cannot be created (set TMPDIR)");
   }
@@ -189,8 +198,9 @@ int run_keyspace_recover(const invocation& args) {
     has_replica.emplace_back(shard, survives);
     losses.push_back(loss_by_recovery(cluster, sources, shard));
   }
-  if (has_replica.empty() && lacking == 0)
-    print_note("every shard of the keyspace " + name + " has a majority");
+  const auto needless = has_replica.empty() && lacking == 0;
+  if (needless)
+    print_note("nothing was changed: every shard of the keyspace " + name + " has a majority");
   cluster.confirm(losses);
   for (const auto& [shard, survives] : has_replica) {
     const scratch_directory scratch;
@@ -199,7 +209,7 @@ int run_keyspace_recover(const invocation& args) {
       sources.save(shard, file);
     cluster.replace(shard, file, cluster.keyspace()->info.replicas);
   }
-  cluster.finish(lacking == 0);
+  cluster.finish(lacking == 0 && !needless);
   if (lacking == 0)
     return done;
   print_note(

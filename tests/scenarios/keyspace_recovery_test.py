@@ -59,6 +59,8 @@ class KeyspaceRecovery(unittest.TestCase):
         n1.kill()
         fill(n2, "k", "new")
         values(n2, "k")
+        wait_until("advice that can work",
+                   lambda: b"add a node with --join, and then run" in self.cluster.cli("doctor").stdout)
         n2.ok("PUT", "/kv/outside" + WAIT, "lost")
         n3.wipe()
         force_new_epoch(n1)
@@ -102,6 +104,7 @@ class KeyspaceRecovery(unittest.TestCase):
             fill(n1, name, "kept")
             values(n1, name)
         self.cli("keyspace", "backup", "pairs", "pairs")
+        self.cli("keyspace", "backup", "single", "single")
         fill(n1, "pairs", "newer")
         values(n1, "pairs")
         n2.wipe()
@@ -113,12 +116,18 @@ class KeyspaceRecovery(unittest.TestCase):
         self.assertIn("--yes", self.cli("keyspace", "recover", "pairs", code=1, stdin=b"no\n"))
         self.cli("keyspace", "recover", "pairs", "--replicas=1", stdin=b"pairs\n")
         self.assertEqual(values(n1, "pairs"), ["newer"] * 3)
+        wait_until("doctor's warning", lambda: b"set_aside" in self.cluster.cli("--json", "doctor").stdout)
 
         self.assertIn("--empty", self.cli("keyspace", "recover", "single", "--yes", code=1))
         self.assertIn("becomes empty", self.cli("keyspace", "recover", "single", "--empty", "--yes"))
         self.assertEqual(values(n1, "single"), [None if lost else "kept" for lost in on_n2])
         self.assertEqual([revision > 10**9 for revision in fill(n1, "single", "again")], on_n2)
         self.cli("keyspace", "backup", "single", "single")
+        [earlier] = (self.cluster.path / "single").glob("earlier.*")
+        self.cli("keyspace", "restore", "before", str(earlier))
+        self.assertEqual(values(n1, "before"), ["kept"] * 3)
+        self.cli("keyspace", "backup", "single", "single")
+        self.assertEqual(list(earlier.parent.glob("earlier.*")), [earlier])
 
     def test_a_recreated_keyspace_shares_nothing_with_its_predecessor(self):
         [n1] = self.start(1)
