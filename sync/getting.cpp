@@ -399,6 +399,12 @@ void exchange::on(node_id from, const with_payload<wire::SnapshotPart>& msg, out
   }
   if (msg.head.question() != t.question || t.question_due || t.copy->comparing())
     return;
+  // Repeated credits have let the peer run so far ahead that it no longer has the missing part.
+  if (msg.head.part() >= t.part + credits_max) {
+    if (staging_succeeded(t.copy->begin_pass(true), o))
+      ask_about_state(o);
+    return;
+  }
   if (msg.head.part() > t.part) {
     rare(o, "sync: holds a part of an answer that came early");
     hold(t.early_parts, msg.head.part(), msg, credits_max);

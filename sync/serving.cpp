@@ -84,6 +84,8 @@ void exchange::on(node_id from, const wire::Pull& msg, out& o) {
   } else if (msg.part() + s.kept.size() >= s.made && msg.part() <= s.made) {
     rare(o, "sync: sends a part of an answer again");
     s.part = msg.part();
+  } else if (msg.part() < s.made && s.part == s.made) {
+    --s.part;  // the newest part shows the receiver that it has to repeat its question
   }
   s.credits = std::min(msg.credits(), credits_max);
   s.chunk_bytes = wanted(msg.bytes());

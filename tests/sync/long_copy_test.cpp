@@ -36,7 +36,8 @@ struct timed_cluster {
     bool down = false;
   };
 
-  explicit timed_cluster(const sync::strategy& how = *sync::find_strategy("push-pull"), bool votes = true) {
+  explicit timed_cluster(const sync::strategy& how = *sync::find_strategy("push-pull"), bool votes = true,
+                         std::size_t part_bytes_max = 0) {
     epoch_view all{epoch_id{1}, {}, {}};
     for (std::uint32_t i = 1; i <= 3; ++i)
       (i > 1 || votes ? all.members : all.observers)
@@ -44,6 +45,8 @@ struct timed_cluster {
     for (std::uint32_t i = 1; i <= 3; ++i) {
       auto& n = at(i);
       sync::sync_setup setup{all.members, node_id{i}, boot_id{1}, 300ms};
+      if (part_bytes_max > 0)
+        setup.memory.set("sync.part_bytes_max", part_bytes_max);
       n.role = how.make(setup);
       n.role->out().set_prng(random);
       call(i, [&] { n.role->start(); });
@@ -128,6 +131,8 @@ struct timed_cluster {
       if (const auto* send = std::get_if<send_effect>(&e)) {
         if (send->message.to() == role_kind::replica)
           answer(i, send->message);
+        else if (send->message.to() == role_kind::sync && loses && loses(send->message))
+          continue;
         else if (send->message.to() == role_kind::sync)
           post(i, send->to.front().value, older_peers ? as_older(send->message) : send->message,
                n.busy_until + delay);
@@ -186,6 +191,7 @@ struct timed_cluster {
   duration log_read_time{};
   bool writes = false;  ///< ten batches a second
   bool older_peers = false;
+  std::function<bool(const box&)> loses;
   std::uint64_t missing_bytes = 0;
   std::uint64_t views = 0;
   std::vector<sync_stats> reports;
@@ -234,6 +240,28 @@ TEST_CASE("a copy is not abandoned, whichever part of it is slow") {
   }
   REQUIRE(c.catches_up(30min));
   CHECK(c.views == 1);
+}
+
+TEST_CASE("a copy continues when repeated credits have made the source discard a lost part") {
+  // With more credits the source reaches the end of its answer, and has nothing more to send.
+  for (auto credits : {20, 1'000}) {
+    CAPTURE(credits);
+    timed_cluster c{*sync::find_strategy("push-pull"), true, 1'000};
+    c.at(2).read_per_kib = 0ms;
+    c.loses = [&](const box& message) {
+      const auto* lost = message.get<part>();
+      if (lost == nullptr || lost->head.part() < 2 || credits == 0 || c.now > 2s)
+        return false;
+      --credits;
+      wire::Credit repeated;
+      repeated.set_token(lost->head.token());
+      repeated.set_chunks(1);
+      c.post(1, 2, box::of(std::move(repeated)), c.now);
+      return true;
+    };
+    CHECK(c.catches_up(20s));
+    CHECK(c.views == 1);
+  }
 }
 
 TEST_CASE("log entries arrive from peers whose journals take longer than the timeout") {
