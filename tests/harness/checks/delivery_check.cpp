@@ -155,7 +155,8 @@ private:
       if (!asked_.contains(c.sum))
         fail(who + "command " + text(c.what.id) + ", which nobody asked for");
       const auto [place, fresh] = places_.emplace(c.what.id, index);
-      const auto same_batch = forwarded_late_ && ordered_.list()[place->second].value.id == e.value.id;
+      const auto same_batch =
+          forwarded_late_ && place->second != index && ordered_.list()[place->second].value.id == e.value.id;
       if (!fresh && !same_batch && !doubtful_.contains(c.what.id) && !copied_.contains(c.what.id))
         fail(who + "command " + text(c.what.id) + " again at index " + std::to_string(index) +
              ", it stands at " + std::to_string(place->second));
