@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The replica's messages about shards: the map in group 0, and moves and sleep in a shard.
+#include "actors/limits.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/replica.hpp"
 
@@ -12,6 +13,13 @@ namespace {
 /// Members report to each observer once a second.
 constexpr duration members_silent_after = std::chrono::seconds{5};
 
+/// A node that has just joined executes the log from before its admission. IDs are given out in ascending order, except
+/// the highest ones, which belong to nodes outside any cluster.
+bool precedes_admission(const wire::Epoch& record, node_id node) {
+  return node.value >= record.next_node() &&
+         node.value < limits::node_numbers_max - limits::configured_nodes_max;
+}
+
 }  // namespace
 
 void replica::announce_cluster(out& o) {
@@ -21,7 +29,7 @@ void replica::announce_cluster(out& o) {
   cluster_changed now{executor_.shards(), roster_.record, executor_.access()};
   if (now.map == announced_.map && now.record == announced_.record && now.rules == announced_.rules)
     return;
-  if (!is_member() && !follows())
+  if (!is_member() && !follows() && !precedes_admission(executor_.record(), setup_.self))
     now.moved = why_moved().view();
   announced_ = now;
   o.send_now(setup_.self, std::move(now));  // a majority has executed batches on disk
