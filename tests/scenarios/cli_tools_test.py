@@ -35,7 +35,7 @@ class Offline(unittest.TestCase):
 
     def check_completion(self, complete):
         self.assertEqual(complete("--timeout", "5", "member", ""),
-                         ["list", "latency", "add", "remove", "replace", "set"])
+                         ["list", "latency", "add", "remove", "cancel-removal", "replace", "set"])
         self.assertEqual(complete("dev", "--protocol", ""), ["mencius", "paxos", "raft"])
         self.assertIn("snapshot", complete("--json", ""))
         self.assertLessEqual({"--forget-old", "--dir", "--json"}, set(complete("cert", "authority", "--")))

@@ -91,7 +91,7 @@ class KeyspaceTest(unittest.TestCase):
         repeated = self.n3.ok("PUT", USERS, {"shards": 12, "machine": "key_value"}).json()
         self.assertEqual(placement(repeated), state)
         for key, shard in ("a", 4), ("{alice}/cart", 11), ("{}x", 0):
-            self.assertEqual(self.n1.ok("GET", f"{USERS}?key={quote(key)}").json()["shards"],
+            self.assertEqual(placement(self.n1.ok("GET", f"{USERS}?key={quote(key)}").json())["shards"],
                              [state["shards"][shard]])
 
     def test_bad_settings_are_refused(self):
