@@ -158,8 +158,8 @@ class ReleasedData(unittest.TestCase):
     def test_actors_and_keyspaces_keep_their_data_at_the_newest_level(self) -> None:
         with ArchivedCluster(self.build, "9d0d5fa/actors-killed") as cluster:
             cluster.open()
-            raised = cluster.request("n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 6}')
-            self.assertEqual(raised[0], 200, raised)
+            cluster.wait_until("all nodes to report their version", lambda: cluster.request(
+                "n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 6}')[0] == 200)
             self.assert_contents(cluster)
             self.assert_appends_survive_a_crash(cluster)
             self.assert_contents(cluster)
