@@ -34,7 +34,8 @@ class ShardTtl(unittest.TestCase):
             # The clock has stood for the 2 s before the sleep, and a local read does not move it.
             stale = left_ms("local")
             wait_until("the clock to catch up", lambda: left_ms("linearizable") < stale - 1500)
-            self.assertGreaterEqual(left_ms("linearizable") + 1000 * (time.monotonic() - before_put), MONTH_MS)
+            self.assertGreaterEqual(left_ms("linearizable") + 1000 * (time.monotonic() - before_put),
+                                    MONTH_MS)
 
             wait_until("the shard to sleep again", lambda: replica(node)["asleep"])
             before_put = time.monotonic()
@@ -47,6 +48,7 @@ class ShardTtl(unittest.TestCase):
         with Cluster(size=1, tls=False) as cluster:
             node = self.start(cluster)
             node.ok("PUT", f"{KEYS}/key?ttl_ms=600000&{PATIENT}", "x")
-            applied = wait_until("the shard to sleep", lambda: (now := replica(node))["asleep"] and now["applied"])
+            applied = wait_until("the shard to sleep",
+                                 lambda: (now := replica(node))["asleep"] and now["applied"])
             wait_until("a checkpoint", lambda: replica(node)["applied"] > applied)
             wait_until("the shard to sleep again", lambda: replica(node)["asleep"])
