@@ -117,6 +117,7 @@ protected:
     std::uint32_t restarts = 0;          ///< since the replica was last up to date
     bool installed = false;              ///< a snapshot, since then
     std::optional<log_index> replaying;  ///< from where the spool was last read for the replica
+    bool rereads = false;                ///< that read came before the journal had written the rows
   };
   /// What another node is getting from this one.
   struct serving {

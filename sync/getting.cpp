@@ -18,6 +18,8 @@ constexpr int behind_batches_max = 10;  // so many times the silence after which
 constexpr std::uint64_t quiet_batches = 1'000;
 /// The longest wait for a peer whose snapshot is being copied, unless peers have responded even later.
 constexpr duration view_silence_max = std::chrono::minutes{1};
+/// Only the source of a snapshot holds the log that follows it, so it may be silent for this many intervals.
+constexpr int holder_silences_max = 30;
 constexpr std::uint32_t late_max = 12;
 /// A replica that is stuck reports the live nodes about once a second.
 constexpr duration alive_valid_for = std::chrono::seconds{3};
@@ -188,7 +190,7 @@ duration exchange::silence_max(const transfer& t, time_point now) const {
   const auto alive = known && std::ranges::find(*alive_, peer) != alive_->end();
   const auto learned = t.late == 0 || (known && !alive) ? duration{0} : patience(peer) * (2 << t.late);
   if (t.question == 0)
-    return learned;
+    return t.installed && alive ? std::max(learned, holder_silences_max * setup_.again) : learned;
   const auto invested = t.silent_since - t.snapshot->offered_at;
   return std::max(learned, alive ? view_silence_max : std::min(invested / 4, view_silence_max));
 }
@@ -524,6 +526,13 @@ void exchange::on(const journal_rows& rows, out& o) {
   if (!chunks)
     return;
   auto& t = *getting_;
+  // The source no longer holds what has been spooled, so the journal is waited for. The rest comes faster without it.
+  if (rows.rows.empty()) {
+    t.may_spool = nullptr;
+    t.rereads = true;
+    o.set_timer(spool_due, setup_.again / 4);
+    return;
+  }
   for (const auto& chunk : *chunks)
     if (auto entries = entries_in(chunk)) {
       entries->transfer = t.id;

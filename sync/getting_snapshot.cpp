@@ -150,6 +150,10 @@ void exchange::begin_view(bool same_rows, out& o) {
 }
 
 void exchange::poll_spool(out& o) {
+  if (getting_ && std::exchange(getting_->rereads, false) && getting_->replaying) {
+    getting_->replaying.reset();
+    continue_with_log(o);
+  }
   if (!spool_.fetches())
     return;
   o.set_timer(spool_due, setup_.again / 4);

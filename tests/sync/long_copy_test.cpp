@@ -142,6 +142,8 @@ struct timed_cluster {
         n.timers[timer->tag] = now + timer->after;
       } else if (const auto* note = std::get_if<note_effect>(&e)) {
         (note->level == severity::warning ? warnings : lines) += note->text + "\n";
+      } else if (std::holds_alternative<save_effect>(e) && write_time > 0ms) {
+        n.inbox.emplace(now + write_time, [&n, e] { n.journal.run(e); });
       } else if (auto rows = n.journal.run(e)) {
         n.inbox.emplace(n.busy_until, [&n, rows = std::move(*rows)] { n.role->on_rows(rows); });
       }
@@ -189,7 +191,8 @@ struct timed_cluster {
   std::array<node, 3> nodes;
   duration delay = 1ms;
   duration log_read_time{};
-  bool writes = false;  ///< ten batches a second
+  duration write_time{};  ///< until a saved row can be read
+  bool writes = false;    ///< ten batches a second
   bool older_peers = false;
   std::function<bool(const box&)> loses;
   std::uint64_t missing_bytes = 0;
@@ -217,6 +220,28 @@ TEST_CASE("one snapshot is enough under steady writes, although the copy takes f
       c.run_for(1s);
       CHECK(c.at(1).journal.empty());
     }
+}
+
+TEST_CASE("one snapshot is enough when the spool is read before the journal has written it") {
+  timed_cluster c;
+  c.writes = true;
+  c.write_time = 5s;
+  while (c.at(1).replica.snapshots() == 0)
+    c.step();
+  c.writes = false;  // these peers hold no log
+  REQUIRE(c.catches_up(60s));
+  CHECK(c.views == 1);
+}
+
+TEST_CASE("after a snapshot, its source is not left for a short silence") {
+  timed_cluster c;
+  c.writes = true;
+  while (c.at(1).replica.snapshots() == 0)
+    c.step();
+  c.at(2).busy_until = c.now + 3s;
+  c.grow(50);
+  c.run_for(2900ms);
+  CHECK(c.views == 1);
 }
 
 TEST_CASE("beside a snapshot from an older peer, the log is spooled from another one") {
