@@ -142,10 +142,10 @@ void check_on_time(scenario plan, std::string_view protocol, duration slack, std
   for (const auto& p : wanted.protocols())
     for (plan.seed = 1; plan.seed <= (full_run() ? 5 : p.name == protocol ? 1 : 0); ++plan.seed) {
       INFO(p.name << ", seed " << plan.seed);
-      auto [result, alarms] = run_with_ttls(plan, p, slack);
-      CHECK_MESSAGE(result.ok, result.failure);
-      CHECK(result.rare["shards: a replica is erased"] >= erased_min);
-      CHECK((alarms > 0) == (plan.level >= kvs::resting_clock_level));
+      auto counted = run_with_ttls(plan, p, slack);
+      CHECK_MESSAGE(counted.result.ok, counted.result.failure);
+      CHECK(counted.result.rare["shards: a replica is erased"] >= erased_min);
+      CHECK((counted.alarms > 0) == (plan.level >= kvs::resting_clock_level));
     }
 }
 
