@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts, updates and ends the groups of a node's shards.
 #include "actors/role_host.hpp"
+#include "runtime/node/group_replay.hpp"
 #include "runtime/node/node.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
@@ -35,11 +36,9 @@ void node::on(const start_shard& message) {
   const auto lacks_state =
       first.start() > 0 && is_member(first, setup_.self) && !state.get(store_keys::applied);
   const auto retired_below = std::max(message.retired_below, epoch_id{lacks_state ? first.number() + 1 : 0});
-  group_setup setup{id, epoch_id{first.number()}, members_of(first), options_of(first), {}, first.level()};
+  auto setup = shard_group_setup({message.row, retired_below, &state, shard_starts_[id]++, shard_memory_});
   for (const auto& holder : row.holders())
     setup.known.push_back(member_of(holder));
-  setup.shard = group_setup::shard_parts{message.row, retired_below, &state, shard_starts_[id]++};
-  setup.shard->memory = shard_memory_;
   shard_memory_.set_replicas(shards_.size() + 1);
   identity_.learn(setup.known);
   shards_.try_emplace(id, setup_, std::move(setup), runner_).first->second.start(identity_);

@@ -1,46 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/stopped_groups.hpp"
 
-#include "actors/role_host.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/member_features.hpp"
-#include "runtime/node/group.hpp"
+#include "runtime/node/group_replay.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
-#include "runtime/replica/replica.hpp"
 #include "runtime/shards/map_claims.hpp"
 
 namespace quorate {
 
 namespace {
 
-/// Takes the roles of a group after they have recovered, and starts none of them.
-class idle_runner final : public role_runner {
-public:
-  void run(std::unique_ptr<any_role> role, const role_identity&) override {
-    if (auto* host = dynamic_cast<role_host<replica>*>(role.get())) {
-      const auto& stopped = host->role();
-      figures.next = stopped.stands_at().value;
-      figures.epoch = std::make_shared<const wire::Epoch>(stopped.newest());
-      figures.quarantine = stopped.quarantine();
-    }
-  }
-  void adopt(const role_identity&) override {}
-  void retire(group_id, epoch_id) override {}
-  void restart() override {}
-
-  replica_stats figures;
-};
-
-/// It goes through `group`, because a replica with other limits would compute another state.
-replica_stats replay_group(const node_storage& storage, node_setup& node, group_setup setup) {
+void attach_storage(node_setup& node, const node_storage& storage) {
   node.state = storage.state.get();
   node.saved = storage.journal.get();
   node.answers = std::make_shared<answer_budget>();
-  node_identity who{0, node.self, node.disk, node.boot, {}};
-  idle_runner runner;
-  group{node, std::move(setup), runner}.start(who);
-  return std::move(runner.figures);
 }
 
 group_setup cluster_group(const node_storage& storage) {
@@ -83,7 +58,8 @@ shard_map map_with_assignments(const store_view& state, wire::Epoch record, std:
 }  // namespace
 
 void replay_cluster_log(const node_storage& storage, node_setup setup) {
-  static_cast<void>(replay_group(storage, setup, cluster_group(storage)));
+  attach_storage(setup, storage);
+  replay_group(setup, cluster_group(storage));
 }
 
 void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_board& board,
@@ -91,7 +67,8 @@ void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_
   const auto rows = assigned_rows(*storage.journal->view(lasting_role(role_kind::reconciler)));
   if (rows.empty())
     return;
-  const auto record = replay_group(storage, setup, cluster_group(storage)).epoch;
+  attach_storage(setup, storage);
+  const auto record = replay_group(setup, cluster_group(storage)).epoch;
   for (const auto& row : rows) {
     if (!setup.shards.machines.contains(row->machine()))
       continue;
@@ -100,19 +77,10 @@ void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_
       log.write(severity::error, "storage", failed->message + "; this replica cannot be saved");
       continue;
     }
-    const group_id id{row->group()};
-    const auto& first = row->first();
-    auto figures = replay_group(storage, setup,
-                                {id,
-                                 epoch_id{first.number()},
-                                 members_of(first),
-                                 options_of(first),
-                                 {},
-                                 first.level(),
-                                 group_setup::shard_parts{row, {}, std::get<0>(opened).get()}});
+    auto figures = replay_group(setup, shard_group_setup({row, {}, std::get<0>(opened).get()}));
     figures.member = is_member(*figures.epoch, setup.self);
     board.add(*row);
-    board.report(id, figures);
+    board.report(group_id{row->group()}, figures);
   }
   shard_view view{std::make_shared<const shard_map>(map_with_assignments(*storage.state, *record, rows)),
                   record,

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/node/group_replay.hpp"
+
+#include "actors/role_host.hpp"
+#include "runtime/replica/replica.hpp"
+
+namespace quorate {
+
+namespace {
+
+/// Takes the roles of a group after they have recovered, and starts none of them.
+class idle_runner final : public role_runner {
+public:
+  void run(std::unique_ptr<any_role> role, const role_identity&) override {
+    if (auto* host = dynamic_cast<role_host<replica>*>(role.get())) {
+      const auto& stopped = host->role();
+      figures.next = stopped.stands_at().value;
+      figures.epoch = std::make_shared<const wire::Epoch>(stopped.newest());
+      figures.quarantine = stopped.quarantine();
+    }
+  }
+  void adopt(const role_identity&) override {}
+  void retire(group_id, epoch_id) override {}
+  void restart() override {}
+
+  replica_stats figures;
+};
+
+}  // namespace
+
+group_setup shard_group_setup(group_setup::shard_parts shard) {
+  const auto& first = shard.row->first();
+  group_setup setup{group_id{shard.row->group()}, epoch_id{first.number()}, members_of(first),
+                    options_of(first)};
+  setup.level = first.level();
+  setup.shard = std::move(shard);
+  return setup;
+}
+
+replica_stats replay_group(const node_setup& node, group_setup setup) {
+  node_identity who{0, node.self, node.disk, node.boot, {}};
+  idle_runner runner;
+  group{node, std::move(setup), runner}.start(who);
+  return std::move(runner.figures);
+}
+
+}  // namespace quorate
