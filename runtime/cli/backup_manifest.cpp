@@ -72,6 +72,17 @@ bool is_shard_file_name(std::string_view name) {
          std::ranges::count(numbers, '.') == 1;
 }
 
+void copy_durably(const std::filesystem::path& from, const std::filesystem::path& to) {
+  std::ifstream in{from, std::ios::binary};
+  backup_file out{to};
+  std::string piece(std::size_t{1} << 20, '\0');
+  while (in.read(piece.data(), std::ssize(piece)).gcount() > 0)
+    out.write({piece.data(), static_cast<std::size_t>(in.gcount())});
+  if (!in.eof())
+    throw_system_error(from.string() + " cannot be read");
+  out.commit();
+}
+
 }  // namespace
 
 std::string keyspace_id_text(std::uint64_t id) {
@@ -125,7 +136,7 @@ void backup_manifest::copy(const std::filesystem::path& directory, const std::fi
     std::error_code not_linked;
     std::filesystem::create_hard_link(directory / one.file, to / one.file, not_linked);
     if (not_linked)
-      std::filesystem::copy_file(directory / one.file, to / one.file);
+      copy_durably(directory / one.file, to / one.file);
   }
   kept.write(to);
 }
