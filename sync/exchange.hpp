@@ -168,7 +168,7 @@ protected:
   void prefer(std::vector<std::string> names) { preferred_ = std::move(names); }
 
 private:
-  // --- getting.cpp
+  // --- getting.cpp and getting_silence.cpp
   [[nodiscard]] std::vector<node_id> sources(const catch_up& msg) const;
   [[nodiscard]] bool is_from_source(node_id from, std::uint64_t id) const;
   void mind_silence(out& o);
