@@ -270,8 +270,7 @@ void shell_core::wake_up() {
 }
 
 void shell_core::read(read_effect&& effect) {
-  if (!lazy_.empty())
-    hand_over({}, false, 0);
+  write_collected();
   enqueue(self_, caf::actor_cast<caf::strong_actor_ptr>(environment_->rows),
           caf::make_message(
               journal_fetch{identity_.at, std::move(effect), caf::actor_cast<caf::strong_actor_ptr>(self_)}));

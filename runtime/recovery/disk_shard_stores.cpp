@@ -118,7 +118,6 @@ void disk_shard_stores::measure_when_due() const {
   if (now < disk_bytes_expire_)
     return;
   disk_bytes_expire_ = now + kept_per_store * std::ssize(stores_);
-  set_aside_ = directory_.count_set_aside();
   disk_bytes_ = 0;
   store_bytes_.clear();
   for (const auto& [group, state] : stores_) {
@@ -132,12 +131,6 @@ std::uint64_t disk_shard_stores::disk_bytes() const {
   const std::lock_guard lock{mutex_};
   measure_when_due();
   return disk_bytes_;
-}
-
-std::size_t disk_shard_stores::set_aside() const {
-  const std::lock_guard lock{mutex_};
-  measure_when_due();
-  return set_aside_;
 }
 
 std::map<group_id, std::uint64_t> disk_shard_stores::store_bytes() const {

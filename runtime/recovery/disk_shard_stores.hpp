@@ -42,8 +42,8 @@ public:
   [[nodiscard]] std::uint64_t disk_bytes() const;
   /// The size of each open store, with the writes that it has not flushed yet. As old as `disk_bytes`.
   [[nodiscard]] std::map<group_id, std::uint64_t> store_bytes() const;
-  /// The number of replaced replicas whose files are kept. As old as `disk_bytes`.
-  [[nodiscard]] std::size_t set_aside() const;
+  /// The number of replaced replicas whose files are kept. Lists the directory.
+  [[nodiscard]] std::size_t set_aside() const { return directory_.count_set_aside(); }
   [[nodiscard]] const store_resources& resources() const { return resources_; }
 
 private:
@@ -66,7 +66,6 @@ private:
   mutable std::mutex mutex_;      ///< guards the rest
   mutable std::map<group_id, std::uint64_t> store_bytes_;
   mutable std::uint64_t disk_bytes_ = 0;
-  mutable std::size_t set_aside_ = 0;
   mutable std::chrono::steady_clock::time_point disk_bytes_expire_;
   std::map<group_id, std::shared_ptr<rocks_store>> stores_;
   std::map<group_id, std::weak_ptr<const void>> closing_;  ///< see rocks_store::lifetime

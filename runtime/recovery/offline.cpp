@@ -12,6 +12,7 @@
 #include "runtime/migration/format1_journal.hpp"
 #include "runtime/migration/migrate.hpp"
 #include "runtime/recovery/overlay_store.hpp"
+#include "runtime/recovery/random_number.hpp"
 #include "runtime/replica/forced_start.hpp"
 #include "runtime/shards/map_keys.hpp"
 #include "runtime/storage/data_directory.hpp"
@@ -23,7 +24,6 @@
 #include <iostream>
 #include <limits>
 #include <memory>
-#include <random>
 
 namespace quorate {
 
@@ -162,9 +162,7 @@ status stopped_node::force(const std::function<void(const char* line)>& warn) {
     warn("the protocol rejects its stored options; using the defaults");
     next.clear_options();
   }
-  std::random_device device;
-  const auto lineage = (std::uint64_t{device()} << 32) | device();
-  return commit(rows_by_force(next, cluster, lineage, wall_clock_ms()));
+  return commit(rows_by_force(next, cluster, random_number(), wall_clock_ms()));
 }
 
 status stopped_node::commit(std::vector<journal_op> rows) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/shards/shard_health.hpp"
 
+#include "runtime/shards/shard_room.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -48,11 +50,7 @@ const replica_health* shard_health::find(node_id node) const {
 }
 
 const replica_report* shard_judge::report_of(node_id node, const shards::Shard& row) const {
-  const auto report = view_.reports.find(node);
-  if (report == view_.reports.end())
-    return nullptr;
-  const auto found = report->second->replicas.find(group_id{row.group()});
-  return found == report->second->replicas.end() ? nullptr : &found->second;
+  return find_report(view_.reports, node, group_id{row.group()});
 }
 
 shard_judge::newest_epoch shard_judge::newest_epoch_of(const shards::Shard& row) const {
