@@ -22,7 +22,7 @@ public:
   log_spool(node_id self, boot_id boot) : self_(self), boot_(boot) {}
 
   void recover(const journal_view& saved);
-  /// Begins to spool at `first`. What is already spooled stays if it contains that index or ends there.
+  /// Begins to spool at `first`. The existing spool stays if it contains that index or ends there.
   void begin(log_index first, std::vector<node_id> sources, effects& o);
   /// Stops, and erases the rows.
   void discard(effects& o);

@@ -20,7 +20,7 @@ public:
     std::uint32_t replicas_max = 0;
     std::function<std::map<group_id, std::uint64_t>()> store_bytes;
   };
-  /// They return false if nobody listens yet.
+  /// Each returns false while its role does not run yet.
   struct listeners {
     std::function<bool(const disk_room&)> room;
     std::function<bool(const disk_measured&)> measured;

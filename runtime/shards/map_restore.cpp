@@ -123,7 +123,7 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   row.set_stable_epoch(first.number());
   row.set_upload(command.upload());
   editor.put(std::move(row));
-  // Nobody could tell the operator what this discards. So replicas that return later keep their data in view.
+  // No replica is known, so the operator was not warned of a loss. Replicas that return later can still claim their group.
   if (editor.record().level() >= shard_claims_level && before->lost() && before->holders().empty() &&
       !is_placeholder(*before))
     editor.disown_group(group_id{before->group()});

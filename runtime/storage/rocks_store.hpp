@@ -119,7 +119,7 @@ private:
   rocks_store();
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
-  /// Whether an other state was begun, and nobody has used it for `keeps_staged` since this was first noticed.
+  /// Whether staged rows exist that no transfer has used for `keeps_staged`, counted from when that was first noticed.
   [[nodiscard]] bool other_is_abandoned() const;
   void reclaim_generation(char generation);
   /// `index`: where these changes bring the store; nothing: they are not of its state.

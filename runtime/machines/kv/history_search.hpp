@@ -17,7 +17,7 @@ scan_changes(const store_view& rows, std::string_view from_row, std::int64_t& al
              const std::function<bool(const change&)>& each,
              const std::function<void(std::string_view, std::string_view)>& after_row = {});
 
-/// What searches for the entries before one place have read. Rows of changes never change, so the notes stay valid
+/// The history rows that searches for one past place have read. Rows of changes never change, so the notes stay valid
 /// until that place is compacted, and the pages of a list can share them.
 struct history_notes {
   /// Rows of changes that were read, by key, since many keys share a row. Charges to the budget do not depend

@@ -40,7 +40,7 @@ struct three_nodes {
       }
     return bytes;
   }
-  /// What this node knows of n2's replica.
+  /// This node's copy of the report about n2's replica.
   [[nodiscard]] std::optional<replica_report> known_at(std::uint32_t node) {
     const auto all = nodes.at(node).take_news(health, true, now).value();
     const auto found = all.find(node_id{2});
