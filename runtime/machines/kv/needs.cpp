@@ -35,20 +35,29 @@ void add(list& out, const msg::DeleteRange& range) {
     add(out, access_verb::read, range);
 }
 
+/// Only queries have a cursor. In any order but by ascending keys, its entry is read to find its place.
+void add(list& out, const msg::Range& range, bool is_query) {
+  add(out, access_verb::read, range);
+  const auto by_key = range.sort_target() == msg::Range::KEY && range.sort_order() != msg::Range::DESCEND;
+  if (is_query && !by_key && !range.after_key().empty() &&
+      !key_range::of(range.key(), range.range_end()).contains(range.after_key()))
+    out.push_back(access_need::key(access_verb::read, range.after_key()));
+}
+
 /// Whichever way its comparisons come out.
-void add(list& out, const msg::Txn& txn) {
+void add(list& out, const msg::Txn& txn, bool is_query) {
   for (const auto& c : txn.compare())
     add(out, access_verb::read, c);
   for (const auto* branch : {&txn.success(), &txn.failure()})
     for (const auto& op : *branch)
       if (op.has_range())
-        add(out, access_verb::read, op.range());
+        add(out, op.range(), is_query);
       else if (op.has_put())
         add(out, op.put());
       else if (op.has_delete_range())
         add(out, op.delete_range());
       else if (op.has_txn())
-        add(out, op.txn());
+        add(out, op.txn(), is_query);
 }
 
 /// Satisfied by permission for any key at all, which an empty range stands for.
@@ -108,7 +117,7 @@ list needs_of(const msg::Command& command) {
   case msg::Command::kTxn:
     // What is refused for its size or depth is not gone through here either.
     if (!check_shape(command.txn()))
-      add(out, command.txn());
+      add(out, command.txn(), false);
     break;
   case msg::Command::kIncrement:
     out.push_back(access_need::key(access_verb::write, command.increment().key()));
@@ -132,11 +141,11 @@ list needs_of(const msg::Query& query) {
   list out;
   switch (query.what_case()) {
   case msg::Query::kRange:
-    add(out, access_verb::read, query.range());
+    add(out, query.range(), true);
     break;
   case msg::Query::kTxn:
     if (!check_shape(query.txn()))
-      add(out, query.txn());
+      add(out, query.txn(), true);
     break;
   case msg::Query::kAgain: {
     // It shows what the command has shown.
@@ -144,8 +153,7 @@ list needs_of(const msg::Query& query) {
     if (!command.ParseFromString(query.again().command()))
       break;
     out = needs_of(command);
-    for (auto& need : out)
-      need.what = access_verb::read;
+    std::erase_if(out, [](const access_need& need) { return need.what != access_verb::read; });
     break;
   }
   case msg::Query::kLease:
