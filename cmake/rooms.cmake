@@ -15,6 +15,7 @@ set(external_runtime_spec CAF::core)
 set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 # Debian's CMake files for it ask for libraries that only its own server needs.
 set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
+set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
 # Debian has no CMake files for nghttp2 either.
 set(external_runtime_edges_grpc nghttp2 Threads::Threads)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/side_worker.hpp"
+#include "runtime/gateway/side_worker.hpp"
 
 #include <utility>
 

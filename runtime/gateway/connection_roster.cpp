@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/gateway/connection_roster.hpp"
+
+namespace quorate {
+
+connection_roster::seat::seat(connection_roster& roster, std::function<void()> evict, time_point now)
+    : roster_(roster), evict_(std::move(evict)), opened_(now),
+      place_(roster.newcomers_.insert(roster.newcomers_.end(), this)) {}
+
+void connection_roster::seat::set_bytes(std::size_t bytes) {
+  if (state_ != state::newcomer && state_ != state::anonymous)
+    return;
+  ENSURE(roster_.unproven_bytes_ >= bytes_, "a connection holds more than all connections together");
+  roster_.unproven_bytes_ = roster_.unproven_bytes_ - bytes_ + bytes;
+  bytes_ = bytes;
+}
+
+void connection_roster::seat::mark_anonymous() {
+  if (state_ != state::newcomer)
+    return;
+  roster_.anonymous_.splice(roster_.anonymous_.end(), roster_.newcomers_, place_);
+  state_ = state::anonymous;
+}
+
+bool connection_roster::seat::prove(std::string_view user) {
+  if (state_ == state::proven || state_ == state::left)
+    return true;
+  auto share = roster_.shares_.take(user);
+  if (!share)
+    return false;
+  leave();
+  share_ = std::move(*share);
+  state_ = state::proven;
+  return true;
+}
+
+void connection_roster::seat::leave() {
+  set_bytes(0);
+  if (state_ == state::newcomer || state_ == state::anonymous)
+    (state_ == state::newcomer ? roster_.newcomers_ : roster_.anonymous_).erase(place_);
+  share_ = {};
+  state_ = state::left;
+}
+
+connection_roster::room connection_roster::make_room(time_point now) {
+  while (is_over_budget() || shares_.used() + unproven() >= shares_.capacity())
+    if (!evict_one(now))
+      return unproven() > 0 ? room::later : room::none;
+  return room::free;
+}
+
+void connection_roster::trim(time_point now) {
+  while (is_over_budget()) {
+    const auto is_urgent = unproven_bytes_ - unproven_bytes_max_ > unproven_bytes_max_ / 4;
+    if (!evict_one(is_urgent ? time_point::max() : now))
+      return;
+  }
+}
+
+bool connection_roster::evict_one(time_point now) {
+  const auto& from = anonymous_.empty() ? newcomers_ : anonymous_;
+  if (from.empty() || (anonymous_.empty() && now < from.front()->opened_ + grace))
+    return false;
+  auto& victim = *from.front();
+  const auto close = std::move(victim.evict_);  // closing may destroy the seat
+  victim.leave();
+  ++evicted_;
+  close();
+  return true;
+}
+
+}  // namespace quorate
