@@ -120,6 +120,10 @@ void sequenced_services::apply(log_index index, std::span<const command_view> co
                                   : std::move(*next++));
 }
 
+command_view sequenced_services::unwrapped(const command_view& command) const {
+  return without_sequence_header(command);
+}
+
 bool sequenced_services::frees_space(const command_view& command) const {
   return services::frees_space(without_sequence_header(command));
 }

@@ -43,6 +43,9 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
                                                         const store_view& state) const override;
+
+protected:
+  [[nodiscard]] command_view unwrapped(const command_view& command) const override;
 };
 
 }  // namespace quorate

@@ -243,6 +243,62 @@ std::vector<access_need> services::needs_in_state(const command_view& command,
                     found->second->needs_in_state(own, part_of<store_view>{found->first, state}));
 }
 
+services::addressed_command services::addressed(const command_view& command) const {
+  auto own = unwrapped(command);
+  const auto found = own.body.empty() ? machines_.end() : machines_.find(id_of(own));
+  if (found == machines_.end())
+    return {};
+  own.body.remove_prefix(1);
+  return {found->first, &admission_hooks::in(*found->second), own};
+}
+
+status services::check_on_arrival(const command_view& command) const {
+  const auto to = addressed(command);
+  return to.hooks != nullptr ? to.hooks->check_on_arrival(to.own) : std::nullopt;
+}
+
+std::optional<std::vector<access_need>> services::revised_needs(const command_view& command,
+                                                                std::uint32_t level) const {
+  const auto to = addressed(command);
+  auto needs = to.hooks != nullptr ? to.hooks->revised_needs(to.own, level) : std::nullopt;
+  return needs ? std::optional{of_service(to.service, std::move(*needs))} : std::nullopt;
+}
+
+std::optional<std::vector<access_need>> services::revised_needs_in_state(const command_view& command,
+                                                                         const store_view& state,
+                                                                         std::uint32_t level) const {
+  const auto to = addressed(command);
+  if (to.hooks == nullptr)
+    return std::nullopt;
+  auto needs = to.hooks->revised_needs_in_state(to.own, part_of<store_view>{to.service, state}, level);
+  return needs ? std::optional{of_service(to.service, std::move(*needs))} : std::nullopt;
+}
+
+std::optional<machine_answer> services::answer_instead_of_denial(std::string_view request,
+                                                                 const principal_view& who,
+                                                                 const permission_test& may,
+                                                                 const store_view& state) const {
+  const auto found =
+      request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
+  if (found == machines_.end())
+    return std::nullopt;
+  const auto may_in_service = [&](std::vector<access_need> needs) {
+    return may(of_service(found->first, std::move(needs)));
+  };
+  return admission_hooks::in(*found->second)
+      .answer_instead_of_denial(request.substr(1), who, may_in_service,
+                                part_of<store_view>{found->first, state});
+}
+
+audit_subject services::subject_of(const command_view& command, const store_view& state) const {
+  const auto to = addressed(command);
+  if (to.hooks == nullptr)
+    return {};
+  auto subject = to.hooks->subject_of(to.own, part_of<store_view>{to.service, state});
+  subject.keys = of_service(to.service, std::move(subject.keys));
+  return subject;
+}
+
 const partial_access* services::hooks_of(service_id service) const {
   const auto found = machines_.find(service);
   return found == machines_.end() ? nullptr : dynamic_cast<const partial_access*>(found->second.get());

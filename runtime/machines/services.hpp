@@ -2,6 +2,7 @@
 // Several state machines beside each other in one cluster.
 #pragma once
 
+#include "actors/admission_hooks.hpp"
 #include "actors/machine_extensions.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/service.hpp"
@@ -17,7 +18,11 @@ namespace quorate {
 /// is for, see to_service. They share the log, its sessions and its snapshots, and nothing else: the rows of each are behind its
 /// number. The commands of a batch come to each in their order; what different services do in one batch is seen by none of them.
 /// A number that is not there is answered invalid_command.
-class services : public state_machine, public partial_access, public machine_extensions, public shard_aware {
+class services : public state_machine,
+                 public partial_access,
+                 public machine_extensions,
+                 public shard_aware,
+                 public admission_hooks {
 public:
   using list = std::map<service_id, std::unique_ptr<state_machine>>;
 
@@ -63,7 +68,28 @@ public:
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
                                                    std::uint64_t lead_ms, node_id by) const override;
 
+  [[nodiscard]] status check_on_arrival(const command_view& command) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>> revised_needs(const command_view& command,
+                                                                      std::uint32_t level) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  revised_needs_in_state(const command_view& command, const store_view& state,
+                         std::uint32_t level) const override;
+  [[nodiscard]] std::optional<machine_answer>
+  answer_instead_of_denial(std::string_view request, const principal_view& who, const permission_test& may,
+                           const store_view& state) const override;
+  [[nodiscard]] audit_subject subject_of(const command_view& command, const store_view& state) const override;
+
+protected:
+  /// Removes what a derived class has put in front of the service's number.
+  [[nodiscard]] virtual command_view unwrapped(const command_view& command) const { return command; }
+
 private:
+  struct addressed_command {
+    service_id service = 0;
+    const admission_hooks* hooks = nullptr;  ///< null if there is no such service
+    command_view own = {};                   ///< without the service's number
+  };
+  [[nodiscard]] addressed_command addressed(const command_view& command) const;
   [[nodiscard]] const partial_access* hooks_of(service_id service) const;
   [[nodiscard]] bool all_for_one(std::span<const command_view> commands) const;
   /// \pre they are all for this one, and `answers` is empty

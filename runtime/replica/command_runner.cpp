@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/command_runner.hpp"
 
+#include "actors/admission_hooks.hpp"
 #include "actors/ensure.hpp"
 #include "actors/execution_scope.hpp"
 #include "actors/limits.hpp"
@@ -153,8 +154,17 @@ machine_answer run_query(const state_machine& machine, std::string_view request,
 }
 
 std::vector<access_need> needs_of_command(const state_machine& machine, const command_view& command) {
+  return needs_of_command(machine, command, 0);
+}
+
+std::vector<access_need> needs_of_command(const state_machine& machine, const command_view& command,
+                                          std::uint32_t level) {
   std::vector<access_need> needs;
-  if (thrown_by(machine, caught::standard, [&] { needs = machine.needs(command); }))
+  const auto ask = [&] {
+    auto revised = admission_hooks::in(machine).revised_needs(command, level);
+    needs = revised ? std::move(*revised) : machine.needs(command);
+  };
+  if (thrown_by(machine, caught::standard, ask))
     return {{access_verb::write}, {access_verb::admin}};
   return needs;
 }
@@ -168,9 +178,19 @@ std::vector<access_need> needs_of_query(const state_machine& machine, std::strin
 
 std::vector<access_need> needs_in_state(const state_machine& machine, const command_view& command,
                                         const std::function<const store_view*()>& open_state) {
+  return needs_in_state(machine, command, open_state, 0);
+}
+
+std::vector<access_need> needs_in_state(const state_machine& machine, const command_view& command,
+                                        const std::function<const store_view*()>& open_state,
+                                        std::uint32_t level) {
   const auto needs_in = [&](const store_view& state) {
     std::vector<access_need> needs;
-    if (thrown_by(machine, caught::standard, [&] { needs = machine.needs_in_state(command, state); }))
+    const auto ask = [&] {
+      auto revised = admission_hooks::in(machine).revised_needs_in_state(command, state, level);
+      needs = revised ? std::move(*revised) : machine.needs_in_state(command, state);
+    };
+    if (thrown_by(machine, caught::standard, ask))
       needs = {{access_verb::write}, {access_verb::admin}};
     return needs;
   };
@@ -208,6 +228,19 @@ std::optional<std::string> refuse_query(const access_rules& rules, const state_m
   // The first reason is the one to report: the alternative's could reveal keys from the state.
   const auto alternative = alternative_needs_of_query(machine, request, who, &state);
   return alternative && !rules.refuse(who, *alternative) ? std::nullopt : why;
+}
+
+std::optional<machine_answer> answer_instead_of_denial(const access_rules& rules,
+                                                       const state_machine& machine, std::string_view request,
+                                                       const principal_view& who, const store_view& state) {
+  if (!who.name.starts_with(user_prefix) || !rules.still(who))
+    return std::nullopt;
+  const auto may = [&](const std::vector<access_need>& needs) { return !rules.refuse(who, needs); };
+  std::optional<machine_answer> answer;
+  const auto ask = [&] {
+    answer = admission_hooks::in(machine).answer_instead_of_denial(request, who, may, state);
+  };
+  return thrown_by(machine, caught::everything, ask) ? std::nullopt : answer;
 }
 
 }  // namespace quorate

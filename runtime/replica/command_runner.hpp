@@ -61,6 +61,9 @@ private:
 /// What somebody has to be allowed for it. Of what the machine throws at, everything: then nobody else can end a node with it.
 [[nodiscard]] std::vector<access_need> needs_of_command(const state_machine& machine,
                                                         const command_view& command);
+/// The same under the rules of a feature level. See admission_hooks::revised_needs.
+[[nodiscard]] std::vector<access_need> needs_of_command(const state_machine& machine,
+                                                        const command_view& command, std::uint32_t level);
 [[nodiscard]] std::vector<access_need> needs_of_query(const state_machine& machine, std::string_view request);
 
 /// Returns state_machine::needs_in_state. `open_state` is called only if the machine reads its state for this
@@ -68,6 +71,11 @@ private:
 [[nodiscard]] std::vector<access_need> needs_in_state(const state_machine& machine,
                                                       const command_view& command,
                                                       const std::function<const store_view*()>& open_state);
+/// The same under the rules of a feature level.
+[[nodiscard]] std::vector<access_need> needs_in_state(const state_machine& machine,
+                                                      const command_view& command,
+                                                      const std::function<const store_view*()>& open_state,
+                                                      std::uint32_t level);
 
 /// Returns partial_access::alternative_needs_to_ask, or nothing if the machine has no such hook. If `state`
 /// is null and the result depends on it, the list is empty: the query is authorized when it runs.
@@ -80,5 +88,10 @@ private:
 [[nodiscard]] std::optional<std::string> refuse_query(const access_rules& rules, const state_machine& machine,
                                                       std::string_view request, const principal_view& who,
                                                       const store_view& state);
+
+/// What a user gets instead of the denial of `refuse_query`, if anything. See admission_hooks::answer_instead_of_denial.
+[[nodiscard]] std::optional<machine_answer>
+answer_instead_of_denial(const access_rules& rules, const state_machine& machine, std::string_view request,
+                         const principal_view& who, const store_view& state);
 
 }  // namespace quorate

@@ -10,6 +10,21 @@
 
 namespace quorate {
 
+namespace {
+
+/// Whether the replicas authorize this command against their state. Otherwise the receiving node has to.
+bool replicas_check_state(const state_machine& machine, const command_view& command, std::uint32_t level) {
+  auto reads_state = false;
+  const auto note_read = [&]() -> const store_view* {
+    reads_state = true;
+    return nullptr;
+  };
+  static_cast<void>(needs_in_state(machine, command, note_read, level));
+  return level >= strict_access_level && reads_state;
+}
+
+}  // namespace
+
 node_access::node_access(const cluster_spec& spec, const node_storage& storage,
                          const std::shared_ptr<const state_machine>& machine,
                          std::function<std::uint32_t()> level, console_board& console, node_logger& log,
@@ -31,9 +46,11 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
   setup.needs = std::bind_front(&request_needs::of, needs);
   setup.needs_in_state = [machine, level = std::move(level), &storage](const command_view& command) {
     std::optional<machine_view> view;
-    return needs_in_state(*machine, command, [&]() -> const store_view* {
-      return level() >= strict_access_level ? nullptr : &view.emplace(storage.state->view());
-    });
+    const auto open_state = [&]() -> const store_view* {
+      return replicas_check_state(*machine, command, level()) ? nullptr
+                                                              : &view.emplace(storage.state->view());
+    };
+    return needs_in_state(*machine, command, open_state, UINT32_MAX);
   };
   setup.alternative_needs = std::bind_front(&request_needs::alternative_of, needs);
   setup.redactor = [machine](service_id service) {

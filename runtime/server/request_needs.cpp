@@ -33,7 +33,7 @@ std::vector<access_need> request_needs::of(const client_request& request) {
   command_view command;
   command.key = request.key;
   command.body = request.body.view();
-  auto needs = request.kind == request_kind::write ? needs_of_command(*machine, command)
+  auto needs = request.kind == request_kind::write ? needs_of_command(*machine, command, UINT32_MAX)
                                                    : needs_of_query(*machine, command.body);
   if (!keyspace.empty())
     place_in_keyspace(needs, keyspace, name);

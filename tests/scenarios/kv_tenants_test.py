@@ -57,3 +57,16 @@ class TenantsTest(unittest.TestCase):
         txn = {"success": [{"put": {"key": "inbox/1", "value": "x"}}, {"get": {"key": "alice/price"}}]}
         first, second = (self.http("alice", "POST", "/txn", txn, **{"Idempotency-Key": "k"}) for _ in "12")
         self.assertEqual((second.status, second.json()), (200, first.json()))
+
+    def test_a_lease_without_an_owner_takes_no_keys_of_another_tenant(self):
+        bob, put = self.etcd("bob"), {"key": b"bob/x", "lease": 71}
+        for path, request in (("kv/put", put), ("kv/txn", {"success": [{"request_put": put}]}),
+                              ("kv/txn", {"failure": [{"request_txn": {"success": [{"request_put": put}]}}]}),
+                              ("lock/lock", {"name": b"bob/lock", "lease": 71})):
+            self.assertEqual(bob.error(path, **request), DENIED, request)
+        self.assertEqual(self.http("bob", "PUT", "/kv/bob%2Fx?lease=71", "1").status, 403)
+        # Protobuf merges the two puts.
+        merged = encode({1: [{1: b"bob/x"}, {3: 71}]})
+        self.assertEqual(self.http("bob", "POST", "/command?service=1", merged).status, 403)
+        self.assertEqual(self.http("alice", "PUT", "/kv/alice%2Fmember?lease=71", "1").status, 200)
+        self.assertEqual(self.http("alice", "PUT", "/leases/71").status, 200)

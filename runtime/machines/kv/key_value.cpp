@@ -544,6 +544,12 @@ std::vector<access_need> key_value::needs_in_state(const command_view& command,
   return lease_needs_of(command, state);
 }
 
+std::optional<std::vector<access_need>> key_value::revised_needs_in_state(const command_view& command,
+                                                                          const store_view& state,
+                                                                          std::uint32_t level) const {
+  return level >= lease_access_level ? std::optional{revised_lease_needs_of(command, state)} : std::nullopt;
+}
+
 std::optional<std::vector<access_need>> key_value::alternative_needs_to_ask(std::string_view request,
                                                                             const principal_view& who,
                                                                             const store_view& state) const {

@@ -2,6 +2,7 @@
 // The key-value store: a state machine with revisions, transactions, leases and history.
 #pragma once
 
+#include "actors/admission_hooks.hpp"
 #include "actors/machine_extensions.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/shard_aware.hpp"
@@ -17,7 +18,11 @@ namespace quorate {
 /// kvs::msg::Query, answered with what belongs to it (RangeAnswer, TxnAnswer, LeaseAnswers, Answer, Status).
 /// Invariants: docs/storage.md.
 /// Source: the data model, its revisions and its transactions are etcd's (https://etcd.io/docs/v3.5/learning/data_model/).
-class key_value : public state_machine, public partial_access, public machine_extensions, public shard_aware {
+class key_value : public state_machine,
+                  public partial_access,
+                  public machine_extensions,
+                  public shard_aware,
+                  public admission_hooks {
 public:
   explicit key_value(const kvs::history_limits& history = {}) : history_(history) {}
 
@@ -56,6 +61,10 @@ public:
                                                            const store_view& state) const override;
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
                                                    std::uint64_t lead_ms, node_id by) const override;
+
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  revised_needs_in_state(const command_view& command, const store_view& state,
+                         std::uint32_t level) const override;
 
   /// Divides the default limits of the history among the shards, and rejects leases.
   void run_in_shard(std::uint32_t shards) override;

@@ -3,6 +3,7 @@
 #include "runtime/machines/kv/needs.hpp"
 
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/reading.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
@@ -103,6 +104,15 @@ void add_attached_keys(list& out, std::uint64_t id, std::size_t keys_max, const 
       add_key(last->first);
 }
 
+void add_attached_leases(std::set<std::int64_t>& ids, const msg::Txn& txn) {
+  for (const auto* branch : {&txn.success(), &txn.failure()})
+    for (const auto& op : *branch)
+      if (op.has_txn())
+        add_attached_leases(ids, op.txn());
+      else if (op.put().lease() != 0)
+        ids.insert(op.put().lease());
+}
+
 }  // namespace
 
 list needs_of(const msg::Command& command) {
@@ -196,6 +206,25 @@ list lease_needs_of(const command_view& command, const store_view& rows) {
     if (const auto owner = owner_of_lease(id, rows); owner && (owner->empty() || *owner == command.who.name))
       add_attached_keys(out, id, out.size() < command_keys_max ? lease_keys_max : 1, rows);
   }
+  return out;
+}
+
+list revised_lease_needs_of(const command_view& command, const store_view& rows) {
+  msg::Command parsed;
+  if (parse_plain_put(command.body) ||
+      !parsed.ParseFromArray(command.body.data(), static_cast<int>(command.body.size())))
+    return {};
+  std::set<std::int64_t> ids;
+  if (parsed.put().lease() != 0)
+    ids.insert(parsed.put().lease());
+  else if (parsed.has_txn() && !check_shape(parsed.txn()))
+    add_attached_leases(ids, parsed.txn());
+  else
+    return lease_needs_of(command, rows);
+  list out;
+  for (const auto number : ids)
+    if (const auto id = static_cast<std::uint64_t>(number); owner_of_lease(id, rows) == "")
+      add_attached_keys(out, id, out.size() < command_keys_max ? renewal_keys_checked_max : 1, rows);
   return out;
 }
 

@@ -22,6 +22,14 @@ inline constexpr std::size_t renewal_keys_checked_max = 1'024;
 /// Renewing or revoking a lease needs write permission for its keys. See state_machine::needs_in_state.
 [[nodiscard]] std::vector<access_need> lease_needs_of(const command_view& command, const store_view& rows);
 
+/// From this feature level on, `revised_lease_needs_of` replaces `lease_needs_of`.
+inline constexpr std::uint32_t lease_access_level = 6;
+
+/// Attaching a key to a lease without an owner needs what renewing it needs, because its holder must be able to write
+/// all its keys.
+[[nodiscard]] std::vector<access_need> revised_lease_needs_of(const command_view& command,
+                                                              const store_view& rows);
+
 /// A lease's owner may read it with the permissions that revoke it, and observers may read the store's
 /// status. See partial_access::alternative_needs_to_ask.
 [[nodiscard]] std::optional<std::vector<access_need>>
