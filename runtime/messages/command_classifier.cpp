@@ -1,7 +1,27 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/messages/command_classifier.hpp"
 
+#include "actors/admission_hooks.hpp"
+
 namespace quorate {
+
+status command_classifier::check(const client_request& request) {
+  if (request.about_users || request.about_keyspaces)
+    return std::nullopt;
+  return fault_of({{}, 0, command_kind::machine, request.key, request.body.view()});
+}
+
+status command_classifier::check(const command& c) {
+  if (c.kind != command_kind::machine)
+    return std::nullopt;
+  return fault_of({c.id, c.done_below, c.kind, c.key, c.body.view()});
+}
+
+status command_classifier::fault_of(const command_view& c) {
+  if (!machine_ && make_machine_)
+    machine_ = make_machine_();
+  return machine_ ? admission_hooks::in(*machine_).check_on_arrival(c) : std::nullopt;
+}
 
 errc command_classifier::verdict(const admission& may, const client_request& request) {
   if (may.room_to_grow)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides which commands are still accepted when the disks are full.
+// Decides which commands are accepted: valid ones, and only some while the disks are full.
 #pragma once
 
 #include "actors/state_machine.hpp"
@@ -8,8 +8,7 @@
 namespace quorate {
 
 /// Applies an `admission` to the commands of any client port. Sessions, access changes and reconfigurations always use the
-/// second reserve; the state machine classifies its own commands. Commands are examined only while the disks are full, so
-/// ordinary writes pay nothing.
+/// second reserve; the state machine classifies its own commands. `verdict` examines commands only while the disks are full.
 class command_classifier {
 public:
   /// `make_machine` is called at most once, when the first command has to be examined. If it is null, all commands for the
@@ -21,7 +20,13 @@ public:
   /// The same for a command of a client that retries by itself, and therefore never waits for a majority.
   [[nodiscard]] errc verdict(const admission& may, const command& c);
 
+  /// Why the state machine would refuse the command in every state. See admission_hooks::check_on_arrival.
+  /// \pre `request` is a write
+  [[nodiscard]] status check(const client_request& request);
+  [[nodiscard]] status check(const command& c);
+
 private:
+  [[nodiscard]] status fault_of(const command_view& c);
   [[nodiscard]] command_class class_of(const command_view& c);
 
   machine_factory make_machine_;

@@ -161,8 +161,11 @@ std::optional<query_result> reader::answer(node_id from, const query& q, const r
     return query_result{q.id, made.code, payload{std::move(made.body)}};
   }
   const machine_view rows{*job.view};
-  if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, rows))
-    return query_result{q.id, errc::forbidden, payload{std::move(*why)}};
+  if (auto why = refuse_query(rules, *machine_, q.request.view(), q.who, rows)) {
+    auto instead = answer_instead_of_denial(rules, *machine_, q.request.view(), q.who, rows)
+                       .value_or(machine_answer{errc::forbidden, std::move(*why)});
+    return query_result{q.id, instead.code, payload{std::move(instead.body)}};
+  }
   const auto& extensions = machine_extensions::of(*machine_);
   if (auto type = offload_ ? extensions.user_query_type(q.request.view()) : std::nullopt) {
     offload(from, q, job, std::move(type), o);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/keyspace_admission.hpp"
 
+#include "actors/admission_hooks.hpp"
 #include "actors/ensure.hpp"
 #include "actors/probe_view.hpp"
 #include "actors/wording.hpp"
@@ -117,6 +118,8 @@ routing_policy::verdict keyspace_admission::admit_command(const command_view& co
   if (machine == nullptr)
     return admit_blindly(command.who, to.keyspace, now);
   return unless_machine_throws([&] {
+    if (auto wrong = admission_hooks::in(*machine).check_on_arrival(command))
+      return verdict{wrong->code, std::move(wrong->message)};
     auto needs = machine->needs(command);
     std::vector<access_need> further;
     if (needs_checking(command.who)) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/request_needs.hpp"
 
+#include "actors/admission_hooks.hpp"
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/replica/command_runner.hpp"
@@ -33,6 +34,9 @@ std::vector<access_need> request_needs::of(const client_request& request) {
   command_view command;
   command.key = request.key;
   command.body = request.body.view();
+  // The node refuses such a command before replicating it, and parsing it could take long.
+  if (request.kind == request_kind::write && admission_hooks::in(*machine).check_on_arrival(command))
+    return {};
   auto needs = request.kind == request_kind::write ? needs_of_command(*machine, command, UINT32_MAX)
                                                    : needs_of_query(*machine, command.body);
   if (!keyspace.empty())

@@ -30,10 +30,6 @@ machine_answer batch_is_full() {
   return {errc::overloaded, "Too much is changed at the same time; this command was not executed."};
 }
 
-failure unknown_command() {
-  return invalid("The key-value store does not know this command.");
-}
-
 }  // namespace
 
 batch::batch(machine_state& rows, const history_limits& history) : rows_(rows), head_(head_of(rows)) {
@@ -94,6 +90,8 @@ std::string batch::store(entry e) {
 }
 
 void batch::write_current(std::string_view key, const entry& next, std::string row, const pair& before) {
+  if (!before.live && !next.deleted)
+    empty_ranges_.exclude(key);
   head_.keys += next.deleted ? 0 : 1;
   head_.keys -= before.live ? 1 : 0;
   if (head_.layout == row_layout::value_rows || key < unconverted_from_) {
@@ -150,16 +148,7 @@ std::optional<failure> check_key(std::string_view key) {
 }
 
 batch::refusal batch::check(const msg::Put& put) const {
-  if (auto wrong = check_key(put.key()))
-    return wrong;
-  if (put.content_type().size() > content_type_bytes_max)
-    return failure{errc::too_large,
-                   "A content type has at most " + std::to_string(content_type_bytes_max) + " bytes."};
-  if (put.key().size() + put.value().size() + put.content_type().size() > pair_bytes_max)
-    return refusal_for(refusal_reason::value_too_large);
-  if (put.ttl_ms() < 0 || static_cast<std::uint64_t>(put.ttl_ms()) > ttl_ms_max)
-    return invalid("A key lives for at least a millisecond, and at most " + std::to_string(ttl_ms_max) + ".");
-  if (auto wrong = check_request(put))
+  if (auto wrong = check_shape(put))
     return wrong;
   if ((put.ignore_value() || put.ignore_lease()) && !find(put.key()).live)
     return refusal_for(refusal_reason::key_not_found);
@@ -214,11 +203,11 @@ machine_answer batch::put_plain(std::string_view key, std::string_view value) {
 
 void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
   std::vector<std::pair<std::string, std::string>> keys;
-  moment{rows_, now}.scan_stored(key_range::of(range.key(), range.range_end()),
-                                 [&](std::string_view key, std::string_view row) {
-                                   keys.emplace_back(key, row);
-                                   return true;
-                                 });
+  moment_at(now).scan_stored(key_range::of(range.key(), range.range_end()),
+                             [&](std::string_view key, std::string_view row) {
+                               keys.emplace_back(key, row);
+                               return true;
+                             });
   for (auto& [key, row] : keys) {
     pair before{std::move(row), std::nullopt};
     before.live = decode_entry(*before.row);
@@ -230,17 +219,72 @@ void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) 
   out.set_deleted(static_cast<std::int64_t>(keys.size()));
 }
 
-batch::refusal batch::count(const key_range& range, extent& all, place before) const {
-  const auto fits = [&] { return all.keys <= command_keys_max && all.bytes <= command_bytes_max(); };
-  moment{rows_, before, &changes_, &all.rows}.scan_stored(
-      range, [&](std::string_view key, std::string_view row) {
-        ++all.keys;
-        all.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
-        return fits();
-      });
+bool batch::may_delete_in_parts(const msg::DeleteRange& range) const {
+  return rows_.level() >= large_ranges_level && !range.prev_kv() && !range.range_end().empty() &&
+         (range.parts() == msg::DeleteRange::IF_TOO_LARGE || range.parts() == msg::DeleteRange::NEXT);
+}
+
+void batch::delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
+  const auto keys = key_range::of(range.key(), range.range_end());
+  if (extent whole; range.parts() == msg::DeleteRange::IF_TOO_LARGE && !count(keys, whole))
+    return delete_range(range, out);
+  extent part;
+  std::vector<std::string> doomed;
+  moment_at(now, &part.rows).scan_stored(keys, [&](std::string_view key, std::string_view row) {
+    out.set_more(doomed.size() == part_keys_max || part.bytes >= part_bytes_max);
+    if (!out.more())
+      doomed.emplace_back(key);
+    part.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
+    return !out.more();
+  });
+  // The next part skips the deleted keys that this one has passed.
+  out.set_more(out.more() || part.rows.exceeded);
+  for (const auto& key : doomed)
+    erase(key, find(key));
+  out.set_deleted(static_cast<std::int64_t>(doomed.size()));
+}
+
+moment batch::moment_at(place before, row_budget* budget) const {
+  moment at{rows_, before, &changes_, budget};
+  if (rows_.level() >= empty_ranges_level)
+    at.use_empty_ranges(empty_ranges_);
+  return at;
+}
+
+batch::refusal batch::check(const extent& all) const {
   if (all.rows.exceeded)
     return too_many_rows();
-  return fits() ? std::nullopt : refusal{too_many_keys(command_bytes_max())};
+  if (all.keys > command_keys_max || all.bytes > command_bytes_max())
+    return too_many_keys(command_bytes_max());
+  return std::nullopt;
+}
+
+batch::refusal batch::count(const key_range& range, extent& all, place before) const {
+  moment_at(before, &all.rows).scan_stored(range, [&](std::string_view key, std::string_view row) {
+    ++all.keys;
+    all.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
+    return all.keys <= command_keys_max && all.bytes <= command_bytes_max();
+  });
+  return check(all);
+}
+
+batch::refusal batch::count_read(const msg::Range& range, extent& all) const {
+  const auto limit = range.count_only() ? 0 : range.limit() > 0 ? range.limit() : INT64_MAX;
+  const auto sorts_values = range.sort_target() == msg::Range::VALUE && !range.count_only();
+  const auto stops_at_limit = range.no_count() && is_by_key(range);
+  std::int64_t wanted = 0;
+  const auto note = [&](std::string_view key, std::string_view row) {
+    const auto e = stored_entry(row);
+    const auto is_returned = is_wanted(range, e) && ++wanted <= limit;
+    all.keys += is_returned ? 1 : 0;
+    all.bytes += key.size() + row.size();
+    all.bytes += sorts_values || (is_returned && !range.keys_only()) ? e.referenced_bytes : 0;
+    return all.keys <= command_keys_max && all.bytes <= command_bytes_max() &&
+           (wanted <= limit || !stops_at_limit);
+  };
+  moment_at(place_of(range.revision()), &all.rows)
+      .scan_stored(key_range::of(range.key(), range.range_end()), note);
+  return check(all);
 }
 
 batch::refusal batch::execute(const msg::Put& command, msg::Answer& out) {
@@ -254,6 +298,10 @@ batch::refusal batch::execute(const msg::DeleteRange& command, msg::Answer& out)
   extent all;
   if (auto wrong = check_key(command.key()))
     return wrong;
+  if (may_delete_in_parts(command)) {
+    delete_in_parts(command, *out.mutable_delete_range());
+    return std::nullopt;
+  }
   if (auto wrong = count(key_range::of(command.key(), command.range_end()), all))
     return wrong;
   delete_range(command, *out.mutable_delete_range());
@@ -325,9 +373,8 @@ bool compares(const msg::Compare& asked, const std::optional<entry>& e) {
 }
 
 void batch::decide(const msg::Txn& txn) {
-  const auto yes = std::ranges::all_of(txn.compare(), [this](const auto& c) {
-    return moment{rows_, now}.satisfies(c);
-  });
+  const auto yes =
+      std::ranges::all_of(txn.compare(), [this](const auto& c) { return moment_at(now).satisfies(c); });
   path_.push_back(yes);
   for (const auto& op : yes ? txn.success() : txn.failure())
     if (op.has_txn())
@@ -337,6 +384,8 @@ void batch::decide(const msg::Txn& txn) {
 batch::refusal batch::check(const msg::Range& range, extent& all) const {
   if (auto wrong = check_revision(range.revision(), head_))
     return wrong;
+  if (rows_.level() >= large_ranges_level)
+    return count_read(range, all);
   // As it was then: many more keys may have been there.
   return count(key_range::of(range.key(), range.range_end()), all, place_of(range.revision()));
 }
@@ -373,7 +422,7 @@ void batch::run(const msg::Txn& txn, msg::TxnAnswer& out) {
     } else if (op.has_delete_range()) {
       delete_range(op.delete_range(), *answer.mutable_delete_range());
     } else if (op.has_range()) {
-      moment at{rows_, place_of(op.range().revision()), &changes_};
+      auto at = moment_at(place_of(op.range().revision()));
       *answer.mutable_range() =
           read_range(at, op.range(), head_, room_, {.sorts_in_room = !has_value_rows()});
     } else if (op.has_txn()) {
@@ -404,6 +453,14 @@ batch::refusal batch::execute(const msg::Txn& command, msg::Answer& out) {
   path_.clear();
   at_path_ = 0;
   decide(command);
+  if (const auto& ops = path_.front() ? command.success() : command.failure();
+      ops.size() == 1 && may_delete_in_parts(ops[0].delete_range())) {
+    out.mutable_txn()->set_succeeded(path_.front());
+    auto& answer = *out.mutable_txn()->add_responses();
+    delete_in_parts(ops[0].delete_range(), *answer.mutable_delete_range());
+    answer.set_revision(static_cast<std::int64_t>(head_.revision));
+    return std::nullopt;
+  }
   if (auto wrong = check_path(command, all))
     return wrong;
   run(command, *out.mutable_txn());
@@ -412,6 +469,7 @@ batch::refusal batch::execute(const msg::Txn& command, msg::Answer& out) {
 
 void batch::finish() {
   write_changes();
+  empty_ranges_.save();
   forget_old();
   sweep();
   if (head_.layout == row_layout::converting)
@@ -454,7 +512,7 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
   case what::kKeepHistory:
     return execute(command.keep_history());
   case what::kAdvance:
-    return from_node ? execute(command.advance(), out) : refusal{invalid("Only nodes tell the time.")};
+    return from_node ? execute(command.advance(), out) : refusal{advance_of_client()};
   case what::kImportStep:
     return execute(command.import_step(), out);
   case what::WHAT_NOT_SET:

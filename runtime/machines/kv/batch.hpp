@@ -3,12 +3,26 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/machines/kv/empty_ranges.hpp"
 #include "runtime/machines/kv/limits.hpp"
 #include "runtime/machines/kv/reading.hpp"
 
 #include <set>
 
 namespace quorate::kvs {
+
+/// From this feature level on, a command's read counts only the keys that it returns against `command_keys_max`, and
+/// deletes and revocations can proceed in parts.
+inline constexpr std::uint32_t large_ranges_level = 6;
+/// What one part deletes at most. Changing these numbers needs a new feature level.
+inline constexpr std::size_t part_keys_max = 10'000;
+inline constexpr std::size_t part_bytes_max = 16u << 20;
+
+/// From this feature level on, the last `reserved_leases` are for users who hold fewer than `reserved_leases_of_user`,
+/// so that a few users cannot lock out the others.
+inline constexpr std::uint32_t reserved_leases_level = 6;
+inline constexpr std::uint64_t reserved_leases = 100'000;
+inline constexpr std::uint64_t reserved_leases_of_user = 10;
 
 /// The commands of one batch on their way into the store. Each command first finds out whether it can be executed, then changes
 /// what it changes: one that is refused has changed nothing.
@@ -87,11 +101,18 @@ private:
   };
   [[nodiscard]] refusal check(const msg::Range& range, extent& all) const;
   [[nodiscard]] refusal count(const key_range& range, extent& all, place before = now) const;
+  [[nodiscard]] refusal count_read(const msg::Range& range, extent& all) const;
+  /// Refuses a command that has passed too much.
+  [[nodiscard]] refusal check(const extent& all) const;
+  [[nodiscard]] moment moment_at(place before, row_budget* budget = nullptr) const;
   [[nodiscard]] refusal check_path(const msg::Txn& txn, extent& all) const;
   void decide(const msg::Txn& txn);
 
   void put(const msg::Put& put, msg::PutAnswer& out);
   void delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out);
+  [[nodiscard]] bool may_delete_in_parts(const msg::DeleteRange& range) const;
+  /// Deletes the whole range if one command can, and otherwise its first part. \pre may_delete_in_parts
+  void delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out);
   void run(const msg::Txn& txn, msg::TxnAnswer& out);
 
   [[nodiscard]] refusal execute(const msg::Put& command, msg::Answer& out);
@@ -111,6 +132,8 @@ private:
   [[nodiscard]] std::optional<lease_row> find_row(std::uint64_t id) const;
   /// Nothing where it has ended, also while some of its keys are still there; or where it is somebody else's.
   [[nodiscard]] std::optional<lease_row> find_lease(std::uint64_t id) const;
+  /// The same, but also a lease that has ended and still has keys.
+  [[nodiscard]] std::optional<lease_row> find_accessible_row(std::uint64_t id) const;
   [[nodiscard]] std::uint64_t leases_of(std::string_view owner) const;
   void set_leases_of(std::string_view owner, std::uint64_t count);
   void set_due(std::uint64_t at, due_kind kind, std::string_view name);
@@ -145,6 +168,7 @@ private:
   std::size_t shown_ = 0;         ///< bytes of entries that the batch's answers have
   std::vector<bool> path_;        ///< which branch each transaction takes, in the order in which they are met
   std::size_t at_path_ = 0;
+  mutable empty_ranges empty_ranges_{rows_};  ///< scans extend them, also those of a command that is refused
 };
 
 [[nodiscard]] inline failure invalid(std::string message) {
@@ -152,6 +176,14 @@ private:
 }
 /// What is wrong with a transaction, whatever the store holds.
 [[nodiscard]] std::optional<failure> check_shape(const msg::Txn& txn);
+/// The same for other commands.
+[[nodiscard]] std::optional<failure> check_shape(const msg::Put& put);
+[[nodiscard]] std::optional<failure> check_shape(const msg::LeaseGrant& grant, bool allows_negative_id);
+[[nodiscard]] std::optional<failure> check_shape(const msg::KeepAlive& renewal);
+[[nodiscard]] std::optional<failure> check_shape(const msg::KeepHistory& history);
+[[nodiscard]] failure unreadable_command();
+[[nodiscard]] failure unknown_command();
+[[nodiscard]] failure advance_of_client();
 [[nodiscard]] std::optional<failure> check_key(std::string_view key);
 /// Takes out what is only shown. \returns whether there was something
 bool strip(msg::Answer& answer);

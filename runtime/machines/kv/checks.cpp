@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What can be said of a transaction without looking at the store.
+// What can be said of a command without looking at the store.
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 
@@ -116,6 +116,55 @@ bool strip(msg::DeleteAnswer& answer) {
 std::optional<failure> check_shape(const msg::Txn& txn) {
   written all;
   return shape{}.check(txn, txn_ops_max, 1, all);
+}
+
+std::optional<failure> check_shape(const msg::Put& put) {
+  if (auto wrong = check_key(put.key()))
+    return wrong;
+  if (put.content_type().size() > content_type_bytes_max)
+    return failure{errc::too_large,
+                   "A content type has at most " + std::to_string(content_type_bytes_max) + " bytes."};
+  if (put.key().size() + put.value().size() + put.content_type().size() > pair_bytes_max)
+    return refusal_for(refusal_reason::value_too_large);
+  if (put.ttl_ms() < 0 || static_cast<std::uint64_t>(put.ttl_ms()) > ttl_ms_max)
+    return invalid("A key lives for at least a millisecond, and at most " + std::to_string(ttl_ms_max) + ".");
+  return check_request(put);
+}
+
+std::optional<failure> check_shape(const msg::LeaseGrant& grant, bool allows_negative_id) {
+  if (grant.id() == 0 || (grant.id() < 0 && !allows_negative_id))
+    return invalid("A lease needs a number of its own, from 1 on.");
+  const auto seconds_max = static_cast<std::int64_t>(ttl_ms_max / 1'000);
+  if (grant.ttl() < 0 || grant.ttl() > seconds_max || grant.ttl_ms() < 0 ||
+      static_cast<std::uint64_t>(grant.ttl_ms()) > ttl_ms_max || grant.ttl() + grant.ttl_ms() == 0)
+    return refusal_for(refusal_reason::lease_ttl_out_of_range);
+  return std::nullopt;
+}
+
+std::optional<failure> check_shape(const msg::KeepAlive& renewal) {
+  if (renewal.ids_size() == 0 || renewal.ids_size() > keep_alives_max)
+    return invalid("One command renews 1 to " + std::to_string(keep_alives_max) + " leases.");
+  return std::nullopt;
+}
+
+std::optional<failure> check_shape(const msg::KeepHistory& history) {
+  if (history.revisions() < 0 || history.bytes() < 0 ||
+      (history.bytes() > 0 && static_cast<std::uint64_t>(history.bytes()) < history_bytes_min))
+    return invalid("The history keeps at least one revision, and at least " +
+                   std::to_string(history_bytes_min) + " bytes.");
+  return std::nullopt;
+}
+
+failure unreadable_command() {
+  return invalid("The key-value store cannot read this command.");
+}
+
+failure unknown_command() {
+  return invalid("The key-value store does not know this command.");
+}
+
+failure advance_of_client() {
+  return invalid("Only nodes tell the time.");
 }
 
 bool strip(msg::TxnAnswer& answer) {

@@ -99,10 +99,8 @@ batch::refusal batch::execute(const msg::Compact& command, msg::Answer&) {
 }
 
 batch::refusal batch::execute(const msg::KeepHistory& command) {
-  if (command.revisions() < 0 || command.bytes() < 0 ||
-      (command.bytes() > 0 && static_cast<std::uint64_t>(command.bytes()) < history_bytes_min))
-    return invalid("The history keeps at least one revision, and at least " +
-                   std::to_string(history_bytes_min) + " bytes.");
+  if (auto wrong = check_shape(command))
+    return wrong;
   if (command.revisions() > 0)
     head_.revisions_max = static_cast<std::uint64_t>(command.revisions());
   if (command.bytes() > 0)

@@ -3,6 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "actors/cached_view.hpp"
+#include "actors/probe_view.hpp"
+#include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/import.hpp"
@@ -405,7 +407,7 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
       if (put)
         answers.push_back(all.put_plain(put->key, put->value));
       else if (command == nullptr)
-        answers.push_back({errc::invalid_command, "The key-value store cannot read this command."});
+        answers.push_back(refused(unreadable_command()));
       else if (in_shard_ && uses_leases(*command))
         answers.push_back({errc::cross_shard, std::string{no_leases_in_keyspaces}});
       else if (in_shard_ && command->has_import_step())
@@ -536,12 +538,44 @@ std::vector<access_need> key_value::needs(const command_view& command) const {
 
 std::vector<access_need> key_value::needs_to_ask(std::string_view request) const {
   msg::Query asked;
-  return parse(asked, request) ? needs_of(asked) : std::vector<access_need>{};
+  // `query` refuses the same.
+  return parse_query(request, asked) ? std::vector<access_need>{} : needs_of(asked);
 }
 
 std::vector<access_need> key_value::needs_in_state(const command_view& command,
                                                    const store_view& state) const {
   return lease_needs_of(command, state);
+}
+
+status key_value::check_on_arrival(const command_view& command) const {
+  return check_command(command.body);
+}
+
+std::optional<std::vector<access_need>> key_value::revised_needs(const command_view& command,
+                                                                 std::uint32_t level) const {
+  return level >= lease_access_level ? revised_needs_of(command) : std::nullopt;
+}
+
+std::optional<machine_answer> key_value::answer_instead_of_denial(std::string_view request,
+                                                                  const principal_view& who,
+                                                                  const permission_test& may,
+                                                                  const store_view& state) const {
+  msg::Query asked;
+  if (parse_query(request, asked) || !asked.has_lease())
+    return std::nullopt;
+  const auto sight = sight_of(asked.lease(), who, may, state);
+  if (sight == lease_sight::denied)
+    return std::nullopt;
+  const auto h = head_of(state);
+  if (sight == lease_sight::visible || h.closed)
+    return query(request, state);
+  const probe_view no_leases;
+  return leases(asked.lease(), no_leases, h);
+}
+
+audit_subject key_value::subject_of(const command_view& command, const store_view& state) const {
+  return check_size(msg::Command::descriptor(), command.body) ? audit_subject{}
+                                                              : lease_subject_of(command, state);
 }
 
 std::optional<std::vector<access_need>> key_value::revised_needs_in_state(const command_view& command,
@@ -562,8 +596,8 @@ partial_access::event_redactor key_value::redactor_of(service_id /*service*/) co
 
 machine_answer key_value::query(std::string_view request, const store_view& view) const {
   msg::Query asked;
-  if (!parse(asked, request))
-    return {errc::invalid_command, "The key-value store cannot parse this query."};
+  if (const auto wrong = parse_query(request, asked))
+    return refused(*wrong);
   if (in_shard_ && asked.has_lease())
     return {errc::cross_shard, std::string{no_leases_in_keyspaces}};
   try {

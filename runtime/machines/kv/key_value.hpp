@@ -62,6 +62,13 @@ public:
   [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
                                                    std::uint64_t lead_ms, node_id by) const override;
 
+  [[nodiscard]] status check_on_arrival(const command_view& command) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>> revised_needs(const command_view& command,
+                                                                      std::uint32_t level) const override;
+  [[nodiscard]] std::optional<machine_answer>
+  answer_instead_of_denial(std::string_view request, const principal_view& who, const permission_test& may,
+                           const store_view& state) const override;
+  [[nodiscard]] audit_subject subject_of(const command_view& command, const store_view& state) const override;
   [[nodiscard]] std::optional<std::vector<access_need>>
   revised_needs_in_state(const command_view& command, const store_view& state,
                          std::uint32_t level) const override;

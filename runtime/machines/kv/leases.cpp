@@ -24,11 +24,16 @@ std::string id_name(std::uint64_t id) {
 }  // namespace
 
 std::optional<lease_row> batch::find_lease(std::uint64_t id) const {
+  auto lease = find_accessible_row(id);
+  return lease && lease->expires_at != 0 ? lease : std::nullopt;
+}
+
+std::optional<lease_row> batch::find_accessible_row(std::uint64_t id) const {
   auto lease = find_row(id);
   // One from before anybody was judged belongs to whoever knows it, and all of them to administrators.
   const auto others =
       lease && !who_.name.empty() && !who_.is_admin && !lease->owner.empty() && lease->owner != who_.name;
-  return lease && lease->expires_at != 0 && !others ? lease : std::nullopt;
+  return others ? std::nullopt : lease;
 }
 
 std::optional<lease_row> batch::find_row(std::uint64_t id) const {
@@ -71,12 +76,8 @@ void batch::clear_due(std::uint64_t at, due_kind kind, std::string_view name) {
 
 batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) {
   const auto id = static_cast<std::uint64_t>(command.id());
-  if (command.id() == 0 || (command.id() < 0 && !has_value_rows()))
-    return invalid("A lease needs a number of its own, from 1 on.");
-  const auto seconds_max = static_cast<std::int64_t>(ttl_ms_max / 1'000);
-  if (command.ttl() < 0 || command.ttl() > seconds_max || command.ttl_ms() < 0 ||
-      static_cast<std::uint64_t>(command.ttl_ms()) > ttl_ms_max || command.ttl() + command.ttl_ms() == 0)
-    return refusal_for(refusal_reason::lease_ttl_out_of_range);
+  if (auto wrong = check_shape(command, has_value_rows()))
+    return wrong;
   if (find_row(id))
     return failure{errc::lease_exists, "There is a lease " + std::to_string(id) + " already."};
   if (head_.leases >= leases_max)
@@ -86,6 +87,11 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
   if (held >= leases_of_user_max && !who_.is_admin)
     return failure{errc::too_large, std::string{who_.name} + " has as many leases as one user may have (" +
                                         std::to_string(leases_of_user_max) + ")."};
+  if (rows_.level() >= reserved_leases_level && head_.leases >= leases_max - reserved_leases &&
+      held >= reserved_leases_of_user && !who_.is_admin)
+    return failure{errc::too_large, "The store is near its limit of " + std::to_string(leases_max) +
+                                        " leases, so a user may hold only " +
+                                        std::to_string(reserved_leases_of_user) + ": revoke some of yours."};
   lease_row lease;
   lease.ttl_ms = std::max<std::uint64_t>(
       lease_ms_min,
@@ -116,16 +122,21 @@ std::optional<failure> batch::grant(std::int64_t id, std::int64_t ttl_seconds) {
 }
 
 std::size_t batch::end_lease(std::uint64_t id, lease_row lease) {
+  const auto in_parts = rows_.level() >= large_ranges_level;
+  auto keys_max = in_parts && lease.expires_at == 0 ? part_keys_max : command_keys_max;
   std::vector<std::string> keys;
   const auto prefix = attached_key(id, {});
   rows_.scan(prefix, behind(prefix), [&](std::string_view key, auto) {
     keys.emplace_back(key.substr(prefix.size()));
-    return keys.size() <= command_keys_max;
+    return keys.size() <= keys_max;
   });
+  // One revision is out of reach then, and a short command holds up the others less.
+  if (in_parts && keys.size() > keys_max)
+    keys_max = part_keys_max;
   const auto before = history_written() + replaced_;
   std::size_t gone = 0;
   // All in one revision, as long as one command can do it.
-  while (gone < std::min(keys.size(), command_keys_max) &&
+  while (gone < std::min(keys.size(), keys_max) &&
          history_written() + replaced_ - before < command_bytes_max()) {
     erase(keys[gone], find(keys[gone]));
     ++gone;
@@ -147,17 +158,29 @@ std::size_t batch::end_lease(std::uint64_t id, lease_row lease) {
 }
 
 batch::refusal batch::execute(const msg::LeaseRevoke& command, msg::Answer& out) {
-  const auto lease = find_lease(static_cast<std::uint64_t>(command.id()));
+  const auto id = static_cast<std::uint64_t>(command.id());
+  const auto in_parts = rows_.level() >= large_ranges_level;
+  const auto lease = in_parts ? find_accessible_row(id) : find_lease(id);
   if (!lease)
     return failure{errc::no_such_lease, "There is no lease " + std::to_string(command.id()) + "."};
-  const auto keys = end_lease(static_cast<std::uint64_t>(command.id()), *lease);
-  out.mutable_delete_range()->set_deleted(static_cast<std::int64_t>(keys));
+  auto keys = end_lease(id, *lease);
+  auto& answer = *out.mutable_delete_range();
+  answer.set_more(in_parts && find_row(id).has_value());
+  // The command that ends the lease counts all its keys, and a repetition none.
+  if (lease->expires_at == 0)
+    keys = 0;
+  else if (const auto prefix = attached_key(id, {}); answer.more())
+    rows_.scan(prefix, behind(prefix), [&keys](auto, auto) {
+      ++keys;
+      return true;
+    });
+  answer.set_deleted(static_cast<std::int64_t>(keys));
   return std::nullopt;
 }
 
 batch::refusal batch::execute(const msg::KeepAlive& command, msg::Answer& out) {
-  if (command.ids_size() == 0 || command.ids_size() > keep_alives_max)
-    return invalid("One command renews 1 to " + std::to_string(keep_alives_max) + " leases.");
+  if (auto wrong = check_shape(command))
+    return wrong;
   for (const auto id : command.ids()) {
     auto& answer = *out.mutable_leases()->add_list();
     answer.set_id(id);

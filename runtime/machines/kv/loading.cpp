@@ -8,6 +8,7 @@ void batch::clear(std::uint64_t revision) {
   for (const auto prefix : {current_prefix, change_prefix, value_prefix, lease_prefix, owned_prefix,
                             attached_prefix, due_prefix, conversion_key})
     rows_.erase_range(std::string{prefix}, behind(prefix));
+  empty_ranges_.clear();
   changes_ = {};
   referenced_ = 0;
   changing_ = false;

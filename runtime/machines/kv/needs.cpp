@@ -2,6 +2,7 @@
 // What one has to be allowed for a command or a query.
 #include "runtime/machines/kv/needs.hpp"
 
+#include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/reading.hpp"
@@ -16,6 +17,9 @@ namespace quorate::kvs {
 namespace {
 
 using list = std::vector<access_need>;
+
+/// An audit line names at most so many leases, and so many keys of a lease.
+constexpr std::size_t audited_items_max = 100;
 
 template <class Message>
 void add(list& out, access_verb what, const Message& m) {
@@ -39,8 +43,7 @@ void add(list& out, const msg::DeleteRange& range) {
 /// Only queries have a cursor. In any order but by ascending keys, its entry is read to find its place.
 void add(list& out, const msg::Range& range, bool is_query) {
   add(out, access_verb::read, range);
-  const auto by_key = range.sort_target() == msg::Range::KEY && range.sort_order() != msg::Range::DESCEND;
-  if (is_query && !by_key && !range.after_key().empty() &&
+  if (is_query && !is_by_key(range) && !range.after_key().empty() &&
       !key_range::of(range.key(), range.range_end()).contains(range.after_key()))
     out.push_back(access_need::key(access_verb::read, range.after_key()));
 }
@@ -67,16 +70,16 @@ access_need any_key(access_verb verb) {
 }
 
 /// Looks at the top-level tags only, which spares most commands a second parse. It never returns false for a
-/// renewal or revocation.
-bool may_use_lease(std::string_view body) {
+/// command that has the field `wanted`.
+bool may_have_field(std::string_view body, int wanted) {
   constexpr std::uint32_t length_delimited = 2;
   google::protobuf::io::CodedInputStream in{reinterpret_cast<const std::uint8_t*>(body.data()),
                                             static_cast<int>(body.size())};
   while (const auto tag = in.ReadTag()) {
     const auto field = static_cast<int>(tag >> 3);
     int bytes = 0;
-    if (field == msg::Command::kRevokeFieldNumber || field == msg::Command::kKeepAliveFieldNumber ||
-        (tag & 7) != length_delimited || !in.ReadVarintSizeAsInt(&bytes) || !in.Skip(bytes))
+    if (field == wanted || (tag & 7) != length_delimited || !in.ReadVarintSizeAsInt(&bytes) ||
+        !in.Skip(bytes))
       return true;
   }
   return static_cast<std::size_t>(in.CurrentPosition()) != body.size() || !in.ConsumedEntireMessage();
@@ -113,6 +116,33 @@ void add_attached_leases(std::set<std::int64_t>& ids, const msg::Txn& txn) {
         ids.insert(op.put().lease());
 }
 
+std::set<std::int64_t> attached_leases_of(const msg::Command& command) {
+  std::set<std::int64_t> ids;
+  if (command.put().lease() != 0)
+    ids.insert(command.put().lease());
+  else if (command.has_txn() && !check_shape(command.txn()))
+    add_attached_leases(ids, command.txn());
+  return ids;
+}
+
+std::set<std::int64_t> renewed_or_revoked_leases_of(const msg::Command& command) {
+  if (command.has_revoke())
+    return {command.revoke().id()};
+  const auto& ids = command.keep_alive().ids();
+  return ids.size() <= keep_alives_max ? std::set<std::int64_t>(ids.begin(), ids.end())
+                                       : std::set<std::int64_t>{};
+}
+
+bool parse_command(const command_view& command, msg::Command& out) {
+  return out.ParseFromArray(command.body.data(), static_cast<int>(command.body.size()));
+}
+
+list for_reading(list needs) {
+  for (auto& need : needs)
+    need.what = access_verb::read;
+  return needs;
+}
+
 }  // namespace
 
 list needs_of(const msg::Command& command) {
@@ -134,7 +164,7 @@ list needs_of(const msg::Command& command) {
     out.push_back(access_need::key(access_verb::read, command.increment().key()));
     break;
   case msg::Command::kGrant:
-    // There are only so many: it is for whoever may write anything, which an empty range asks for.
+    // Below lease_access_level only; see revised_needs_of.
     out.push_back(any_key(access_verb::write));
     break;
   case msg::Command::kRevoke:
@@ -167,10 +197,6 @@ list needs_of(const msg::Query& query) {
     break;
   }
   case msg::Query::kLease:
-    // The names of all its keys.
-    if (!query.lease().single() || query.lease().keys())
-      out.push_back({access_verb::read});
-    break;
   case msg::Query::kHash:
     out.push_back({access_verb::read});
     break;
@@ -188,14 +214,11 @@ list needs_of(const msg::Query& query) {
 
 list lease_needs_of(const command_view& command, const store_view& rows) {
   msg::Command parsed;
-  if (!may_use_lease(command.body) ||
-      !parsed.ParseFromArray(command.body.data(), static_cast<int>(command.body.size())))
+  if ((!may_have_field(command.body, msg::Command::kRevokeFieldNumber) &&
+       !may_have_field(command.body, msg::Command::kKeepAliveFieldNumber)) ||
+      !parse_command(command, parsed))
     return {};
-  std::set<std::int64_t> ids;
-  if (parsed.has_revoke())
-    ids.insert(parsed.revoke().id());
-  else if (parsed.keep_alive().ids_size() <= keep_alives_max)
-    ids.insert(parsed.keep_alive().ids().begin(), parsed.keep_alive().ids().end());
+  const auto ids = renewed_or_revoked_leases_of(parsed);
   if (ids.empty())
     return {};
   list out{any_key(access_verb::write)};
@@ -209,50 +232,97 @@ list lease_needs_of(const command_view& command, const store_view& rows) {
   return out;
 }
 
+std::optional<list> revised_needs_of(const command_view& command) {
+  msg::Command parsed;
+  if (!may_have_field(command.body, msg::Command::kGrantFieldNumber) || !parse_command(command, parsed) ||
+      !parsed.has_grant())
+    return std::nullopt;
+  // Any user may hold a session. A node is no user, and has no such permission.
+  return command.who.name.starts_with(node_prefix) ? list{any_key(access_verb::write)} : list{};
+}
+
 list revised_lease_needs_of(const command_view& command, const store_view& rows) {
   msg::Command parsed;
-  if (parse_plain_put(command.body) ||
-      !parsed.ParseFromArray(command.body.data(), static_cast<int>(command.body.size())))
+  if (parse_plain_put(command.body) || !parse_command(command, parsed))
     return {};
-  std::set<std::int64_t> ids;
-  if (parsed.put().lease() != 0)
-    ids.insert(parsed.put().lease());
-  else if (parsed.has_txn() && !check_shape(parsed.txn()))
-    add_attached_leases(ids, parsed.txn());
-  else
-    return lease_needs_of(command, rows);
+  const auto attaches = parsed.has_put() || parsed.has_txn();
+  const auto keys_max = parsed.has_revoke() ? command_keys_max : renewal_keys_checked_max;
+  const auto ids = attaches ? attached_leases_of(parsed) : renewed_or_revoked_leases_of(parsed);
   list out;
-  for (const auto number : ids)
-    if (const auto id = static_cast<std::uint64_t>(number); owner_of_lease(id, rows) == "")
-      add_attached_keys(out, id, out.size() < command_keys_max ? renewal_keys_checked_max : 1, rows);
+  if (!ids.empty() && command.who.name.starts_with(node_prefix))
+    out.push_back(any_key(access_verb::write));
+  for (const auto number : ids) {
+    const auto id = static_cast<std::uint64_t>(number);
+    const auto owner = owner_of_lease(id, rows);
+    // For another user's lease, the command itself answers that there is none.
+    if (!owner || (!owner->empty() && (attaches || *owner != command.who.name)))
+      continue;
+    if (owner->empty())
+      out.push_back(any_key(access_verb::write));
+    add_attached_keys(out, id, out.size() < command_keys_max ? keys_max : 1, rows);
+  }
   return out;
 }
 
 std::optional<list> alternative_needs_of(std::string_view request, const principal_view& who,
                                          const store_view& rows) {
   msg::Query query;
-  if (!query.ParseFromArray(request.data(), static_cast<int>(request.size())))
+  if (parse_query(request, query))
     return std::nullopt;
   if (query.what_case() == msg::Query::kStatus)
     return list{{access_verb::observe}};
-  const auto id = static_cast<std::uint64_t>(query.lease().id());
-  if (query.lease().single()) {
-    list keys;
-    add_attached_keys(keys, id, SIZE_MAX, rows);
-    for (auto& need : keys)
-      need.what = access_verb::read;
-    return keys;
-  }
-  if (id == 0)
+  const auto& asked = query.lease();
+  if (asked.id() == 0 && !asked.single())
     return std::nullopt;
+  const auto id = static_cast<std::uint64_t>(asked.id());
   const auto owner = owner_of_lease(id, rows);
-  if (owner && !owner->empty() && *owner != who.name)
+  if (!owner || (!owner->empty() && *owner != who.name))
     return std::nullopt;
-  // A lease that has expired is reported as missing, which its former owner has to be able to learn.
-  list out{any_key(access_verb::write)};
-  if (owner && query.lease().keys())
-    add_attached_keys(out, id, SIZE_MAX, rows);
-  return out;
+  list out;
+  if (owner->empty())
+    out.push_back(any_key(access_verb::write));
+  if (owner->empty() || asked.keys())
+    add_attached_keys(out, id, asked.keys() ? SIZE_MAX : renewal_keys_checked_max, rows);
+  return asked.single() && asked.keys() ? for_reading(std::move(out)) : out;
+}
+
+lease_sight sight_of(const msg::LeaseQuery& asked, const principal_view& who,
+                     const admission_hooks::permission_test& may, const store_view& rows) {
+  if (asked.id() == 0 && !asked.single())
+    return lease_sight::denied;
+  const auto id = static_cast<std::uint64_t>(asked.id());
+  const auto owner = owner_of_lease(id, rows);
+  if (!owner || !owner->empty())
+    return owner == who.name ? lease_sight::denied : lease_sight::missing;
+  list keys{any_key(access_verb::write)};
+  add_attached_keys(keys, id, asked.keys() ? SIZE_MAX : renewal_keys_checked_max, rows);
+  if (may(for_reading(keys)))
+    return lease_sight::visible;
+  // Its holder must not be told that it has expired.
+  return may(std::move(keys)) ? lease_sight::denied : lease_sight::missing;
+}
+
+audit_subject lease_subject_of(const command_view& command, const store_view& rows) {
+  msg::Command parsed;
+  if (parse_plain_put(command.body) || !parse_command(command, parsed))
+    return {};
+  const auto ids = parsed.has_grant() ? std::set{parsed.grant().id()} : renewed_or_revoked_leases_of(parsed);
+  audit_subject subject;
+  std::size_t named = 0;
+  for (const auto id : ids)
+    if (named++ < audited_items_max)
+      subject.name += (named == 1 ? "lease " : ", ") + std::to_string(id);
+  if (named > audited_items_max)
+    subject.name += " and " + std::to_string(named - audited_items_max) + " more";
+  if (!parsed.has_revoke())
+    return subject;
+  add_attached_keys(subject.keys, static_cast<std::uint64_t>(parsed.revoke().id()), audited_items_max + 1,
+                    rows);
+  if (subject.keys.size() > audited_items_max) {
+    subject.keys.resize(audited_items_max);
+    subject.name += " with more than " + std::to_string(audited_items_max) + " keys";
+  }
+  return subject;
 }
 
 std::string redact_changes(std::string_view row, std::span<const access_need> readable) {

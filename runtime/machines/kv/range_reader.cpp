@@ -15,15 +15,6 @@ namespace {
 
 constexpr std::size_t answer_entry_overhead = 64;
 
-bool is_wanted(const msg::Range& asked, const entry& e) {
-  const auto within = [](std::uint64_t revision, std::int64_t least, std::int64_t most) {
-    const auto r = static_cast<std::int64_t>(revision);
-    return (least <= 0 || r >= least) && (most <= 0 || r <= most);
-  };
-  return within(e.mod.main, asked.min_mod_revision(), asked.max_mod_revision()) &&
-         within(e.create, asked.min_create_revision(), asked.max_create_revision());
-}
-
 /// See RangeAnswer.selected_bytes.
 std::uint64_t encoded_bytes(std::string_view key, const entry& e, bool key_only) {
   using google::protobuf::io::CodedOutputStream;
@@ -53,11 +44,10 @@ public:
   }
 
   msg::RangeAnswer read() && {
-    const auto by_key = asked_.sort_target() == msg::Range::KEY && asked_.sort_order() != msg::Range::DESCEND;
     // The size of all entries does not depend on their order.
     const auto any_order = measures_ && limit_ == SIZE_MAX && after_key_.empty();
     if (!asked_.count_only()) {
-      if (by_key || any_order)
+      if (is_by_key(asked_) || any_order)
         read_by_key();
       else
         read_sorted();
@@ -215,6 +205,15 @@ private:
 };
 
 }  // namespace
+
+bool is_wanted(const msg::Range& asked, const entry& e) {
+  const auto within = [](std::uint64_t revision, std::int64_t least, std::int64_t most) {
+    const auto r = static_cast<std::int64_t>(revision);
+    return (least <= 0 || r >= least) && (most <= 0 || r <= most);
+  };
+  return within(e.mod.main, asked.min_mod_revision(), asked.max_mod_revision()) &&
+         within(e.create, asked.min_create_revision(), asked.max_create_revision());
+}
 
 msg::RangeAnswer read_range(moment& at, const msg::Range& asked, const head& h, answer_room& room,
                             const range_options& options) {

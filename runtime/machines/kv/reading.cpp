@@ -3,6 +3,7 @@
 
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
+#include "runtime/machines/kv/empty_ranges.hpp"
 #include "runtime/machines/kv/history_search.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -72,6 +73,10 @@ void moment::scan_stored(const key_range& range,
     return;
   if (cache_ != nullptr && before_ == now) {
     cache_->scan(rows_, *head_, range, budget_, take);
+    return;
+  }
+  if (empty_ranges_ != nullptr && before_ == now) {
+    empty_ranges_->scan(range, budget_, take);
     return;
   }
   history_search history{rows_, range, before_, pending_, budget_, notes_};

@@ -63,6 +63,7 @@ struct row_budget {
 };
 
 class deleted_ranges;
+class empty_ranges;
 struct history_notes;
 
 /// The store as it was before a place in its history. Past entries are found by history_search.
@@ -79,6 +80,9 @@ public:
     cache_ = cache;
     head_ = &h;
   }
+
+  /// The same for a command. `ranges` outlives this object.
+  void use_empty_ranges(empty_ranges& ranges) { empty_ranges_ = &ranges; }
 
   /// Makes scans and counts of the past use and extend notes, which outlive this object. \pre there is no budget, and
   /// the notes are of this place
@@ -111,6 +115,7 @@ private:
   deleted_ranges* cache_ = nullptr;
   const head* head_ = nullptr;
   history_notes* notes_ = nullptr;
+  empty_ranges* empty_ranges_ = nullptr;
 };
 
 /// What an answer may have in it; see machine_answer::shown.
@@ -140,6 +145,13 @@ struct range_options {
   bool sorts_in_room = false;
   page_counts* counts = nullptr;  ///< may be set if the moment is the end of a revision
 };
+
+/// Whether an entry passes the range's filters on revisions.
+[[nodiscard]] bool is_wanted(const msg::Range& asked, const entry& e);
+/// Whether the range's order is by ascending keys, in which it is stored.
+[[nodiscard]] inline bool is_by_key(const msg::Range& asked) {
+  return asked.sort_target() == msg::Range::KEY && asked.sort_order() != msg::Range::DESCEND;
+}
 
 /// What a range holds at a moment. \pre the range's revision was looked at
 [[nodiscard]] msg::RangeAnswer read_range(moment& at, const msg::Range& asked, const head& h,

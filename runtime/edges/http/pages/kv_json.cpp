@@ -181,6 +181,8 @@ fault read_op(const json& from, msg::Op& out, int depth) {
   } else if (name == "delete") {
     auto& d = *out.mutable_delete_range();
     f.range(d).flag("previous", [&d](bool yes) { d.set_prev_kv(yes); });
+    f.flag("in_parts",
+           [&d](bool yes) { d.set_parts(yes ? msg::DeleteRange::IF_TOO_LARGE : msg::DeleteRange::WHOLE); });
   } else {
     return append_fault{"unknown_field", "Unknown operation " + in_quotes(name) +
                                              R"(: an operation is "put", "get", "delete" or "txn".)"};
@@ -285,6 +287,8 @@ void append_txn_answer(std::string& out, const msg::TxnAnswer& answer, std::int6
     } else if (one.has_delete_range()) {
       out += R"({"delete":{"deleted":)";
       append_signed(out, one.delete_range().deleted());
+      if (one.delete_range().more())
+        out += R"(,"more":true)";
       if (one.delete_range().previous_size() > 0) {
         out += R"(,"previous":)";
         append_list(out, one.delete_range().previous(), true);
