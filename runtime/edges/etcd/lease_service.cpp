@@ -7,8 +7,8 @@
 #include "runtime/machines/kv/limits.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <random>
+#include <vector>
 
 namespace quorate::etcd {
 
@@ -24,6 +24,25 @@ void respond_to_grant(context& node, const grpc_call_ptr& call, const payload&, 
   node.reply_with(*call, number_in(answer, Answer::kRevisionFieldNumber), [lease](std::string& out) {
     append_number(out, 2, number_in(lease, LeaseAnswer::kIdFieldNumber));
     append_number(out, 3, number_in(lease, LeaseAnswer::kGrantedMsFieldNumber) / 1'000);
+  });
+}
+
+/// Responds once all keys are gone. A lease with very many takes several commands.
+void respond_to_revoke(context& node, const grpc_call_ptr& call, const payload& request, const principal& who,
+                       std::string_view answer) {
+  using namespace kvs::msg;
+  if (number_in(bytes_in(answer, Answer::kDeleteRangeFieldNumber), DeleteAnswer::kMoreFieldNumber) == 0)
+    return respond_with_header(node, call, request, who, answer);
+  auto again = node.store_request(request_kind::write, node.message_in(request));
+  again.who = who;
+  again.timeout = node.timeout_of(*call);
+  node.submit(std::move(again), [&node, call, request, who](const client_reply& reply) {
+    if (call->ended())
+      return;
+    if (reply.code == errc::ok)
+      return respond_to_revoke(node, call, request, who, reply.body.view());
+    // The lease has ended in any case, and the store's clock deletes the remaining keys.
+    node.reply(*call, node.local_revision());
   });
 }
 
@@ -67,7 +86,7 @@ public:
     if (in.malformed())
       return fail(*call_, errors::malformed);
     waiting_.push_back(id);
-    if (waiting_.size() >= batch_max)
+    if (waiting_.size() >= batch_max || !call_->writable())
       call_->pause_input();
     proceed();
   }
@@ -97,13 +116,17 @@ private:
 
   void authorize() {
     kvs::msg::Command command;
-    for (std::size_t count = 0; count < batch_max && !waiting_.empty(); ++count) {
-      command.mutable_keep_alive()->add_ids(waiting_.front());
-      waiting_.pop_front();
-    }
+    const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), batch_max));
+    command.mutable_keep_alive()->mutable_ids()->Add(waiting_.begin(), end);
+    waiting_ = std::vector<std::int64_t>(end, waiting_.end());
     call_->resume_input();
     auto request = node_.store_request(request_kind::write, command.SerializeAsString());
-    node_.admit(call_, {.audited = audit_class::write, .bytes = request.body.size()},
+    const auto name_leases = [request](request_guard& guard) {
+      if (guard.is_audited())
+        guard.name_keys(request);
+      return true;
+    };
+    node_.admit(call_, {.audited = audit_class::write, .bytes = request.body.size(), .more = name_leases},
                 [self = shared_from_this(), request](principal who) mutable {
                   request.who = std::move(who);
                   self->node_.submit(std::move(request),
@@ -129,7 +152,7 @@ private:
 
   context& node_;
   grpc_call_ptr call_;
-  std::deque<std::int64_t> waiting_;
+  std::vector<std::int64_t> waiting_;
   bool busy_ = false;
   bool input_ended_ = false;
 };
@@ -161,7 +184,7 @@ void serve_lease_revoke(const rpc& in) {
   kvs::msg::Command command;
   command.mutable_revoke()->set_id(request.id());
   in.node.execute(in.call, in.node.store_request(request_kind::write, command.SerializeAsString()),
-                  respond_with_header);
+                  respond_to_revoke);
 }
 
 void serve_lease_time_to_live(const rpc& in) {
