@@ -22,7 +22,11 @@ std::optional<denial> access_control::charge(const access_rules& rules, const pr
 
 bool access_control::has_expired(const principal& who) const {
   const auto current = who.token == 0 ? nullptr : rules();
-  return current && current->is_over(who, wall_clock_ms());
+  if (!current)
+    return false;
+  if (!current->judged() && requires_certificate(false))
+    return true;
+  return current->is_over(who, wall_clock_ms());
 }
 
 void access_control::catch_up_ended(errc result, time_point now) {

@@ -12,6 +12,9 @@
 
 namespace quorate {
 
+/// When a client without a certificate is refused, whatever other credentials it has.
+enum class certificate_policy : std::uint8_t { optional, required_while_open, required };
+
 /// What access control needs from its node. Every function is optional, thread-safe and quick.
 struct access_control_setup {
   /// The node's newest rules. Without them everything is allowed.
@@ -31,6 +34,7 @@ struct access_control_setup {
   std::function<partial_access::event_redactor(service_id)> redactor = {};
   /// Whether the node is known to be cut off from a majority.
   std::function<bool()> is_cut_off = {};
+  certificate_policy certificates = certificate_policy::optional;
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
@@ -44,11 +48,18 @@ public:
   [[nodiscard]] shared_rules rules() const { return setup_.rules ? setup_.rules() : nullptr; }
   [[nodiscard]] authenticator& identities() { return identities_; }
 
+  /// Whether clients need a certificate while access control is, or is not, `enforced`.
+  [[nodiscard]] bool requires_certificate(bool enforced) const {
+    return setup_.certificates == certificate_policy::required ||
+           (setup_.certificates == certificate_policy::required_while_open && !enforced);
+  }
+
   /// Counts a request against the rate limits of `who`, which `rules` define. Takes no lock for a user
   /// without limits.
   [[nodiscard]] std::optional<denial> charge(const access_rules& rules, const principal& who,
                                              std::size_t bytes, time_point now);
-  /// Whether the token with which a long-lived request was authenticated has expired or is revoked.
+  /// Whether the token with which a long-lived request was authenticated has expired or is revoked, or has
+  /// lost its meaning because only certificates count.
   [[nodiscard]] bool has_expired(const principal& who) const;
 
   /// A port reports the result of each `request_guard::catch_up_query`.

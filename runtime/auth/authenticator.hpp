@@ -28,6 +28,7 @@ struct client_credentials {
   std::string user = {};  ///< of `password`
   std::optional<secret_text> password = {};
   std::string_view malformed = {};  ///< if not empty, why the port could not parse them
+  bool has_certificate = false;     ///< the connection has one, even if a token overrides it
 };
 
 /// A password that has to be hashed, which is too slow for an event loop.

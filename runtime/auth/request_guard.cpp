@@ -15,6 +15,7 @@ request_guard::request_guard(access_control& control, source from, bool current)
 // --- authentication ------------------------------------------------------------------------------
 
 bool request_guard::authenticate(const client_credentials& given) {
+  has_certificate_ = given.has_certificate || (!given.certificate.empty() && given.connection_token == 0);
   if (enforced_)
     return identify(given);
   identity_.who = {std::string{given.certificate}, 0, given.connection_token};
@@ -31,7 +32,19 @@ bool request_guard::identify(const client_credentials& given) {
   return !identity_.check || stop(step::verify_password);
 }
 
+bool request_guard::check_certificate() {
+  if (has_certificate_ || !control_.requires_certificate(enforced_))
+    return true;
+  // Another node may have just turned access control on.
+  if (!current_ && !control_.requires_certificate(true))
+    return stop(step::catch_up);
+  return reject({denial_reason::no_credentials,
+                 "This cluster requires a client certificate; a password or token does not replace it."});
+}
+
 bool request_guard::authenticate_as(std::string_view user, const secret_text& password) {
+  if (!check_certificate())
+    return false;
   if (!rules_)
     return reject(authenticator::wrong_password());
   // Even a cached password may have just been changed at another node.
@@ -59,6 +72,8 @@ bool request_guard::admit(required_right right, audit_class audited) {
   needs_.clear();
   begun_.reset();
   next_ = step::proceed;
+  if (right != required_right::none && !check_certificate())
+    return false;
   if (!enforced_ || right == required_right::none)
     return true;
   if (identity_.denied)

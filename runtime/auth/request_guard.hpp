@@ -105,6 +105,7 @@ public:
 private:
   [[nodiscard]] bool identify(const client_credentials& given);
   [[nodiscard]] bool authorize_change(const client_request& request);
+  [[nodiscard]] bool check_certificate();
   bool stop(step next);
   bool reject(denial why);
   /// Like `reject`, but catches up first: another node may have just granted the permission.
@@ -116,6 +117,7 @@ private:
   shared_rules rules_;
   bool enforced_;
   authentication identity_;
+  bool has_certificate_ = false;
 
   // Of the request that was admitted last.
   required_right right_ = required_right::none;

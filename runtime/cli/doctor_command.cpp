@@ -21,7 +21,14 @@ void check_access(common settings, const node_report& node, std::vector<finding>
   auto to = settings.cluster();
   // Needs neither a majority nor a role.
   const auto me = parse_object(ask(to, {"GET", "/access/me"}).body);
-  if (!me.value("judged", true))
+  const auto is_open = !me.value("judged", true);
+  if (is_open && me.value("certificate_required", false))
+    findings.push_back(
+        {"access", "",
+         "access is open: anyone with a client certificate can read, write and administer the cluster",
+         "To tell clients apart, add users with quorate user add, then run quorate access mode users.",
+         true});
+  else if (is_open)
     findings.push_back(
         {"access", "", "access is open: anyone who reaches a node can read, write and administer it",
          "Configure TLS (quorate cert init), add an administrator with quorate user add, then run "

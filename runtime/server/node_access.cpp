@@ -63,7 +63,17 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
   };
   setup.audit_writes = spec.audit.writes;
   setup.audit_reads = spec.audit.reads;
+  if (spec.tls.require_client_certificate)
+    setup.certificates = certificate_policy::required;
+  else if (!spec.tls.users_ca.empty() && spec.tls.clients)
+    setup.certificates = certificate_policy::required_while_open;
   control_ = std::make_shared<access_control>(std::move(setup));
+}
+
+void node_access::guard_connections(std::shared_ptr<tls_context> tls) {
+  tls_ = std::move(tls);
+  if (tls_)
+    tls_->require_client_certificates(control_->requires_certificate(rules_.get()->judged()));
 }
 
 void node_access::set_rules(shared_rules rules) {
@@ -72,7 +82,11 @@ void node_access::set_rules(shared_rules rules) {
     if (std::ranges::find(logged_warnings_, warning) == logged_warnings_.end())
       log_.write(severity::warning, "access", warning);
   logged_warnings_ = std::move(warnings);
+  const auto required = control_->requires_certificate(rules->judged());
+  // In this order, every connection that the previous rules have admitted is older than the requirement.
   rules_.set(std::move(rules));
+  if (tls_)
+    tls_->require_client_certificates(required);
 }
 
 std::string node_access::identity_of_token(std::string_view text) const {

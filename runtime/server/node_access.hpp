@@ -9,6 +9,7 @@
 #include "runtime/observe/rules_board.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/shards/shard_view.hpp"
+#include "runtime/tls/tls_context.hpp"
 
 namespace quorate {
 
@@ -25,6 +26,8 @@ public:
   [[nodiscard]] const std::shared_ptr<access_control>& control() const { return control_; }
   [[nodiscard]] audit_log& audit() { return audit_; }
 
+  /// Keeps `tls` informed of whether clients need a certificate. Call it before the ports open.
+  void guard_connections(std::shared_ptr<tls_context> tls);
   /// Publishes the replica's new rules, and logs new warnings about them.
   void set_rules(shared_rules rules);
   /// Returns the identity "user/alice#7" for a valid token on the peer port, or an empty string.
@@ -39,6 +42,7 @@ private:
   audit_log audit_;
   std::shared_ptr<access_control> control_;
   std::vector<std::string> logged_warnings_;
+  std::shared_ptr<tls_context> tls_;
 };
 
 }  // namespace quorate

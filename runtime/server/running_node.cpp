@@ -156,6 +156,7 @@ status running_node::assembly::start_parts() {
   };
   access_ = std::make_unique<node_access>(spec, storage, machine, level, monitor_->timeline(), log_,
                                           [this] { return host_->shard_view(); });
+  access_->guard_connections(boot_.tls);
   watch_certificates();
   create_actor_system();
   if (auto failed = create_transport())

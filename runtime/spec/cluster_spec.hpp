@@ -93,10 +93,10 @@ struct spec_tls {
   std::string ca;
   std::string certificate;
   std::string key;
-  std::string crl = {};  ///< revoked certificates; empty: none is
-  std::string users_ca =
-      {};               ///< signs the certificates of users, who then come from nobody else; empty: `ca` does
-  bool clients = true;  ///< over HTTP too; else somebody in front of the nodes does that
+  std::string crl = {};                     ///< revoked certificates; empty: none is
+  std::string users_ca = {};                ///< a further CA, which signs only certificates of users
+  bool clients = true;                      ///< over HTTP too; else somebody in front of the nodes does that
+  bool require_client_certificate = false;  ///< also from clients that have a password or token
 };
 
 /// What is written into the audit log beside logins, refusals and whatever changes the cluster.

@@ -85,6 +85,10 @@ caf::settings cluster_values(const cluster_spec& spec) {
         std::pair{"crl", &tls.crl}, std::pair{"users-ca", &tls.users_ca}})
     if (!file->empty())
       set_value(section("tls"), key, *file);
+  if (tls.require_client_certificate) {
+    set_value(section("tls"), "require-client-certificate", true);
+    set_value(section("tls"), "clients", tls.clients);
+  }
   if (spec.users || spec.named.contains("access"))
     set_value(out, "access", std::string{spec.users ? "users" : "open"});
 

@@ -53,6 +53,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.tls.key", value_kind::text},
     known_key{"cluster.tls.clients", value_kind::flag},
     known_key{"cluster.tls.crl", value_kind::text},
+    known_key{"cluster.tls.require-client-certificate", value_kind::flag},
     known_key{"cluster.tls.users-ca", value_kind::text},
     known_key{"cluster.access", value_kind::text},
     known_key{"cluster.insecure", value_kind::flag},

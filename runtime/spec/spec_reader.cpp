@@ -452,6 +452,10 @@ status spec_reader::read_tls() {
     if (to->empty() && (named > 0 || value_at("cluster.tls") != nullptr))
       return fail(path, "missing; ca, certificate and key must be set together");
   read_flag("cluster.tls.clients", out.clients);
+  read_flag("cluster.tls.require-client-certificate", out.require_client_certificate);
+  if (out.require_client_certificate && !out.clients)
+    return fail("cluster.tls.require-client-certificate",
+                "needs TLS on the client ports; remove cluster.tls.clients = false");
   for (const auto& [path, to] :
        {std::pair{"cluster.tls.crl", &out.crl}, std::pair{"cluster.tls.users-ca", &out.users_ca}})
     if (const auto* value = value_at(path); value != nullptr)

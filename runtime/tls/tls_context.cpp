@@ -86,6 +86,14 @@ std::variant<tls_context::renewal, failure> tls_context::renew() {
   return renewal::renewed;
 }
 
+void tls_context::require_client_certificates(bool required) {
+  auto never = std::chrono::steady_clock::time_point::max();
+  if (required)
+    certificates_required_since_.compare_exchange_strong(never, std::chrono::steady_clock::now());
+  else
+    certificates_required_since_ = never;
+}
+
 stream_factory tls_context::make_streams(told refused, bool anybody, token_judge judge) {
   return [self = shared_from_this(), refused = std::move(refused), anybody,
           judge = std::move(judge)](int descriptor, stream_side side) {

@@ -66,6 +66,12 @@ public:
   /// Reads the files again where one of them is another one than before. What does not fit together changes nothing.
   [[nodiscard]] std::variant<renewal, failure> renew();
 
+  /// While certificates are required, `streams` and `streams_for_etcd_clients` refuse handshakes without one.
+  /// Connections of any kind that were accepted without one earlier are closed after `certificate_grace`.
+  void require_client_certificates(bool required);
+  /// Lets the response to the request that made certificates mandatory reach its client.
+  static constexpr std::chrono::seconds certificate_grace{1};
+
   /// Whose token this is, as byte_stream::principal is to say it; empty: nobody's.
   using token_judge = std::function<std::string(std::string_view token)>;
 
@@ -91,6 +97,9 @@ private:
   std::shared_ptr<const tls_material> material_;
   std::string seen_;  ///< how the files looked when they were last read
   std::atomic<std::uint64_t> version_{1};
+  /// `max` while certificates are optional.
+  std::atomic<std::chrono::steady_clock::time_point> certificates_required_since_{
+      std::chrono::steady_clock::time_point::max()};
 };
 
 }  // namespace quorate

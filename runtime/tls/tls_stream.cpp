@@ -97,6 +97,8 @@ tls_stream::tls_stream(std::shared_ptr<tls_context> context, int descriptor, str
   SSL_set_msg_callback(ssl_, look_at);
   SSL_set_msg_callback_arg(ssl_, this);
   if (side == stream_side::accepted) {
+    if (judge_)
+      demand_certificate_if_required();
     SSL_set_accept_state(ssl_);
     return;
   }
@@ -114,6 +116,19 @@ tls_stream::~tls_stream() {
 void tls_stream::accept_etcd_clients() {
   accepts_common_name_ = true;
   allow_http2(ssl_);
+  demand_certificate_if_required();
+}
+
+void tls_stream::demand_certificate_if_required() {
+  if (context_->certificates_required_since_.load() != std::chrono::steady_clock::time_point::max())
+    SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+}
+
+bool tls_stream::is_overdue_for_certificate() const {
+  const auto since = context_->certificates_required_since_.load();
+  return since != std::chrono::steady_clock::time_point::max() && opened_ <= since &&
+         SSL_get0_peer_certificate(ssl_) == nullptr &&
+         std::chrono::steady_clock::now() - since >= tls_context::certificate_grace;
 }
 
 std::string tls_stream::refusal() {
@@ -232,6 +247,8 @@ void tls_stream::hear_token() {
 }
 
 void tls_stream::look_again() {
+  if (is_overdue_for_certificate())
+    return refuse("the peer presented no certificate, and one is now required");
   if (version_ == context_->version_.load(std::memory_order_relaxed))
     return;
   const auto [now, version] = context_->now();
@@ -307,7 +324,9 @@ transfer tls_stream::read(char* to, std::size_t size) {
   // With TLS 1.3 the one that dials has shaken hands before the other has looked at its certificate.
   if ((got.what == transfer::outcome::failed || got.what == transfer::outcome::closed) && !heard_) {
     if (!material_->token().empty())
-      refuse("the server does not accept this token");
+      refuse(ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED
+                 ? "the server requires a client certificate and does not accept a token in its place"
+                 : "the server does not accept this token");
     else if (const auto why = refusal(); !why.empty() && got.what == transfer::outcome::failed)
       refuse(why);
   }

@@ -50,6 +50,9 @@ private:
   void hear_token();
   /// Whether the other end is still who it was, with the certificates that count now.
   void look_again();
+  /// See tls_context::require_client_certificates.
+  void demand_certificate_if_required();
+  [[nodiscard]] bool is_overdue_for_certificate() const;
   /// Why the other end is not let in, or does not let us in; empty where it has just gone.
   [[nodiscard]] std::string refusal();
   void refuse(const std::string& why);
@@ -77,6 +80,7 @@ private:
   std::size_t key_updates_ = 0;
   std::string principal_;
   std::string token_;  ///< as far as it has come
+  const std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace quorate

@@ -277,6 +277,8 @@ page_result get_me(const page_request& asked, const edge_backend& node) {
   const auto rules = node.rules ? node.rules() : nullptr;
   ordered_json out{
       {"status", "success"}, {"principal", asked.who.name}, {"judged", rules && rules->judged()}};
+  if (node.access && node.access->requires_certificate(rules && rules->judged()))
+    out["certificate_required"] = true;
   if (asked.who.token != 0)
     out["token"] = asked.who.token;
   if (rules && asked.who.name.starts_with(user_prefix))
