@@ -14,6 +14,10 @@ constexpr std::size_t head_bytes = 1 + 4;
 // Beside a kind; from level 2 on:
 constexpr std::uint8_t idempotent_flag = 0x80;
 constexpr std::uint8_t known_flag = 0x40;  // somebody stands behind it
+// A principal's flags. A name of more than 255 bytes exists only from feature level 6 on.
+constexpr std::uint8_t direct_flag = 0x01;
+constexpr std::uint8_t long_name_flag = 0x02;  // adds 256 to the size
+constexpr std::size_t principal_bytes_max = 511;
 constexpr std::size_t known_head_bytes = 1 + 1 + 8 + 8;
 constexpr std::size_t command_head_bytes = 8 + 8 + 8 + 1 + 4 + 4;
 
@@ -26,7 +30,8 @@ bool is_known(const principal& who) {
 }
 
 void put_principal(std::string& out, const principal& who) {
-  put_little(out, static_cast<std::uint8_t>(who.name.size()), static_cast<std::uint8_t>(who.direct),
+  const auto flags = (who.direct ? direct_flag : 0) | (who.name.size() > UINT8_MAX ? long_name_flag : 0);
+  put_little(out, static_cast<std::uint8_t>(who.name.size()), static_cast<std::uint8_t>(flags),
              who.generation, who.token);
   out += who.name;
 }
@@ -34,11 +39,12 @@ void put_principal(std::string& out, const principal& who) {
 /// Nothing where it is written in another way than `put_principal` does it: a batch has one form.
 std::optional<principal_view> take_principal(byte_reader& in) {
   principal_view who;
-  const auto size = in.little<std::uint8_t>();
-  const auto direct = in.little<std::uint8_t>();
-  if (direct > 1 || (direct == 0 && size == 0))
+  std::size_t size = in.little<std::uint8_t>();
+  const auto flags = in.little<std::uint8_t>();
+  if (flags > (direct_flag | long_name_flag) || (flags == 0 && size == 0))
     return std::nullopt;
-  who.direct = direct == 1;
+  size += (flags & long_name_flag) != 0 ? 256 : 0;
+  who.direct = (flags & direct_flag) != 0;
   who.generation = in.little<std::uint64_t>();
   who.token = in.little<std::uint64_t>();
   who.name = in.take(size);
@@ -56,7 +62,7 @@ payload encode_commands(std::span<const command* const> commands) {
     const auto& c = *one;
     ENSURE(c.idempotency.size() <= limits::idempotency_bytes_max,
            "an idempotency key of " + std::to_string(c.idempotency.size()) + " bytes");
-    ENSURE(c.who.name.size() <= UINT8_MAX,
+    ENSURE(c.who.name.size() <= principal_bytes_max,
            "a principal's name of " + std::to_string(c.who.name.size()) + " bytes");
     size += command_head_bytes + 2 + c.idempotency.size() + c.key.size() + c.body.size() +
             (is_known(c.who) ? known_head_bytes + c.who.name.size() : 0);

@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/access/rows.hpp"
+#include "runtime/access/view_with_rules.hpp"
 
 #include <algorithm>
 #include <array>
@@ -35,15 +36,27 @@ bool is_access_name(std::string_view name) {
          });
 }
 
+bool needs_free_names(const access::Change& change) {
+  const auto needs = [](std::string_view name) { return is_user_name(name) && !is_access_name(name); };
+  const auto& edit = change.edit();
+  return needs(change.set_user().name()) || needs(change.set_role().name()) ||
+         (edit.kind() == access::Edit::ADD_USER && needs(edit.user())) ||
+         (edit.kind() == access::Edit::ADD_ROLE && needs(edit.role()));
+}
+
 access_rules::access_rules(bool judged) : judged_(judged) {
-  users_[std::string{first_admin}].add_roles("admin");
+  access::User admin;
+  admin.add_roles("admin");
+  users_.set(std::string{first_admin}, std::move(admin));
 }
 
 std::variant<access_rules, failure> access_rules::load(const store_view& view, bool otherwise) {
   access_rules out{otherwise};
   auto sound = true;
-  const auto parse = [](auto& to, std::string_view bytes) {
-    return to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  const auto parse = [](auto row, std::string_view bytes, auto& table, auto key) {
+    const auto parsed = row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+    table.set(std::move(key), std::move(row));
+    return parsed;
   };
   view.scan(access_rows::all, access_rows::past, [&](std::string_view key, std::string_view value) {
     const auto kind = key.substr(0, access_rows::user.size());
@@ -53,11 +66,11 @@ std::variant<access_rules, failure> access_rules::load(const store_view& view, b
     else if (kind == access_rows::version)
       out.version_ = byte_reader{value}.little<std::uint64_t>();
     else if (kind == access_rows::user)
-      sound = parse(out.users_[std::string{name}], value);
+      sound = parse(access::User{}, value, out.users_, std::string{name});
     else if (kind == access_rows::role)
-      sound = parse(out.roles_[std::string{name}], value);
+      sound = parse(access::Role{}, value, out.roles_, std::string{name});
     else if (kind == access_rows::token)
-      sound = parse(out.tokens_[byte_reader{name}.big<std::uint64_t>()], value);
+      sound = parse(access::Token{}, value, out.tokens_, byte_reader{name}.big<std::uint64_t>());
     else
       sound = false;
     return sound;
@@ -76,13 +89,11 @@ void access_rules::begin(store_batch& writes) const {
 }
 
 const access::User* access_rules::find_user(std::string_view name) const {
-  const auto found = users_.find(name);
-  return found == users_.end() ? nullptr : &found->second;
+  return users_.find(name);
 }
 
 const access::Token* access_rules::find_token(std::uint64_t number) const {
-  const auto found = tokens_.find(number);
-  return found == tokens_.end() ? nullptr : &found->second;
+  return tokens_.find(number);
 }
 
 std::optional<principal> access_rules::recognize(std::string_view name, std::uint64_t token) const {
@@ -110,6 +121,18 @@ std::optional<principal> access_rules::owner_of(std::uint64_t number, std::strin
 bool access_rules::is_over(const principal& who, std::uint64_t now_ms) const {
   const auto* shown = who.token == 0 ? nullptr : find_token(who.token);
   return who.token != 0 && (shown == nullptr || shown->expires_ms() <= now_ms);
+}
+
+bool access_rules::is_crowded_out_soon(std::uint64_t number) const {
+  const auto* token = find_token(number);
+  if (token == nullptr || !token->login() || tokens_.size() <= limits::logins_max / 2)
+    return false;
+  // A full table takes logins from the busiest user, down to the limit of level 4.
+  const auto kept =
+      tokens_.size() > limits::tokens_max / 4 * 3 ? limits::logins_max_below_level_5 : limits::logins_max;
+  const auto logins = tokens_.count(token->user(), token_kind::login);
+  const auto newer = logins - 1 - tokens_.expiring_before(number);
+  return newer >= std::max(kept, logins) / 2;
 }
 
 bool access_rules::still(const principal_view& who) const {
@@ -142,10 +165,10 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
           return true;
         continue;
       }
-      const auto role = roles_.find(name);
-      if (role == roles_.end())
+      const auto* role = roles_.find(name);
+      if (role == nullptr)
         continue;
-      for (const auto& g : role->second.grants()) {
+      for (const auto& g : role->grants()) {
         if (!has_verb(g, need.what))
           continue;
         if (!keys && g.keyspace().empty())
@@ -201,8 +224,8 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
     return {};
   ranges.clear();
   for (const auto& name : find_user(who.name.substr(user_prefix.size()))->roles())
-    if (const auto role = roles_.find(name); role != roles_.end())
-      for (const auto& grant : role->second.grants())
+    if (const auto* role = roles_.find(name))
+      for (const auto& grant : role->grants())
         if (has_verb(grant, access_verb::read) && is_for_keyspace(grant, keyspace) &&
             (grant.service() == 0 || grant.service() == service + 1U))
           ranges.push_back({access_verb::read, service, grant.from(), grant.to(), std::string{keyspace}});
@@ -217,9 +240,8 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
 }
 
 bool access_rules::has_admin() const {
-  return std::ranges::any_of(users_, [](const auto& one) {
-    const auto& roles = one.second.roles();
-    return !one.second.disabled() && std::ranges::find(roles, first_admin) != roles.end();
+  return !users_.visit_from(0, [](const std::string&, const access::User& user) {
+    return user.disabled() || std::ranges::find(user.roles(), first_admin) == user.roles().end();
   });
 }
 
@@ -252,29 +274,29 @@ access_rules::result access_rules::answer(const principal_view& who, std::string
                                                                     : std::string_view{};
   if (why && self.empty())
     return {errc::forbidden, *why};
-  for (const auto& [name, user] : users_) {
+  users_.for_each([&](const std::string& name, const access::User& user) {
     if (why && name != self)
-      continue;
+      return;
     auto& one = *page.add_users();
     one.set_name(name);
     *one.mutable_user() = user;
     one.mutable_user()->set_password(user.password().empty() ? "" : "set");
-  }
-  for (const auto& [name, role] : roles_) {
+  });
+  roles_.for_each([&](const std::string& name, const access::Role& role) {
     const auto* own = why ? find_user(self) : nullptr;
     if (own != nullptr && std::ranges::find(own->roles(), name) == own->roles().end())
-      continue;
+      return;
     auto& one = *page.add_roles();
     one.set_name(name);
     *one.mutable_role() = role;
-  }
-  for (const auto& [number, token] : tokens_) {
+  });
+  tokens_.all().for_each([&](std::uint64_t, const access::Token& token) {
     if (why && token.user() != self)
-      continue;
+      return;
     auto& one = *page.add_tokens();
     one = token;
     one.clear_hash();
-  }
+  });
   return {errc::ok, page.SerializeAsString()};
 }
 
@@ -282,6 +304,11 @@ shared_rules rules_of_views::of(const store_view& view) {
   const auto version = view.get(access_rows::version).value_or("");
   if (last_ && version_ == version)
     return last_;
+  if (const auto* given = dynamic_cast<const view_with_rules*>(&view);
+      given != nullptr && given->rules()->version() == byte_reader{version}.little<std::uint64_t>()) {
+    version_ = version;
+    return last_ = given->rules();
+  }
   auto read = access_rules::load(view, otherwise_);
   if (std::holds_alternative<failure>(read))
     return nullptr;

@@ -6,7 +6,9 @@
 #include "actors/errors.hpp"
 #include "actors/ids.hpp"
 #include "actors/store.hpp"
+#include "actors/user_name.hpp"
 #include "runtime/access/access.pb.h"
+#include "runtime/access/token_table.hpp"
 
 #include <map>
 #include <memory>
@@ -40,6 +42,10 @@ inline constexpr std::uint32_t strict_access_level = 4;
 inline constexpr std::uint32_t keyspace_grants_level = 5;
 /// The feature level from which access::Edit is executed and a user has `limits::logins_max` logins.
 inline constexpr std::uint32_t access_edits_level = 5;
+/// The feature level from which users and roles may have any name that `is_user_name` accepts.
+inline constexpr std::uint32_t free_names_level = 6;
+/// The feature level from which use extends a login token.
+inline constexpr std::uint32_t token_renewal_level = 6;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -49,6 +55,7 @@ inline constexpr std::uint32_t access_edits_level = 5;
 /// where it was on its way then.
 /// Invariants: there is always a user who is not disabled and has the role admin; the user admin is always there. He is who holds
 /// the certificate user/admin: there is no moment at which nobody is admin, or anybody.
+/// Copying the rules takes constant time, and a change of the copy leaves the original as it is.
 class access_rules {
 public:
   /// Where nothing was said yet. `judged`: users need to be allowed what they do.
@@ -61,6 +68,8 @@ public:
   /// Grows with every change.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   [[nodiscard]] const access::User* find_user(std::string_view name) const;
+  /// Returns null for a built-in role too.
+  [[nodiscard]] const access::Role* find_role(std::string_view name) const { return roles_.find(name); }
   [[nodiscard]] const access::Token* find_token(std::uint64_t number) const;
 
   /// Who "user/alice" or "node/n1" is now, by a certificate, a password or the token of this number; nothing where there is no such
@@ -71,6 +80,8 @@ public:
                                                   std::uint64_t now_ms) const;
   /// Whether what he has shown was a token, and its time is over.
   [[nodiscard]] bool is_over(const principal& who, std::uint64_t now_ms) const;
+  /// Whether this login token is among those that the next logins would displace.
+  [[nodiscard]] bool is_crowded_out_soon(std::uint64_t number) const;
   /// Whether he still is who he was recognized as.
   [[nodiscard]] bool still(const principal_view& who) const;
   /// Whether he may do everything: then nobody needs to find out what it is.
@@ -123,9 +134,9 @@ private:
   bool judged_ = false;
   std::uint64_t version_ = 0;
   std::uint64_t next_past_ = 0;
-  std::map<std::string, access::User, std::less<>> users_;
-  std::map<std::string, access::Role, std::less<>> roles_;
-  std::map<std::uint64_t, access::Token> tokens_;
+  persistent_map<std::string, access::User> users_;
+  persistent_map<std::string, access::Role> roles_;
+  token_table tokens_;
 };
 
 /// Returns a warning if the role grants `admin` for a key range or a service. Such a grant applies to the
@@ -138,13 +149,16 @@ private:
 /// The end of all keys that begin so; empty where that is the end of all.
 [[nodiscard]] std::string end_of_prefix(std::string prefix);
 
-/// Whether a user, a role or a node can be called so: 1 to 32 of a-z, 0-9, - and _.
+/// Whether the change creates a user or role whose name needs `free_names_level`.
+[[nodiscard]] bool needs_free_names(const access::Change& change);
+
+/// Whether a node or a keyspace, or below `free_names_level` a user or role, can be called so: 1 to 32 of a-z, 0-9, - and _.
 [[nodiscard]] bool is_access_name(std::string_view name);
 
 /// Rules that several threads look at while a replica changes them.
 using shared_rules = std::shared_ptr<const access_rules>;
 
-/// Reads the rules of frozen views, once per change.
+/// Reads the rules of frozen views, once per change. A `view_with_rules` needs no reading.
 class rules_of_views {
 public:
   /// `otherwise`: as `access_rules::load` takes it.

@@ -56,8 +56,14 @@ struct access_rules::editor {
   std::uint32_t level;
   std::string told = {};  ///< what has happened, in the past tense, for whoever reads it back
 
-  void save_user(const std::string& name) const {
-    writes.put(access_rows::named(access_rows::user, name), rules.users_[name].SerializeAsString());
+  void save_user(const std::string& name, access::User user) const {
+    writes.put(access_rows::named(access_rows::user, name), user.SerializeAsString());
+    rules.users_.set(name, std::move(user));
+  }
+
+  void save_token(std::uint64_t number, access::Token token) const {
+    writes.put(access_rows::numbered(access_rows::token, number), token.SerializeAsString());
+    rules.tokens_.set(number, std::move(token));
   }
 
   void drop_token(std::uint64_t number) const {
@@ -65,57 +71,64 @@ struct access_rules::editor {
     rules.tokens_.erase(number);
   }
 
-  /// Those that `which` names.
-  template <class Which>
-  void drop_tokens(std::string_view user, Which which) const {
-    std::vector<std::uint64_t> gone;
-    for (const auto& [number, t] : rules.tokens_)
-      if (t.user() == user && which(t))
-        gone.push_back(number);
+  /// In the order of their numbers, because the order of the writes is part of the state's hash.
+  void drop_tokens(token_table::numbers gone) const {
+    std::ranges::sort(gone);
     for (const auto number : gone)
       drop_token(number);
+  }
+
+  /// The user's tokens of this kind that expire at `latest_ms` or before.
+  [[nodiscard]] token_table::numbers tokens_of(std::string_view user, token_kind kind,
+                                               std::uint64_t latest_ms = UINT64_MAX) const {
+    return rules.tokens_.first_to_expire(user, kind, SIZE_MAX, latest_ms);
+  }
+
+  /// The same for both kinds.
+  [[nodiscard]] token_table::numbers all_tokens_of(std::string_view user,
+                                                   std::uint64_t latest_ms = UINT64_MAX) const {
+    auto all = tokens_of(user, token_kind::api, latest_ms);
+    const auto logins = tokens_of(user, token_kind::login, latest_ms);
+    all.insert(all.end(), logins.begin(), logins.end());
+    return all;
   }
 
   void drop_old_tokens(std::uint64_t now_ms) const {
     constexpr std::uint64_t day_ms = 24 * 3'600 * 1'000;
-    std::vector<std::uint64_t> gone;
-    for (const auto& [number, t] : rules.tokens_)
-      if (t.expires_ms() + day_ms <= now_ms)
-        gone.push_back(number);
-    for (const auto number : gone)
-      drop_token(number);
+    if (now_ms >= day_ms)
+      drop_tokens(rules.tokens_.expired_at(now_ms - day_ms));
   }
 
   /// Ends the logins of `user` that expire first, so that at most `keep` remain.
   void keep_logins(std::string_view user, std::size_t keep) const {
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> logins;
-    for (const auto& [number, t] : rules.tokens_)
-      if (t.login() && t.user() == user)
-        logins.emplace_back(t.expires_ms(), number);
-    if (logins.size() <= keep)
-      return;
-    const auto excess = logins.size() - keep;
-    std::ranges::partial_sort(logins, logins.begin() + static_cast<std::ptrdiff_t>(excess));
-    for (std::size_t i = 0; i < excess; ++i)
-      drop_token(logins[i].second);
+    const auto logins = rules.tokens_.count(user, token_kind::login);
+    for (const auto number :
+         rules.tokens_.first_to_expire(user, token_kind::login, logins - std::min(logins, keep)))
+      drop_token(number);
   }
 
   void make_room_for_login(std::string_view user, std::uint64_t now_ms) const {
     if (level < access_edits_level)
       return keep_logins(user, limits::logins_max_below_level_5 - 1);
-    drop_tokens(user, [&](const access::Token& t) { return t.login() && t.expires_ms() <= now_ms; });
+    drop_tokens(tokens_of(user, token_kind::login, now_ms));
     keep_logins(user, limits::logins_max - 1);
   }
 
   /// The logins of a few users could otherwise fill the table of tokens for everybody.
   void drop_login_of_busiest_user() const {
-    std::map<std::string_view, std::size_t> logins;
-    for (const auto& [number, t] : rules.tokens_)
-      if (t.login())
-        ++logins[t.user()];
-    const auto busiest = std::ranges::max_element(logins, {}, [](const auto& one) { return one.second; });
-    if (busiest != logins.end() && busiest->second > limits::logins_max_below_level_5)
-      keep_logins(std::string{busiest->first}, busiest->second - 1);
+    const auto busiest = rules.tokens_.busiest_user();
+    if (const auto logins = rules.tokens_.count(busiest, token_kind::login);
+        logins > limits::logins_max_below_level_5)
+      keep_logins(busiest, logins - 1);
+  }
+
+  /// `owner` is "user" or "role".
+  [[nodiscard]] std::optional<result> refuse_name(const std::string& owner, std::string_view name) const {
+    if (level < free_names_level && !is_access_name(name))
+      return wrong("A " + owner + "'s name has 1 to 32 of a-z, 0-9, - and _.");
+    if (!is_user_name(name))
+      return wrong("A " + owner + "'s name must be 1 to 255 bytes of UTF-8 without control characters.");
+    return std::nullopt;
   }
 
   /// The change would leave nobody who could undo it.
@@ -124,19 +137,20 @@ struct access_rules::editor {
   }
 
   result set_user(const access::Change::SetUser& asked) {
-    const auto known = rules.users_.find(asked.name());
-    if (!is_access_name(asked.name()))
-      return wrong("A user's name has 1 to 32 of a-z, 0-9, - and _.");
-    if (known == rules.users_.end() && rules.users_.size() >= limits::users_max)
+    const auto* known = rules.users_.find(asked.name());
+    const auto is_new = known == nullptr;
+    if (auto refusal = refuse_name("user", asked.name()))
+      return std::move(*refusal);
+    if (is_new && rules.users_.size() >= limits::users_max)
       return {errc::too_large,
               "There are as many users as there may be (" + std::to_string(limits::users_max) + ")."};
     if (asked.roles_size() > limits::roles_of_user_max ||
         asked.password().size() > limits::access_text_bytes_max)
       return wrong("A user has at most " + std::to_string(limits::roles_of_user_max) + " roles.");
     for (const auto& role : asked.roles())
-      if (find_built_in(role) == nullptr && !rules.roles_.contains(role))
+      if (find_built_in(role) == nullptr && rules.roles_.find(role) == nullptr)
         return {errc::no_such_role, "There is no role " + quoted(role) + "."};
-    const auto before = known == rules.users_.end() ? access::User{} : known->second;
+    const auto before = is_new ? access::User{} : *known;
     auto next = before;
     if (asked.has_password())
       next.set_password(asked.password());
@@ -148,18 +162,18 @@ struct access_rules::editor {
       next.set_requests_per_second(asked.requests_per_second());
     if (asked.has_bytes_per_second())
       next.set_bytes_per_second(asked.bytes_per_second());
-    if (known == rules.users_.end() || asked.has_password() || (next.disabled() && !before.disabled()))
+    if (is_new || asked.has_password() || (next.disabled() && !before.disabled()))
       next.set_generation(place);
-    rules.users_[asked.name()] = next;
+    rules.users_.set(asked.name(), next);
     if (!rules.has_admin()) {
-      rules.users_[asked.name()] = before;
+      rules.users_.set(asked.name(), before);
       return last_admin();
     }
     // Who has logged in with the old password has to do so again. What was made for programs stays.
     if (asked.has_password() || next.disabled())
-      drop_tokens(asked.name(), [](const access::Token& t) { return t.login(); });
-    save_user(asked.name());
-    told = (known == rules.users_.end() ? "created the user " : "changed the user ") + asked.name();
+      drop_tokens(tokens_of(asked.name(), token_kind::login));
+    save_user(asked.name(), next);
+    told = (is_new ? "created the user " : "changed the user ") + asked.name();
     told +=
         asked.has_password() ? asked.password().empty() ? ", without password" : ", with a new password" : "";
     if (asked.set_roles()) {
@@ -172,62 +186,63 @@ struct access_rules::editor {
   }
 
   result delete_user(const std::string& name) {
-    const auto known = rules.users_.find(name);
-    if (known == rules.users_.end())
+    const auto* known = rules.users_.find(name);
+    if (known == nullptr)
       return {errc::no_such_user, "There is no user " + quoted(name) + "."};
     if (name == first_admin)
       return wrong("The user admin stays: he is who holds the certificate. He can be disabled.");
-    const auto before = known->second;
-    rules.users_.erase(known);
+    const auto before = *known;
+    rules.users_.erase(name);
     if (!rules.has_admin()) {
-      rules.users_[name] = before;
+      rules.users_.set(name, before);
       return last_admin();
     }
-    drop_tokens(name, [](const auto&) { return true; });
+    drop_tokens(all_tokens_of(name));
     writes.erase(access_rows::named(access_rows::user, name));
     told = "deleted the user " + name;
     return {};
   }
 
   result set_role(const access::Change::SetRole& asked) {
-    if (!is_access_name(asked.name()))
-      return wrong("A role's name has 1 to 32 of a-z, 0-9, - and _.");
+    if (auto refusal = refuse_name("role", asked.name()))
+      return std::move(*refusal);
     if (find_built_in(asked.name()) != nullptr)
       return wrong("The role " + asked.name() + " is always the same.");
     if (auto fault = fault_of(asked.role()); !fault.empty())
       return wrong(std::move(fault));
-    if (!rules.roles_.contains(asked.name()) && rules.roles_.size() >= limits::roles_max)
+    if (rules.roles_.find(asked.name()) == nullptr && rules.roles_.size() >= limits::roles_max)
       return {errc::too_large,
               "There are as many roles as there may be (" + std::to_string(limits::roles_max) + ")."};
-    rules.roles_[asked.name()] = asked.role();
+    rules.roles_.set(asked.name(), asked.role());
     writes.put(access_rows::named(access_rows::role, asked.name()), asked.role().SerializeAsString());
     told = "set the role " + asked.name() + rights_of(asked.role());
     return {};
   }
 
   result delete_role(const std::string& name) {
-    if (rules.roles_.erase(name) == 0)
+    if (rules.roles_.find(name) == nullptr)
       return find_built_in(name) != nullptr
                  ? wrong("The role " + name + " is always there.")
                  : result{errc::no_such_role, "There is no role " + quoted(name) + "."};
+    rules.roles_.erase(name);
     writes.erase(access_rows::named(access_rows::role, name));
     // A role of that name that is made later is another one.
-    for (auto& [user, what] : rules.users_) {
-      auto* roles = what.mutable_roles();
-      const auto gone = std::remove(roles->begin(), roles->end(), name);
-      if (gone == roles->end())
-        continue;
-      roles->erase(gone, roles->end());
-      save_user(user);
-    }
+    rules.users_.for_each([&](const std::string& user, const access::User& before) {
+      if (std::ranges::find(before.roles(), name) == before.roles().end())
+        return;
+      auto next = before;
+      auto* roles = next.mutable_roles();
+      roles->erase(std::remove(roles->begin(), roles->end(), name), roles->end());
+      save_user(user, std::move(next));
+    });
     told = "deleted the role " + name;
     return {};
   }
 
   result add_token(const access::Token& asked, std::uint64_t now_ms) {
-    if (!rules.users_.contains(asked.user()))
+    if (rules.users_.find(asked.user()) == nullptr)
       return {errc::no_such_user, "There is no user " + quoted(asked.user()) + "."};
-    if (asked.number() == 0 || rules.tokens_.contains(asked.number()))
+    if (asked.number() == 0 || rules.tokens_.find(asked.number()) != nullptr)
       return wrong("A token needs a number of its own.");
     if (asked.hash().size() != 32 || asked.label().size() > limits::access_text_bytes_max)
       return wrong("A token has a hash of 32 bytes, and a label of at most " +
@@ -235,15 +250,12 @@ struct access_rules::editor {
     if (asked.login()) {
       make_room_for_login(asked.user(), now_ms);
     } else {
-      const auto are_his = [&] {
-        return std::ranges::count_if(rules.tokens_, [&](const auto& one) {
-          return one.second.user() == asked.user() && !one.second.login();
-        });
+      const auto is_full = [&] {
+        return rules.tokens_.count(asked.user(), token_kind::api) >= limits::tokens_of_user_max;
       };
-      const auto most = static_cast<std::ptrdiff_t>(limits::tokens_of_user_max);
-      if (are_his() >= most)
-        drop_tokens(asked.user(), [&](const access::Token& t) { return t.expires_ms() <= now_ms; });
-      if (are_his() >= most)
+      if (is_full())
+        drop_tokens(all_tokens_of(asked.user(), now_ms));
+      if (is_full())
         return {errc::too_large, "A user has at most " + std::to_string(limits::tokens_of_user_max) +
                                      " tokens: take one back first."};
     }
@@ -255,18 +267,28 @@ struct access_rules::editor {
     if (rules.tokens_.size() >= limits::tokens_max)
       return {errc::too_large,
               "There are as many tokens as there may be (" + std::to_string(limits::tokens_max) + ")."};
-    rules.tokens_[asked.number()] = asked;
-    writes.put(access_rows::numbered(access_rows::token, asked.number()), asked.SerializeAsString());
+    save_token(asked.number(), asked);
     if (!asked.login())
       told = "made the token " + std::to_string(asked.number()) + " of " + asked.user();
     return {};
   }
 
+  void renew_tokens(const access::Change::Renewal& asked) const {
+    for (const auto number : asked.tokens()) {
+      const auto* known = rules.tokens_.find(number);
+      if (known == nullptr || !known->login() || known->expires_ms() >= asked.expires_ms())
+        continue;
+      auto next = *known;
+      next.set_expires_ms(asked.expires_ms());
+      save_token(number, std::move(next));
+    }
+  }
+
   result delete_token(std::uint64_t number) {
-    const auto known = rules.tokens_.find(number);
-    if (known == rules.tokens_.end())
+    const auto* known = rules.tokens_.find(number);
+    if (known == nullptr)
       return {errc::no_such_token, "There is no token " + std::to_string(number) + "."};
-    told = "revoked the token " + std::to_string(number) + " of " + known->second.user();
+    told = "revoked the token " + std::to_string(number) + " of " + known->user();
     drop_token(number);
     return {};
   }
@@ -290,6 +312,11 @@ struct access_rules::editor {
       return add_token(asked.add_token(), asked.made_ms());
     case access::Change::kDeleteToken:
       return delete_token(asked.delete_token());
+    case access::Change::kRenewTokens:
+      if (level < token_renewal_level)
+        break;
+      renew_tokens(asked.renew_tokens());
+      return {};
     case access::Change::kEdit:  // only below its feature level, where it is not expanded
     case access::Change::WHAT_NOT_SET:
       break;
@@ -322,6 +349,11 @@ access_rules::refuse_change(const principal_view& by, std::string_view change, s
   access::Change asked;
   if (!asked.ParseFromArray(change.data(), static_cast<int>(change.size())))
     return wrong("This change of users cannot be read.");
+  if (asked.has_renew_tokens() && level >= token_renewal_level) {
+    if (by.name.starts_with(node_prefix))
+      return std::nullopt;
+    return result{errc::forbidden, "Only a node renews tokens."};
+  }
   const std::array needs{access_need{access_verb::admin}};
   const auto own = by.name.starts_with(user_prefix) && still(by) &&
                    is_own(asked, *this, by.name.substr(user_prefix.size()));

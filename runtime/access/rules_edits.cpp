@@ -74,10 +74,8 @@ std::optional<access_rules::result> access_rules::expand_edit(const access::Edit
     return edit_user(edit, find_user(edit.user()), *out.mutable_set_user());
   case access::Edit::ADD_ROLE:
   case access::Edit::SET_GRANT:
-  case access::Edit::REMOVE_GRANT: {
-    const auto role = roles_.find(edit.role());
-    return edit_role(edit, role == roles_.end() ? nullptr : &role->second, *out.mutable_set_role());
-  }
+  case access::Edit::REMOVE_GRANT:
+    return edit_role(edit, roles_.find(edit.role()), *out.mutable_set_role());
   default:
     return result{errc::invalid_command, "Unknown kind of edit of a user or role."};
   }

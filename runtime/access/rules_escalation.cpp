@@ -51,9 +51,10 @@ std::optional<std::string> warning_about(std::string_view name, const access::Ro
 
 std::vector<std::string> access_rules::warnings() const {
   std::vector<std::string> all;
-  for (const auto& [name, role] : roles_)
+  roles_.for_each([&](const std::string& name, const access::Role& role) {
     if (auto warning = warning_about(name, role))
       all.push_back(std::move(*warning));
+  });
   return all;
 }
 
@@ -78,9 +79,9 @@ std::optional<access_rules::result> access_rules::refuse_escalation(const princi
       return result{errc::invalid_command, std::move(fault)};
   const auto* user = find_user(change.set_user().name());
   for (const auto& name : change.set_user().roles()) {
-    const auto role = roles_.find(name);
+    const auto* role = roles_.find(name);
     const auto held = user != nullptr && std::ranges::find(user->roles(), name) != user->roles().end();
-    if (role != roles_.end() && !held && has_scoped_admin_grant(role->second))
+    if (role != nullptr && !held && has_scoped_admin_grant(*role))
       return result{
           errc::invalid_command,
           "The role " + quoted(name) +

@@ -173,18 +173,21 @@ outcome executor::change_cluster(const command_view& c, log_index index, store_b
 
 outcome executor::change_access(const command_view& c, log_index index, std::size_t position,
                                 store_batch& writes) {
-  // Before they are copied, which takes a while with many users.
-  if (auto wrong = access_->refuse_change(c.who, c.body, record_.level()))
-    return {c.id, wrong->code, payload{std::move(wrong->body)}};
   // Others may be looking at the rules as they are.
   auto next = std::make_shared<access_rules>(*access_);
-  auto with_it = writes;
+  store_batch own;
   auto result = next->change(c.who, c.body, index, index.value * limits::batch_commands_max + position + 1,
-                             with_it, record_.level());
+                             own, record_.level());
   // Whole or not at all, in the store as in memory: else who starts again would know other rules.
   if (result.code == errc::ok) {
     access_ = std::move(next);
-    writes = std::move(with_it);
+    for (const auto& op : own.ops()) {
+      ENSURE(op.what != store_batch::op::kind::erase_range, "a change of users writes single rows");
+      if (op.what == store_batch::op::kind::put)
+        writes.put(op.key, op.value);
+      else
+        writes.erase(op.key);
+    }
   }
   return {c.id, result.code, payload{std::move(result.body)}};
 }
@@ -222,7 +225,7 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   if (record_.level() < program_features_level)
     if (const auto* hooks = program_features::of(machine_); hooks != nullptr && hooks->uses_features(c))
       return access_->refuse(c.who, {});
-  return access_->refuse(c.who, needs_of_command(machine_, c));
+  return access_->refuse(c.who, needs_of_command(machine_, c, record_.level()));
 }
 
 void executor::name_shard(const shards::Shard& row) {
@@ -351,7 +354,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
         break;
       }
       if (access_->judged() && !is_admin && strict())
-        if (auto why = access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far))) {
+        if (auto why =
+                access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far, record_.level()))) {
           results[i].code = errc::forbidden;
           results[i].body = payload{std::move(*why)};
           remember(results[i]);

@@ -4,6 +4,7 @@
 
 #include "actors/members.hpp"
 #include "protocols/barriers.hpp"
+#include "runtime/access/view_with_rules.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -141,7 +142,8 @@ void replica::run_queries(std::vector<query> list, out& o) {
   });
   if (list.empty())
     return;
-  o.send_now(setup_.self, read_job{setup_.state->view(), next(), std::move(list)});
+  o.send_now(setup_.self,
+             read_job{with_rules(setup_.state->view(), executor_.access()), next(), std::move(list)});
 }
 
 }  // namespace quorate

@@ -7,6 +7,7 @@
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
+#include "runtime/access/view_with_rules.hpp"
 #include "runtime/replica/log_rows.hpp"
 
 #include <algorithm>
@@ -91,7 +92,7 @@ void replica::tell_news(out& o) {
   else if (currency_.stale() || (watched_->beyond && next() <= *watched_->beyond))
     return;
   else
-    news.view = setup_.state->view();
+    news.view = with_rules(setup_.state->view(), executor_.access());
   news.backlog = backlog_.take(o.now());
   watched_.reset();
   o.send_now(setup_.self, std::move(news));
@@ -115,9 +116,12 @@ void replica::on(node_id, const watch_state& msg, out& o) {
 bool replica::answer_feed_read(token id, out& o) {
   if (id.value / feed_read != 1)
     return false;
-  o.send_now(
-      setup_.self,
-      state_moved{setup_.state->view(), next(), errc::ok, {}, id.value % feed_read, backlog_.take(o.now())});
+  o.send_now(setup_.self, state_moved{with_rules(setup_.state->view(), executor_.access()),
+                                      next(),
+                                      errc::ok,
+                                      {},
+                                      id.value % feed_read,
+                                      backlog_.take(o.now())});
   return true;
 }
 
