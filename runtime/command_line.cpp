@@ -65,7 +65,10 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
   cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
   cluster.tls.clients                 false: serve HTTP without TLS
-  cluster.tls.crl, .users-ca          certificate revocation list; CA for user certificates
+  cluster.tls.crl, .users-ca          certificate revocation list; a further CA, for users only
+  cluster.tls.users-ca-admin          true: that CA may sign for the user admin
+  cluster.tls.require-client-certificate
+                                      true: refuse clients without a certificate
   cluster.access                      "users": role-based access control (RBAC), the usual mode with
                                       cluster.tls; "open": no access control
   cluster.insecure                    true: allow listening beyond loopback without cluster.tls

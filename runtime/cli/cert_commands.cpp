@@ -40,9 +40,12 @@ json affected_certificates(std::string_view action, const certificate_options& o
     names.emplace_back("admin");
   auto entries = json::array();
   for (const auto& name : names) {
-    const auto is_file = action == "show" || (action == "revoke" && std::filesystem::is_regular_file(name));
-    const auto stem = std::filesystem::path{options.directory} / name.substr(0, name.find('@'));
-    entries.push_back(certificate_entry(is_file ? name : stem.string() + ".pem"));
+    std::error_code ignored;
+    const auto is_file =
+        action == "show" || (action == "revoke" && std::filesystem::is_regular_file(name, ignored));
+    const auto has_hosts = action == "init" || action == "node";
+    const auto stem = existing_certificate_path(options, has_hosts ? name.substr(0, name.find('@')) : name);
+    entries.push_back(certificate_entry(is_file ? name : stem + ".pem"));
   }
   return entries;
 }

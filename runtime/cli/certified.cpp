@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/certified.hpp"
 
+#include "actors/user_name.hpp"
+#include "actors/wording.hpp"
 #include "runtime/cli/asking.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/tls/certificates.hpp"
+#include "runtime/tls/name_encoding.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -54,14 +57,24 @@ void check_names(const certificate_options& wanted, bool everything) {
   };
   check(wanted.cluster);
   for (const auto& one : wanted.names) {
-    check(name_in(one));
-    static_cast<void>(hosts_in(one));
-    if (!seen.insert(name_in(one)).second)
-      throw std::runtime_error{"there can be only one certificate for " + name_in(one)};
+    const auto name = wanted.kind == "user" ? one : name_in(one);
+    if (wanted.kind != "user") {
+      check(name);
+      static_cast<void>(hosts_in(one));
+    } else if (!is_user_name(name)) {
+      throw std::runtime_error{
+          quoted(name) + " is not a valid name: use 1 to 255 bytes of UTF-8 without control characters"};
+    }
+    if (!seen.insert(name).second)
+      throw std::runtime_error{"there can be only one certificate for " + name};
   }
 }
 
 }  // namespace
+
+std::string certificate_path(const certificate_options& wanted, const std::string& name) {
+  return std::filesystem::path{wanted.directory} / file_stem_of(name);
+}
 
 void make_certificates(const certificate_options& wanted, bool everything) {
   const std::filesystem::path place{wanted.directory};
@@ -82,17 +95,22 @@ void make_certificates(const certificate_options& wanted, bool everything) {
     must(begin_revocations(ca));
   }
   const auto make = [&](const std::string& kind, const std::string& name, std::vector<std::string> hosts) {
-    must(issue_certificate(ca, place / name,
-                           {"spiffe://" + wanted.cluster + "/" + kind + "/" + name, std::move(hosts)}));
-    print((place / name).string() + ".pem and .key: " + kind + " " + name + "\n");
+    const auto path = certificate_path(wanted, name);
+    must(issue_certificate(
+        ca, path,
+        {"spiffe://" + wanted.cluster + "/" + kind + "/" + uri_segment_of(name), std::move(hosts)}));
+    print(path + ".pem and .key: " + kind + " " + name + "\n");
   };
   for (const auto& one : wanted.names) {
+    if (wanted.kind == "user") {
+      make(wanted.kind, one, {});
+      continue;
+    }
     auto hosts = hosts_in(one);
     // Who is on the machine itself reaches the node so.
-    if (wanted.kind == "node")
-      for (const std::string own : {"127.0.0.1", "localhost"})
-        if (std::ranges::find(hosts, own) == hosts.end())
-          hosts.push_back(own);
+    for (const std::string own : {"127.0.0.1", "localhost"})
+      if (std::ranges::find(hosts, own) == hosts.end())
+        hosts.push_back(own);
     make(wanted.kind, name_in(one), std::move(hosts));
   }
   if (!everything)
@@ -111,20 +129,32 @@ void make_certificates(const certificate_options& wanted, bool everything) {
         " https://127.0.0.1:8101/cluster\n");
 }
 
+std::string existing_certificate_path(const certificate_options& wanted, const std::string& name) {
+  auto path = certificate_path(wanted, name);
+  const std::string literal = std::filesystem::path{wanted.directory} / name;
+  std::error_code ignored;
+  const auto is_stem =
+      !std::filesystem::exists(path + ".pem", ignored) && std::filesystem::exists(literal + ".pem", ignored);
+  return is_stem ? literal : path;
+}
+
 void renew_certificates(const certificate_options& wanted) {
   const std::filesystem::path place{wanted.directory};
   for (const auto& name : wanted.names) {
-    must(renew_certificate(place / "ca", place / name));
-    print((place / name).string() + ".pem: " + describe_certificate(place / (name + ".pem")) + "\n");
+    const auto path = existing_certificate_path(wanted, name);
+    must(renew_certificate(place / "ca", path));
+    print(path + ".pem: " + describe_certificate(path + ".pem") + "\n");
   }
   print("Copy the files to the nodes. They take effect within 5 seconds, or immediately after SIGHUP.\n");
 }
 
 void revoke_certificates(const certificate_options& wanted) {
+  std::error_code ignored;
   const std::filesystem::path place{wanted.directory};
   for (const auto& name : wanted.names) {
-    const auto file =
-        std::filesystem::is_regular_file(name) ? std::filesystem::path{name} : place / (name + ".pem");
+    const std::filesystem::path file = std::filesystem::is_regular_file(name, ignored)
+                                           ? name
+                                           : existing_certificate_path(wanted, name) + ".pem";
     must(revoke_certificate(place / "ca", file));
     const auto what = describe_certificate(file);
     print(what.empty()

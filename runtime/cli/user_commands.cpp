@@ -65,12 +65,21 @@ int change_user(const invocation& args, json user, const json& change) {
   return print_user(args, user);
 }
 
+bool role_exists(const invocation& args, const std::string& name) {
+  const auto page = parse_object(args.send({"GET", "/access/roles"}).body);
+  return std::ranges::any_of(list_of(page, "roles"),
+                             [&](const json& role) { return text_of(role, "name") == name; });
+}
+
+/// Commas separate names, unless a role has the whole word as its name.
 std::vector<std::string> role_names(const invocation& args, const std::string& name) {
   static_cast<void>(args.utf8(name));
   std::vector<std::string> names;
-  for (const auto& word : args.list(name))
-    for (auto& role : split_words(word, ","))
+  for (const auto& word : args.list(name)) {
+    const auto is_one = word.find(',') != std::string::npos && role_exists(args, word);
+    for (auto& role : split_words(word, is_one ? "" : ","))
       names.push_back(std::move(role));
+  }
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
@@ -123,7 +132,7 @@ int run_user_passwd(const invocation& args) {
 
 int change_roles(const invocation& args, bool grant) {
   const auto user = existing_user(args);
-  auto roles = split_words(joined(user, "roles"), ",");
+  auto roles = user.value("roles", std::vector<std::string>{});
   for (const auto& role : role_names(args, "roles")) {
     if (std::erase(roles, role) == 0 && !grant)
       throw refusal(404, args.text("name") + " does not have the role " + role);

@@ -30,6 +30,42 @@ void require_loaded(bool loaded, const std::string& problem) {
     throw std::invalid_argument{problem + " (" + reason_text(code) + ")"};
 }
 
+bool is_listed_as_revoked(X509_STORE_CTX* check, X509* certificate) {
+  auto* lists = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(certificate));
+  auto revoked = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists); ++i) {
+    X509_REVOKED* entry = nullptr;
+    revoked = revoked || X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), &entry, certificate) == 1;
+  }
+  sk_X509_CRL_pop_free(lists, X509_CRL_free);
+  return revoked;
+}
+
+/// Verifies a server's chain, and then looks for each of its CAs in the revocation lists. OpenSSL's CRL_CHECK_ALL
+/// would miss an intermediate that is in the CA file, where a partial chain ends, and all CAs above it.
+int verify_with_revoked_cas(X509_STORE_CTX* check, void*) {
+  if (X509_verify_cert(check) != 1)
+    return 0;
+  auto* chain = X509_STORE_CTX_get0_chain(check);
+  auto revoked = false;
+  for (int depth = 0; depth < sk_X509_num(chain); ++depth)
+    revoked = revoked || is_listed_as_revoked(check, sk_X509_value(chain, depth));
+  constexpr int depth_max = 16;
+  auto* top = sk_X509_value(chain, sk_X509_num(chain) - 1);
+  std::unique_ptr<X509, void (*)(X509*)> above{nullptr, X509_free};
+  for (int depth = 0; !revoked && depth < depth_max && X509_self_signed(top, 0) != 1; ++depth) {
+    X509* issuer = nullptr;
+    if (X509_STORE_CTX_get1_issuer(&issuer, check, top) != 1)
+      break;
+    above.reset(issuer);
+    top = issuer;
+    revoked = is_listed_as_revoked(check, top);
+  }
+  if (revoked)
+    X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+  return revoked ? 0 : 1;
+}
+
 /// OpenSSL writes into memory and this class sends the bytes, because OpenSSL's socket writes raise SIGPIPE.
 class openssl_stream final : public explained_stream {
 public:
@@ -148,7 +184,8 @@ private:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
-      return "the server rejects " + own + " (" + reason_text(code) + "): check its CA, dates and key usage";
+      return "the server rejects " + own + " (" + reason_text(code) +
+             "): check its CA, name, dates and key usage; the node's log has the reason";
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
       return std::string{plain_http_server};
@@ -199,6 +236,7 @@ client_tls::client_tls(credentials files)
                                       X509_FILETYPE_PEM) > 0,
                    files_.crl + " holds no revocation list in PEM format");
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+    SSL_CTX_set_cert_verify_callback(context, verify_with_revoked_cas, nullptr);
     // As on the nodes, an outdated list still revokes, and neither it nor a missing list locks anybody out.
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, [](int accepted, X509_STORE_CTX* check) {
       const auto error = X509_STORE_CTX_get_error(check);

@@ -15,8 +15,9 @@ tls_context::result tls_context_of(const cluster_spec& spec, const std::string& 
       path.replace(at, placeholder.size(), node);
     return path;
   };
-  const tls_files files{own(spec.tls.ca), own(spec.tls.certificate), own(spec.tls.key), own(spec.tls.crl),
-                        own(spec.tls.users_ca)};
+  tls_files files{own(spec.tls.ca), own(spec.tls.certificate), own(spec.tls.key), own(spec.tls.crl),
+                  own(spec.tls.users_ca)};
+  files.users_ca_admin = spec.tls.users_ca_admin;
   auto made = tls_context::load(files, spec.name);
   if (const auto* tls = std::get_if<std::shared_ptr<tls_context>>(&made);
       tls != nullptr && (*tls)->identity() != std::string{node_prefix} + node)

@@ -97,6 +97,7 @@ struct spec_tls {
   std::string users_ca = {};                ///< a further CA, which signs only certificates of users
   bool clients = true;                      ///< over HTTP too; else somebody in front of the nodes does that
   bool require_client_certificate = false;  ///< also from clients that have a password or token
+  bool users_ca_admin = false;              ///< `users_ca` may sign for the built-in user admin
 };
 
 /// What is written into the audit log beside logins, refusals and whatever changes the cluster.

@@ -55,6 +55,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.tls.crl", value_kind::text},
     known_key{"cluster.tls.require-client-certificate", value_kind::flag},
     known_key{"cluster.tls.users-ca", value_kind::text},
+    known_key{"cluster.tls.users-ca-admin", value_kind::flag},
     known_key{"cluster.access", value_kind::text},
     known_key{"cluster.insecure", value_kind::flag},
     known_key{"cluster.audit", value_kind::dictionary},

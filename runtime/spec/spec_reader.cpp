@@ -453,6 +453,7 @@ status spec_reader::read_tls() {
       return fail(path, "missing; ca, certificate and key must be set together");
   read_flag("cluster.tls.clients", out.clients);
   read_flag("cluster.tls.require-client-certificate", out.require_client_certificate);
+  read_flag("cluster.tls.users-ca-admin", out.users_ca_admin);
   if (out.require_client_certificate && !out.clients)
     return fail("cluster.tls.require-client-certificate",
                 "needs TLS on the client ports; remove cluster.tls.clients = false");

@@ -235,8 +235,10 @@ status issue_certificate(const std::string& ca, const std::string& path, const c
                                          text_of_time(X509_get0_notAfter(issuer.get())) +
                                          ": run quorate cert authority to create a new CA"};
   const own_key key{EVP_EC_gen("P-256")};
-  const auto made = blank_certificate(key.get(), wanted.identity.substr(wanted.identity.rfind('/') + 1),
-                                      wanted.begins, wanted.valid);
+  // The identity is the URI. A common name has at most 64 characters.
+  const auto made =
+      blank_certificate(key.get(), wanted.identity.substr(wanted.identity.rfind('/') + 1, ub_common_name),
+                        wanted.begins, wanted.valid);
   X509_set_issuer_name(made.get(), X509_get_subject_name(issuer.get()));
   auto names = wanted.identity.empty() ? std::string{} : "URI:" + wanted.identity;
   for (const auto& host : wanted.hosts) {

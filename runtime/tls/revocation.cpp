@@ -2,6 +2,7 @@
 // Maintains the certificate revocation lists of a CA and of its predecessor.
 #include "runtime/tls/certificates.hpp"
 #include "runtime/tls/issued_certificates.hpp"
+#include "runtime/tls/name_encoding.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -79,9 +80,14 @@ std::vector<X509*> issued_as(const std::filesystem::path& file,
   std::error_code ignored;
   if (file.extension() != ".pem" || std::filesystem::exists(file, ignored))
     return out;
-  for (const auto& one : issued)
-    if (pem::common_name(X509_get_subject_name(one.get())) == file.stem().string())
+  for (const auto& one : issued) {
+    const auto identity = pem::request_of(one.get()).identity;
+    const auto name = identity.empty()
+                          ? pem::common_name(X509_get_subject_name(one.get()))
+                          : name_in_uri_segment(identity.substr(identity.rfind('/') + 1)).value_or("");
+    if (file_stem_of(name) == file.stem().string())
       out.push_back(one.get());
+  }
   return out;
 }
 

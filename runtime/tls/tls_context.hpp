@@ -28,11 +28,12 @@ struct tls_files {
   std::string certificate;    ///< this process's, and what lies between it and the ca
   std::string key;            ///< its private key, which nobody else may be able to read
   std::string crl = {};       ///< revoked certificates; empty: none is
-  std::string users_ca = {};  ///< who signs the certificates of users; empty: `ca` does
+  std::string users_ca = {};  ///< a further CA, which signs only certificates of users
   /// A user's token, which he shows to nodes instead of a certificate: then there is no `certificate` and no `key`.
   std::string token = {};
   /// If set, returns the token in place of the first line of `token`, whose mode is then not checked. Must not throw.
   std::function<std::string()> read_token = {};
+  bool users_ca_admin = false;  ///< `users_ca` may sign for the built-in user admin
   [[nodiscard]] bool any() const { return !ca.empty() || !certificate.empty() || !key.empty(); }
 };
 
@@ -79,8 +80,8 @@ public:
   [[nodiscard]] stream_factory streams(told refused, token_judge judge = {});
   /// Of accepted connections: the other end may show no certificate, and is nobody then. One that it shows must be good.
   [[nodiscard]] stream_factory streams_for_anybody(told refused);
-  /// The same for the etcd API. ALPN selects h2 if http/1.1 is not offered, and a certificate of `users_ca` without a
-  /// spiffe URI identifies the user that its common name names.
+  /// The same for the etcd API, with TLS 1.2 too. ALPN prefers h2. A certificate of `users_ca` without a spiffe URI
+  /// identifies the user that its common name names, or else `unnamed_certificate`.
   [[nodiscard]] stream_factory streams_for_etcd_clients(told refused);
 
 private:

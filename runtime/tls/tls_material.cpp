@@ -2,7 +2,10 @@
 #include "runtime/tls/tls_material.hpp"
 
 #include "actors/access.hpp"
+#include "actors/user_name.hpp"
+#include "runtime/tls/name_encoding.hpp"
 #include "runtime/tls/own_certificate_check.hpp"
+#include "runtime/tls/pem_files.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -24,6 +27,9 @@ namespace quorate {
 namespace {
 
 constexpr std::string_view scheme = "spiffe://";
+constexpr std::string_view built_in_admin = "user/admin";
+/// For TLS 1.2: forward secrecy and authenticated encryption, as TLS 1.3 has them.
+constexpr const char* tls_1_2_ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
 /// OpenSSL's own words for what went wrong last.
 std::string last_error() {
@@ -80,7 +86,7 @@ status add_authority(X509_STORE* store, const std::string& path) {
 int choose_http(SSL* connection, const unsigned char** out, unsigned char* size, const unsigned char* offered,
                 unsigned offered_size, void*) {
   const std::string_view http =
-      SSL_get_app_data(connection) == nullptr ? "\x08http/1.1" : "\x08http/1.1\x02h2";
+      SSL_get_app_data(connection) == nullptr ? "\x08http/1.1" : "\x02h2\x08http/1.1";
   unsigned char* chosen = nullptr;
   if (SSL_select_next_proto(&chosen, size, reinterpret_cast<const unsigned char*>(http.data()),
                             static_cast<unsigned>(http.size()), offered,
@@ -107,16 +113,71 @@ std::vector<std::string> uris_of(X509* certificate) {
   return out;
 }
 
+bool has_spiffe_uri(X509* certificate) {
+  return std::ranges::any_of(uris_of(certificate),
+                             [](const std::string& uri) { return uri.starts_with(scheme); });
+}
+
 /// Returns the subject's common name; empty unless it has exactly one.
 std::string only_common_name(X509* certificate) {
   const auto* subject = X509_get_subject_name(certificate);
   const auto first = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (first < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, first) >= 0)
     return {};
-  return text_of_asn1(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, first)));
+  unsigned char* text = nullptr;
+  const auto size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, first)));
+  if (size < 0)
+    return {};
+  std::string name{reinterpret_cast<const char*>(text), static_cast<std::size_t>(size)};
+  OPENSSL_free(text);
+  return name;
+}
+
+int peer_check_index() {
+  static const auto index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+  return index;
+}
+
+int verify_peer(X509_STORE_CTX* asked, void*) {
+  if (X509_verify_cert(asked) != 1)
+    return 0;
+  const auto* connection =
+      static_cast<const SSL*>(X509_STORE_CTX_get_ex_data(asked, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto* check = static_cast<const peer_check*>(SSL_get_ex_data(connection, peer_check_index()));
+  if (check == nullptr || (*check)(X509_STORE_CTX_get0_cert(asked), X509_STORE_CTX_get0_untrusted(asked)))
+    return 1;
+  X509_STORE_CTX_set_error(asked, X509_V_ERR_CERT_REJECTED);
+  return 0;
+}
+
+/// Returns why the certificate is not valid for `trusted`, or an empty string. No CA in its chain may have one of
+/// the `barred` keys.
+std::string chain_fault_of(X509_STORE* trusted, X509* certificate, STACK_OF(X509) * between, bool ignore_time,
+                           const std::vector<std::shared_ptr<EVP_PKEY>>& barred = {}) {
+  const std::unique_ptr<X509_STORE_CTX, pem::freed_by<X509_STORE_CTX_free>> asked{X509_STORE_CTX_new()};
+  if (!asked || X509_STORE_CTX_init(asked.get(), trusted, certificate, between) != 1)
+    return "out of memory";
+  if (ignore_time)
+    X509_STORE_CTX_set_flags(asked.get(), X509_V_FLAG_NO_CHECK_TIME);
+  // A failure here must not be taken for one of the connection.
+  ERR_set_mark();
+  std::string fault;
+  if (X509_verify_cert(asked.get()) != 1)
+    fault = X509_verify_cert_error_string(X509_STORE_CTX_get_error(asked.get()));
+  auto* chain = X509_STORE_CTX_get0_chain(asked.get());
+  for (int depth = 0; fault.empty() && depth < sk_X509_num(chain); ++depth)
+    for (const auto& key : barred)
+      if (EVP_PKEY_eq(key.get(), X509_get0_pubkey(sk_X509_value(chain, depth))) == 1)
+        fault = "it is signed by the user CA";
+  ERR_pop_to_mark();
+  return fault;
 }
 
 }  // namespace
+
+void check_peer_with(ssl_st* connection, peer_check* check) {
+  SSL_set_ex_data(connection, peer_check_index(), check);
+}
 
 void allow_http2(ssl_st* connection) {
   SSL_set_app_data(connection, connection);
@@ -137,6 +198,9 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   if (context == nullptr)
     return bad("TLS cannot be used: " + last_error());
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  SSL_CTX_set_cipher_list(context, tls_1_2_ciphers);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+  SSL_CTX_set_cert_verify_callback(context, verify_peer, nullptr);
   // No session is taken up again: that would skip the certificates.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
@@ -160,6 +224,8 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
                                       std::pair{out->users_, files.users_ca}})
       if (auto wrong = add_authority(store, from))
         return std::move(*wrong);
+    out->users_ca_admin_ = files.users_ca_admin;
+    out->find_outside_keys(files);
   }
   if (!files.crl.empty())
     for (auto* store : {all, out->nodes_, out->users_})
@@ -191,8 +257,8 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
     return bad(files.certificate + ": " + wrong->message);
   out->identity_ = std::get<std::string>(std::move(identity));
   const auto is_node = out->identity_.starts_with(node_prefix);
-  auto chain = check_own_certificate(context, out->store_for(out->identity_), is_node, files.certificate,
-                                     is_node || files.users_ca.empty() ? files.ca : files.users_ca);
+  auto chain = check_own_certificate(context, is_node && out->nodes_ != nullptr ? out->nodes_ : all, is_node,
+                                     files.certificate, files.ca);
   if (auto* wrong = std::get_if<failure>(&chain))
     return std::move(*wrong);
   out->expiries_ = std::get<std::vector<certificate_expiry>>(std::move(chain));
@@ -203,34 +269,63 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   return std::shared_ptr<const tls_material>{out};
 }
 
-x509_store_st* tls_material::store_for(const std::string& identity) const {
-  if (nodes_ == nullptr)
-    return SSL_CTX_get_cert_store(context_);
-  return identity.starts_with(user_prefix) ? users_ : nodes_;
+void tls_material::find_outside_keys(const tls_files& files) {
+  const auto read = [](const std::string& path) {
+    return pem::read_all<pem::own_certificate>(path, PEM_read_X509);
+  };
+  // The file may repeat the cluster's CA, and the intermediate that signs its nodes.
+  auto own = read(files.ca);
+  for (auto& one : read(files.certificate))
+    own.push_back(std::move(one));
+  for (const auto& one : read(files.users_ca)) {
+    const std::shared_ptr<EVP_PKEY> key{X509_get_pubkey(one.get()), EVP_PKEY_free};
+    const auto has_key = [&](const auto& other) {
+      return EVP_PKEY_eq(key.get(), X509_get0_pubkey(other.get())) == 1;
+    };
+    if (key && std::ranges::none_of(own, has_key))
+      outside_keys_.push_back(key);
+  }
+}
+
+bool tls_material::is_for_users_ca(const std::string& identity) const {
+  return users_ != nullptr && !identity.starts_with(node_prefix) &&
+         (identity != built_in_admin || users_ca_admin_);
+}
+
+std::string tls_material::cluster_fault_of(x509_st* certificate, stack_st_X509* between, bool known) const {
+  return chain_fault_of(nodes_ != nullptr ? nodes_ : SSL_CTX_get_cert_store(context_), certificate, between,
+                        known, outside_keys_);
 }
 
 std::string tls_material::fault_of(x509_st* certificate, stack_st_X509* between, const std::string& identity,
                                    bool known) const {
-  auto* asked = X509_STORE_CTX_new();
-  X509_STORE_CTX_init(asked, store_for(identity), certificate, between);
-  if (known)
-    X509_STORE_CTX_set_flags(asked, X509_V_FLAG_NO_CHECK_TIME);
-  const auto good = X509_verify_cert(asked) == 1;
-  std::string why = good ? "" : X509_verify_cert_error_string(X509_STORE_CTX_get_error(asked));
-  X509_STORE_CTX_free(asked);
-  return why;
+  if (users_ == nullptr)
+    return cluster_fault_of(certificate, between, known);
+  auto users_fault = chain_fault_of(users_, certificate, between, known);
+  if (users_fault.empty() && is_for_users_ca(identity))
+    return {};
+  // Only the user CA names users by their common name.
+  if (!users_fault.empty() && !has_spiffe_uri(certificate))
+    return users_fault;
+  auto cluster_fault = cluster_fault_of(certificate, between, known);
+  if (cluster_fault.empty())
+    return {};
+  if (users_fault.empty())
+    return "the user CA cannot sign for " + identity +
+           (identity == built_in_admin ? " unless cluster.tls.users-ca-admin is set" : "");
+  const std::string_view unknown_ca =
+      X509_verify_cert_error_string(X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+  return cluster_fault == unknown_ca ? users_fault : cluster_fault;
 }
 
 std::variant<std::string, failure> tls_material::identity_or_common_name_in(x509_st* certificate) const {
-  const auto is_spiffe = [](const std::string& uri) { return uri.starts_with(scheme); };
-  if (users_ == nullptr || std::ranges::any_of(uris_of(certificate), is_spiffe))
+  if (users_ == nullptr || has_spiffe_uri(certificate))
     return identity_in(certificate);
   const auto name = only_common_name(certificate);
-  // In an identity, "/" and "#" separate the kind and a token's number from the name.
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '/' && c != '#'; };
-  if (name.empty() || !std::ranges::all_of(name, is_plain))
-    return bad("its certificate has neither a spiffe:// identity nor a common name that can be a user's");
-  return std::string{user_prefix} + name;
+  auto identity = std::string{user_prefix} + name;
+  if (!is_user_name(name) || !is_for_users_ca(identity))
+    identity = unnamed_certificate;
+  return identity;
 }
 
 std::variant<std::string, failure> identity_of(x509_st* certificate, const std::string& cluster) {
@@ -243,13 +338,14 @@ std::variant<std::string, failure> identity_of(x509_st* certificate, const std::
   const auto own = std::string{scheme} + cluster + "/";
   if (!found.starts_with(own))
     return bad("its certificate is for " + found + ", but this cluster is " + std::string{scheme} + cluster);
-  auto who = found.substr(own.size());
-  const auto slash = who.find('/');
-  const auto kind = who.substr(0, slash);
-  if ((kind != "node" && kind != "user") || slash == std::string::npos || slash + 1 == who.size() ||
-      who.find('/', slash + 1) != std::string::npos || who.find('\0') != std::string::npos)
+  const auto who = found.substr(own.size());
+  const auto kind = who.substr(0, who.find('/') + 1);
+  const auto segment = who.substr(kind.size());
+  const auto name = kind == user_prefix ? name_in_uri_segment(segment).value_or("") : segment;
+  if ((kind != node_prefix && kind != user_prefix) || segment.find('/') != std::string::npos ||
+      !is_user_name(name))
     return bad("its certificate is for " + found + ", which is neither a node nor a user");
-  return who;
+  return kind + name;
 }
 
 }  // namespace quorate

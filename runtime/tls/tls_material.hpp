@@ -6,6 +6,7 @@
 
 #include <ctime>
 
+struct evp_pkey_st;
 struct ssl_st;
 struct x509_store_st;
 struct stack_st_X509;
@@ -16,8 +17,13 @@ namespace quorate {
 [[nodiscard]] std::variant<std::string, failure> identity_of(x509_st* certificate,
                                                              const std::string& cluster);
 
-/// Lets ALPN select h2 on this accepted connection, if the client does not offer http/1.1.
+/// Lets ALPN select h2 on this accepted connection, in preference to http/1.1.
 void allow_http2(ssl_st* connection);
+
+/// Returns whether a peer whose chain is valid is accepted. The second argument holds its intermediates.
+using peer_check = std::function<bool(x509_st* certificate, stack_st_X509* between)>;
+/// Runs `check` during the handshake, so that a refused peer gets an alert. `check` must outlive the connection.
+void check_peer_with(ssl_st* connection, peer_check* check);
 
 /// How every token begins (runtime/secrets/passwords.hpp), and how long one can be.
 inline constexpr std::string_view token_begin = "qt_";
@@ -47,6 +53,7 @@ public:
     return identity_of(certificate, cluster_);
   }
   /// The same, but with a separate user CA, a certificate without a spiffe URI is that of "user/<common name>".
+  /// It is that of `unnamed_certificate` if that name is unusable, or is one that the user CA cannot sign for.
   [[nodiscard]] std::variant<std::string, failure> identity_or_common_name_in(x509_st* certificate) const;
   /// Why somebody's certificate is not good for who it says he is; empty: it is. `known`: his connection is there already, and time alone does
   /// not end it.
@@ -55,12 +62,19 @@ public:
 
 private:
   explicit tls_material(std::string cluster);
-  /// Returns the CAs that may sign for this identity.
-  [[nodiscard]] x509_store_st* store_for(const std::string& identity) const;
+  /// Why the certificate is not one of the cluster's own CA; empty if it is.
+  [[nodiscard]] std::string cluster_fault_of(x509_st* certificate, stack_st_X509* between, bool known) const;
+  /// Whether the user CA may sign for this identity.
+  [[nodiscard]] bool is_for_users_ca(const std::string& identity) const;
+  /// Fills `outside_keys_`.
+  void find_outside_keys(const tls_files& files);
 
   ssl_ctx_st* context_;
   x509_store_st* nodes_ = nullptr;  ///< who signs nodes' certificates; null: whoever is in the context
   x509_store_st* users_ = nullptr;
+  /// The keys of the user CA. If the cluster's root has signed it, its chains are valid for `nodes_` too.
+  std::vector<std::shared_ptr<evp_pkey_st>> outside_keys_;
+  bool users_ca_admin_ = false;
   std::string cluster_;
   std::string identity_;
   std::string token_;

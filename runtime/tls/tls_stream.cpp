@@ -99,6 +99,10 @@ tls_stream::tls_stream(std::shared_ptr<tls_context> context, int descriptor, str
   if (side == stream_side::accepted) {
     if (judge_)
       demand_certificate_if_required();
+    check_peer_ = [this](X509* certificate, STACK_OF(X509) * between) {
+      return identify(certificate, between);
+    };
+    check_peer_with(ssl_, &check_peer_);
     SSL_set_accept_state(ssl_);
     return;
   }
@@ -116,6 +120,8 @@ tls_stream::~tls_stream() {
 void tls_stream::accept_etcd_clients() {
   accepts_common_name_ = true;
   allow_http2(ssl_);
+  // etcd's Go library stops at TLS 1.2 up to 3.5.7.
+  SSL_set_min_proto_version(ssl_, TLS1_2_VERSION);
   demand_certificate_if_required();
 }
 
@@ -132,6 +138,8 @@ bool tls_stream::is_overdue_for_certificate() const {
 }
 
 std::string tls_stream::refusal() {
+  if (!rejection_.empty())
+    return rejection_;
   if (const auto wrong = SSL_get_verify_result(ssl_); wrong != X509_V_OK)
     return std::string{"its certificate is not accepted: "} + X509_verify_cert_error_string(wrong);
   const auto code = ERR_peek_last_error();
@@ -141,7 +149,8 @@ std::string tls_stream::refusal() {
   case SSL_R_UNSUPPORTED_PROTOCOL:
   case SSL_R_VERSION_TOO_LOW:
   case SSL_R_WRONG_SSL_VERSION:
-    return "the peer does not speak TLS 1.3";
+    return accepts_common_name_ ? "the peer speaks neither TLS 1.2 nor 1.3"
+                                : "the peer does not speak TLS 1.3";
   case SSL_R_WRONG_VERSION_NUMBER:
   case SSL_R_BAD_PROTOCOL_VERSION_NUMBER:
   case SSL_R_PACKET_LENGTH_TOO_LONG:
@@ -180,6 +189,24 @@ bool tls_stream::check_first_byte() {
   return false;
 }
 
+bool tls_stream::identify(x509_st* certificate, stack_st_X509* between) {
+  auto who = accepts_common_name_ ? material_->identity_or_common_name_in(certificate)
+                                  : material_->identity_in(certificate);
+  if (const auto* none = std::get_if<failure>(&who)) {
+    rejection_ = none->message;
+    return false;
+  }
+  auto& identity = std::get<std::string>(who);
+  // Nobody else than a node is ever dialled.
+  if (side_ == stream_side::dialled && !identity.starts_with(node_prefix))
+    rejection_ = "its certificate is for " + identity + ", which is not a node";
+  else if (const auto why = material_->fault_of(certificate, between, identity, false); !why.empty())
+    rejection_ = "its certificate is not accepted: " + why;
+  else
+    principal_ = std::move(identity);
+  return rejection_.empty();
+}
+
 void tls_stream::shake_hands() {
   if (side_ == stream_side::accepted && !first_byte_seen_ && !check_first_byte())
     return;
@@ -191,22 +218,12 @@ void tls_stream::shake_hands() {
   std::string wrong;
   if (done != 1) {
     wrong = refusal();
+    principal_.clear();
     state_ = state::lost;
   } else if (auto* certificate = SSL_get0_peer_certificate(ssl_); certificate != nullptr) {
-    auto who = accepts_common_name_ ? material_->identity_or_common_name_in(certificate)
-                                    : material_->identity_in(certificate);
-    if (const auto* none = std::get_if<failure>(&who))
-      wrong = none->message;
-    else
-      principal_ = std::get<std::string>(std::move(who));
-    // Nobody else than a node is ever dialled.
-    if (side_ == stream_side::dialled && wrong.empty() && !principal_.starts_with(node_prefix))
-      wrong = "its certificate is for " + principal_ + ", which is not a node";
-    // Who signs users' certificates may sign no node's.
-    if (wrong.empty())
-      if (const auto why = material_->fault_of(certificate, SSL_get_peer_cert_chain(ssl_), principal_, false);
-          !why.empty())
-        wrong = "its certificate is not accepted: " + why;
+    // The accepting side has done this during the handshake.
+    if (side_ == stream_side::dialled && !identify(certificate, SSL_get_peer_cert_chain(ssl_)))
+      wrong = rejection_;
   } else if (judge_ && side_ == stream_side::accepted) {
     state_ = state::asking;
     return;

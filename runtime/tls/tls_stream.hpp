@@ -34,7 +34,10 @@ public:
       look_again();
     return state_ != state::lost;
   }
-  [[nodiscard]] std::string_view principal() const override { return principal_; }
+  [[nodiscard]] std::string_view principal() const override {
+    // During the handshake, the peer has shown its certificate before it proves that it has the key.
+    return state_ == state::shaking ? std::string_view{} : principal_;
+  }
 
 private:
   enum class state : std::uint8_t {
@@ -47,6 +50,8 @@ private:
   /// Returns whether the handshake may proceed. Answers plain HTTP with an error.
   [[nodiscard]] bool check_first_byte();
   void shake_hands();
+  /// Sets `principal_`, or `rejection_` if the certificate is not accepted. Returns whether it is.
+  bool identify(x509_st* certificate, stack_st_X509* between);
   void hear_token();
   /// Whether the other end is still who it was, with the certificates that count now.
   void look_again();
@@ -79,6 +84,8 @@ private:
   bool accepts_common_name_ = false;
   std::size_t key_updates_ = 0;
   std::string principal_;
+  std::string rejection_;
+  peer_check check_peer_;
   std::string token_;  ///< as far as it has come
   const std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
 };

@@ -110,7 +110,7 @@ def _read_curl_config(path: str) -> dict[str, str]:
             value = _unquote(match[2])
             if name == "header" and re.match(r"(?i)authorization:\s*bearer\s", value):
                 name, value = "oauth2-bearer", value.split()[-1]
-            if name in ("cacert", "cert", "key"):
+            if name in ("cacert", "cert", "key", "crlfile"):
                 value = os.path.expanduser(value)
                 beside = os.path.join(os.path.dirname(path), value)
                 value = beside if not os.path.exists(value) and os.path.exists(beside) else value
@@ -137,15 +137,25 @@ def _read_identity(identity: str, with_token: bool) -> dict[str, str]:
     return {**options, "cert": identity + ".pem", "key": identity + ".key"}
 
 
-def _tls_context(ca: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
-    for path in filter(None, (ca, certificate, key)):
+def _tls_context(ca: str | None, certificate: str | None, key: str | None,
+                 crl: str | None = None) -> ssl.SSLContext:
+    for path in filter(None, (ca, certificate, key, crl)):
         _read_text(path)  # The ssl module does not say which file is missing.
     try:
         context = ssl.create_default_context(cafile=ca)
     except ssl.SSLError as error:
         raise ValueError(f"{ca} contains no CA certificate in PEM format: {error.reason}") from None
-    # The CA file may hold an intermediate CA, which OpenSSL's X509_V_FLAG_PARTIAL_CHAIN allows.
-    context.verify_flags |= getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)
+    partial_chain = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)
+    if crl:
+        try:
+            context.load_verify_locations(crl)
+        except ssl.SSLError as error:
+            raise ValueError(f"{crl} contains no revocation list in PEM format: {error.reason}") from None
+        # As in curl, the chain must reach its root, and each CA needs a current list.
+        context.verify_flags = context.verify_flags & ~partial_chain | ssl.VERIFY_CRL_CHECK_CHAIN
+    else:
+        # The CA file may hold an intermediate CA, which OpenSSL's X509_V_FLAG_PARTIAL_CHAIN allows.
+        context.verify_flags |= partial_chain
     if certificate:
         try:
             # The empty password prevents a prompt.
@@ -375,7 +385,7 @@ class Cluster(_Store):
         self.tls = None
         if self._tls_by_default or any(scheme == "https" for scheme, _, _ in endpoints):
             key = options.get("key") if certificate else None
-            self.tls = _tls_context(options.get("cacert"), certificate, key)
+            self.tls = _tls_context(options.get("cacert"), certificate, key, options.get("crlfile"))
         for scheme, host, _ in endpoints:
             if (self.token or self._password) and not self._uses_tls(scheme) and not _is_loopback(host):
                 raise ValueError(f"refusing to send a password or token to {host} without TLS: "

@@ -5,12 +5,12 @@ import shutil
 import socket
 import ssl
 import struct
-import subprocess
 import unittest
 
 import grpc_client
 from cluster import TIMEOUT_SECONDS, Cluster, wait_until
 from grpc_client import Channel, GrpcError, prefixed
+from outside_ca import OutsideCaCluster
 
 PUT = "/etcdserverpb.KV/Put"
 RANGE = "/etcdserverpb.KV/Range"
@@ -113,22 +113,6 @@ class Frames(unittest.TestCase):
         self.assertEqual(seen, revisions)
 
 
-class ClusterWithUsersCa(Cluster):
-    """Users' certificates come from a second CA, as in an existing etcd installation."""
-
-    def config(self):
-        return super().config().replace("tls {", 'tls { users-ca = "certs/users.pem", ')
-
-    def openssl(self, name, subject, *options):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-                        "-nodes", "-subj", subject, "-keyout", f"{name}.key", "-out", f"{name}.pem",
-                        *options], cwd=self.path / "certs", check=True, capture_output=True)
-
-    def issue(self, name, subject, ca="users"):
-        self.openssl(name, subject, "-CA", f"{ca}.pem", "-CAkey", f"{ca}.key",
-                     "-addext", "basicConstraints=CA:FALSE")
-
-
 @unittest.skipUnless(shutil.which("openssl"), "needs openssl")
 class Tls(unittest.TestCase):
     def negotiated(self, node, port, offered):
@@ -143,8 +127,7 @@ class Tls(unittest.TestCase):
             channel.call(PUT, {1: b"key", 2: b"value"})
 
     def test_alpn_common_names_and_stopping(self):
-        with ClusterWithUsersCa(1, etcd=True) as cluster:
-            cluster.openssl("users", "/CN=etcd-ca")
+        with OutsideCaCluster(tls_settings="users-ca-admin = true") as cluster:
             for name, subject in (("by-name", "/CN=admin"), ("stranger", "/CN=stranger"),
                                   ("two-names", "/CN=admin/CN=other"), ("token", "/CN=admin#1")):
                 cluster.issue(name, subject)
@@ -153,15 +136,15 @@ class Tls(unittest.TestCase):
             wait_until("readiness", lambda: node.request("GET", "/readyz", identity=None).status == 200)
 
             self.assertEqual(self.negotiated(node, node.etcd_port, ["grpc-exp", "h2"]), "h2")
-            self.assertEqual(self.negotiated(node, node.etcd_port, ["h2", "http/1.1"]), "http/1.1")
+            self.assertEqual(self.negotiated(node, node.etcd_port, ["http/1.1", "h2"]), "h2")
+            self.assertEqual(self.negotiated(node, node.etcd_port, ["http/1.1"]), "http/1.1")
             self.assertIsNone(self.negotiated(node, node.http_port, ["h2"]))
 
             self.put_as(node, "by-name")
             node.ok("POST", "/v3/kv/range", {"key": "YQ=="}, identity="by-name", etcd=True)
-            for identity in (None, "stranger"):
+            for identity in (None, "stranger", "two-names", "token"):
                 self.assertRaises(GrpcError, self.put_as, node, identity)
-            for identity in ("wrong-ca", "two-names", "token"):
-                self.assertRaises(OSError, self.put_as, node, identity)
+            self.assertRaises(OSError, self.put_as, node, "wrong-ca")
             self.assertRaises(OSError, node.request, "GET", "/kv/key", identity="by-name")
 
             with Channel(node, "by-name") as channel:
