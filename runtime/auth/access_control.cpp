@@ -7,6 +7,16 @@ namespace quorate {
 
 std::optional<denial> access_control::charge(const access_rules& rules, const principal& who,
                                              std::size_t bytes, time_point now) {
+  return apply_rates(rules, who, bytes, now);
+}
+
+std::optional<denial> access_control::check_rate(const access_rules& rules, const principal& who,
+                                                 time_point now) {
+  return apply_rates(rules, who, std::nullopt, now);
+}
+
+std::optional<denial> access_control::apply_rates(const access_rules& rules, const principal& who,
+                                                  std::optional<std::size_t> bytes, time_point now) {
   if (!who.name.starts_with(user_prefix))
     return std::nullopt;
   const auto name = std::string_view{who.name}.substr(user_prefix.size());
@@ -14,10 +24,20 @@ std::optional<denial> access_control::charge(const access_rules& rules, const pr
   if (user == nullptr || (user->requests_per_second() == 0 && user->bytes_per_second() == 0))
     return std::nullopt;
   const std::lock_guard lock{rates_mutex_};
-  const auto wait = rates_.charge(name, {user->requests_per_second(), user->bytes_per_second()}, bytes, now);
+  const user_rates::limits most{user->requests_per_second(), user->bytes_per_second()};
+  const auto wait = bytes ? rates_.charge(name, most, *bytes, now) : rates_.wait(name, most, now);
   if (wait == duration{0})
     return std::nullopt;
   return denial{denial_reason::rate_limited, who.name + " exceeded the rate limit; not executed.", wait};
+}
+
+std::optional<denial> access_control::check_level(const access::Change& change) const {
+  const auto level = setup_.level && needs_free_names(change) ? setup_.level() : 0;
+  if (level == 0 || level >= free_names_level)
+    return std::nullopt;
+  return denial{denial_reason::invalid_change,
+                "A name that is not 1 to 32 characters from a-z, 0-9, - and _ needs feature level " +
+                    std::to_string(free_names_level) + ". Upgrade all nodes, then raise the level."};
 }
 
 bool access_control::has_expired(const principal& who) const {
@@ -26,7 +46,9 @@ bool access_control::has_expired(const principal& who) const {
     return false;
   if (!current->judged() && requires_certificate(false))
     return true;
-  return current->is_over(who, wall_clock_ms());
+  const auto now_ms = wall_clock_ms();
+  renewer_.note_use(*current, who.token, now_ms);
+  return current->is_over(who, now_ms);
 }
 
 void access_control::catch_up_ended(errc result, time_point now) {

@@ -2,9 +2,11 @@
 // A node's authentication, authorization, rate limits and audit, shared by all its client ports.
 #pragma once
 
+#include "actors/admission_hooks.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/traffic.hpp"
 #include "runtime/auth/authenticator.hpp"
+#include "runtime/auth/token_renewer.hpp"
 #include "runtime/messages/audit_entry.hpp"
 
 #include <atomic>
@@ -35,6 +37,10 @@ struct access_control_setup {
   /// Whether the node is known to be cut off from a majority.
   std::function<bool()> is_cut_off = {};
   certificate_policy certificates = certificate_policy::optional;
+  /// The cluster's feature level, or 0 while it is unknown.
+  std::function<std::uint32_t()> level = {};
+  /// What a command affects beyond its needs, for the audit log.
+  std::function<audit_subject(const client_request&)> subject = {};
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
@@ -47,6 +53,7 @@ public:
   /// Null before there is a cluster.
   [[nodiscard]] shared_rules rules() const { return setup_.rules ? setup_.rules() : nullptr; }
   [[nodiscard]] authenticator& identities() { return identities_; }
+  [[nodiscard]] token_renewer& renewer() { return renewer_; }
 
   /// Whether clients need a certificate while access control is, or is not, `enforced`.
   [[nodiscard]] bool requires_certificate(bool enforced) const {
@@ -58,8 +65,13 @@ public:
   /// without limits.
   [[nodiscard]] std::optional<denial> charge(const access_rules& rules, const principal& who,
                                              std::size_t bytes, time_point now);
+  /// The denial that `charge` would give now. Counts nothing.
+  [[nodiscard]] std::optional<denial> check_rate(const access_rules& rules, const principal& who,
+                                                 time_point now);
+  /// Returns why the cluster's feature level does not allow this change of users yet.
+  [[nodiscard]] std::optional<denial> check_level(const access::Change& change) const;
   /// Whether the token with which a long-lived request was authenticated has expired or is revoked, or has
-  /// lost its meaning because only certificates count.
+  /// lost its meaning because only certificates count. Asking counts as a use, which extends a login token.
   [[nodiscard]] bool has_expired(const principal& who) const;
 
   /// A port reports the result of each `request_guard::catch_up_query`.
@@ -84,6 +96,10 @@ public:
   [[nodiscard]] static time_point now() { return std::chrono::steady_clock::now().time_since_epoch(); }
 
 private:
+  /// `charge`, or `check_rate` without `bytes`.
+  [[nodiscard]] std::optional<denial> apply_rates(const access_rules& rules, const principal& who,
+                                                  std::optional<std::size_t> bytes, time_point now);
+
   const access_control_setup setup_;
   authenticator identities_;
   std::mutex rates_mutex_;
@@ -91,6 +107,7 @@ private:
   std::atomic<time_point> outdated_until_{time_point::min()};
   std::atomic<std::uint64_t> authentication_failures_{0};
   std::atomic<std::uint64_t> permission_denials_{0};
+  mutable token_renewer renewer_;
 };
 
 }  // namespace quorate

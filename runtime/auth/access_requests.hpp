@@ -8,7 +8,7 @@
 
 namespace quorate {
 
-/// How long the token of a login is valid.
+/// How long the token of a login is valid after its last use.
 inline constexpr std::uint64_t login_seconds = 12ULL * 3'600;
 
 [[nodiscard]] client_request request_for(const access::Change& change);

@@ -8,8 +8,8 @@ namespace quorate {
 
 namespace {
 
-/// Stands for every text that cannot be a user's name: it may be long, or a password in the wrong field.
-constexpr std::string_view invalid_user_name = "?";
+/// Stands for every text that cannot be a user's name.
+constexpr std::string_view invalid_user_name = "\x7f";
 
 std::optional<denial> throttled_for(duration wait) {
   if (wait == duration{0})
@@ -29,11 +29,15 @@ authentication invalid_token() {
 authentication by_token(const access_rules& rules, std::string_view token, bool current) {
   if (auto who = authenticator::owner_of(rules, token))
     return {.who = std::move(*who), .via = "token"};
-  return current ? invalid_token() : authentication{.needs_current_rules = true};
+  // No other node knows a token that is malformed, or whose number belongs to another secret.
+  const auto parsed = read_token(token);
+  const auto* known = parsed ? rules.find_token(parsed->number) : nullptr;
+  const auto is_hopeless = !parsed || (known != nullptr && known->hash() != parsed->hash);
+  return current || is_hopeless ? invalid_token() : authentication{.needs_current_rules = true};
 }
 
 authentication by_connection(const access_rules& rules, const client_credentials& given, bool current) {
-  if (given.certificate.empty())
+  if (given.certificate.empty() || given.certificate == unnamed_certificate)
     return {};
   auto who = rules.recognize(given.certificate, given.connection_token);
   const auto has_token = given.connection_token != 0;
@@ -73,7 +77,8 @@ authentication authenticator::authenticate(const access_rules& rules, const clie
     return by_connection(rules, given, current);
   auto found =
       given.token ? by_token(rules, *given.token, current) : by_password(rules, given, address, current, now);
-  if (found.who.name.empty() || given.certificate.empty() || given.certificate == found.who.name)
+  if (found.who.name.empty() || given.certificate.empty() || given.certificate == unnamed_certificate ||
+      given.certificate == found.who.name)
     return found;
   return {.via = "certificate",
           .claimed = std::string{given.certificate},
@@ -86,30 +91,47 @@ authentication authenticator::authenticate(const access_rules& rules, const clie
 authentication authenticator::by_password(const access_rules& rules, const client_credentials& given,
                                           std::string_view address, bool current, time_point now) {
   password_check check;
-  check.user = is_access_name(given.user) ? std::string_view{given.user} : invalid_user_name;
+  check.user = is_user_name(given.user) ? std::string_view{given.user} : invalid_user_name;
   check.network = network_of(address);
-  const secret_text combined{(check.network + "\n" + check.user + ":").append(given.password->reveal())};
+  // A longer password is wrong anyway, and would wait in a queue.
+  check.password = secret_text{std::string{given.password->reveal().substr(0, password_bytes_max + 1)}};
+  const secret_text combined{(check.network + "\n" + check.user + "\n").append(check.password.reveal())};
   check.key = hasher_(combined.reveal());
-  auto name = std::string{user_prefix} + check.user;
-  auto who = rules.recognize(name);
-  check.generation = who ? who->generation : 0;
-  duration wait{};
+  const auto* user = rules.find_user(check.user);
+  auto who = rules.recognize(std::string{user_prefix} + check.user);
+  if (who && user != nullptr) {
+    check.generation = who->generation;
+    check.hash = user->password();
+  }
+  // An unusual name that nobody has may be a password in the wrong field, which must not be logged.
+  authentication out{.via = "password",
+                     .claimed = std::string{user_prefix} +
+                                (user != nullptr || is_access_name(check.user) ? check.user : "?")};
   {
     const std::lock_guard lock{mutex_};
     if (who && matches_cache(check, now))
       return {.who = std::move(*who), .via = "password"};
-    wait = guesses_.wait(check.user, check.network, now);
+    const auto attempt = attempt_of(check);
+    out.denied = throttled_for(limits_.wait(attempt, now));
+    if (!out.denied && current && !attempt.can_succeed)
+      limits_.failed(attempt, check.key, now);
   }
-  authentication out{.via = "password", .claimed = std::move(name), .denied = throttled_for(wait)};
   if (out.denied)
     return out;
   if (!current)
     return {.needs_current_rules = true};
-  if (who)
-    check.hash = rules.find_user(check.user)->password();
-  check.password = *given.password;
   out.check = std::make_shared<password_check>(std::move(check));
   return out;
+}
+
+std::optional<denial> authenticator::throttle(const access_rules& rules, std::string_view user,
+                                              const secret_text& password, std::string_view address,
+                                              time_point now) {
+  return by_password(rules, {.user = std::string{user}, .password = password}, address, false, now).denied;
+}
+
+login_attempt authenticator::attempt_of(const password_check& check) const {
+  return {check.user, check.network, !check.hash.empty(), cache_.contains({check.network, check.user})};
 }
 
 bool authenticator::matches_cache(const password_check& check, time_point now) {
@@ -121,18 +143,23 @@ bool authenticator::matches_cache(const password_check& check, time_point now) {
   if (cached.key == check.key)
     return true;
   if (std::exchange(cached.last_miss, check.key) != check.key && ++cached.misses >= cache_misses_max)
-    cache_.erase(found);
+    cached.until = time_point::min();
   return false;
 }
 
 std::optional<denial> authenticator::verify(const password_check& check, time_point now) {
   const std::lock_guard one_at_a_time{hashing_};
+  if (check.hash.empty()) {
+    // `authenticate` has counted it. The hash only hides that the user does not exist.
+    static_cast<void>(password_matches(check.hash, check.password));
+    return wrong_password();
+  }
   {
     const std::lock_guard lock{mutex_};
     // A parallel request with the same password may have been ahead in the queue.
     if (matches_cache(check, now))
       return std::nullopt;
-    if (auto denied = throttled_for(guesses_.wait(check.user, check.network, now)))
+    if (auto denied = throttled_for(limits_.wait(attempt_of(check), now)))
       return denied;
   }
   const auto correct = password_matches(check.hash, check.password);
@@ -140,27 +167,29 @@ std::optional<denial> authenticator::verify(const password_check& check, time_po
     remember(check, now);
   const std::lock_guard lock{mutex_};
   if (!correct) {
-    guesses_.failed(check.user, check.network, check.key, now);
-    return wrong_password();
+    // While unknown names are refused, a different response would show that this user exists.
+    const auto as_if_unknown = throttled_for(limits_.wait({check.user, check.network, false}, now));
+    limits_.failed(attempt_of(check), check.key, now);
+    return as_if_unknown.value_or(wrong_password());
   }
-  guesses_.reset(check.user, check.network);
+  limits_.of_users().reset(check.user, check.network);
   return std::nullopt;
 }
 
 std::optional<denial> authenticator::begin_attempt(std::string_view user, std::string_view network,
                                                    time_point now) {
   const std::lock_guard lock{mutex_};
-  return throttled_for(guesses_.begin(user, network, now));
+  return throttled_for(limits_.of_users().begin(user, network, now));
 }
 
 void authenticator::attempt_succeeded(std::string_view user, std::string_view network) {
   const std::lock_guard lock{mutex_};
-  guesses_.succeeded(user, network);
+  limits_.of_users().succeeded(user, network);
 }
 
 void authenticator::remember(const password_check& check, time_point now) {
   const std::lock_guard lock{mutex_};
-  if (cache_.size() >= cached_max)
+  if (cache_.size() >= cached_max && !cache_.contains({check.network, check.user}))
     cache_.erase(std::ranges::min_element(cache_, {}, [](const auto& one) { return one.second.until; }));
   cache_[{check.network, check.user}] = {check.key, check.generation, now + cached_for};
 }

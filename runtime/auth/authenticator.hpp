@@ -4,6 +4,7 @@
 
 #include "runtime/access/rules.hpp"
 #include "runtime/auth/denial.hpp"
+#include "runtime/auth/login_limits.hpp"
 #include "runtime/edges/guesses.hpp"
 #include "runtime/secrets/passwords.hpp"
 
@@ -55,7 +56,7 @@ struct authentication {
 /// Invariants: one password is hashed at a time, and the throttle is consulted just before. So parallel
 /// requests allow no extra guesses, and only failures count. A verified password is cached until its user's
 /// generation changes, at most for `cached_for`. Invalid tokens are not throttled: a token has 256 random
-/// bits.
+/// bits. An attempt that cannot succeed counts as soon as it arrives, so only a few of them reach a queue.
 class authenticator {
 public:
   static constexpr std::chrono::minutes cached_for{10};
@@ -67,6 +68,11 @@ public:
   /// `current`: `rules` include every change that was acknowledged before the request arrived.
   [[nodiscard]] authentication authenticate(const access_rules& rules, const client_credentials& given,
                                             std::string_view address, bool current, time_point now);
+
+  /// Returns the denial of a login that is over the limits even by `rules` that may be outdated. It needs no catch-up.
+  [[nodiscard]] std::optional<denial> throttle(const access_rules& rules, std::string_view user,
+                                               const secret_text& password, std::string_view address,
+                                               time_point now);
 
   /// Returns nothing if the password is correct; `authenticate` then accepts it. Blocks for about 50 ms.
   [[nodiscard]] std::optional<denial> verify(const password_check& check, time_point now);
@@ -85,6 +91,7 @@ public:
   [[nodiscard]] static denial wrong_password();
 
 private:
+  /// An entry outlives its validity, to show that the user has logged in from this network.
   struct cached_password {
     std::string key;  ///< see password_check
     std::uint64_t generation = 0;
@@ -97,12 +104,14 @@ private:
                                            std::string_view address, bool current, time_point now);
   /// \pre `mutex_` is held
   [[nodiscard]] bool matches_cache(const password_check& check, time_point now);
+  /// \pre `mutex_` is held
+  [[nodiscard]] login_attempt attempt_of(const password_check& check) const;
 
   const secret_hasher hasher_;
   std::mutex hashing_;  ///< held for a whole `verify`
   std::mutex mutex_;    ///< guards what follows; never held while hashing
   std::map<std::pair<std::string, std::string>, cached_password> cache_;  ///< by network and user
-  guesses guesses_;
+  login_limits limits_;
 };
 
 }  // namespace quorate

@@ -16,9 +16,12 @@ request_guard::request_guard(access_control& control, source from, bool current)
 
 bool request_guard::authenticate(const client_credentials& given) {
   has_certificate_ = given.has_certificate || (!given.certificate.empty() && given.connection_token == 0);
+  is_unnamed_ = given.certificate == unnamed_certificate;
   if (enforced_)
     return identify(given);
-  identity_.who = {std::string{given.certificate}, 0, given.connection_token};
+  // Below `free_names_level`, members cannot read a longer name in the log. Nothing depends on it in open mode.
+  if (!is_unnamed_ && given.certificate.size() <= UINT8_MAX)
+    identity_.who = {std::string{given.certificate}, 0, given.connection_token};
   if (!given.certificate.empty())
     identity_.via = given.connection_token != 0 ? "token" : "certificate";
   return true;
@@ -29,6 +32,8 @@ bool request_guard::identify(const client_credentials& given) {
       control_.identities().authenticate(*rules_, given, from_.address, current_, access_control::now());
   if (identity_.needs_current_rules)
     return stop(step::catch_up);
+  if (who().token != 0)
+    control_.renewer().note_use(*rules_, who().token, wall_clock_ms());
   return !identity_.check || stop(step::verify_password);
 }
 
@@ -48,8 +53,16 @@ bool request_guard::authenticate_as(std::string_view user, const secret_text& pa
   if (!rules_)
     return reject(authenticator::wrong_password());
   // Even a cached password may have just been changed at another node.
-  if (!current_)
-    return stop(step::catch_up);
+  if (!current_) {
+    // An attempt that is over the limits costs no read of the cluster.
+    auto early =
+        control_.identities().authenticate(*rules_, {.user = std::string{user}, .password = password},
+                                           from_.address, false, access_control::now());
+    if (!early.denied)
+      return stop(step::catch_up);
+    identity_ = early;
+    return reject(std::move(*early.denied));
+  }
   return identify({.user = std::string{user}, .password = password}) &&
          (!identity_.denied || reject(*identity_.denied));
 }
@@ -70,6 +83,7 @@ bool request_guard::admit(required_right right, audit_class audited) {
       setup.audit && (audited == audit_class::always || (audited == audit_class::read && setup.audit_reads) ||
                       (audited == audit_class::write && setup.audit_writes));
   needs_.clear();
+  subject_ = {};
   begun_.reset();
   next_ = step::proceed;
   if (right != required_right::none && !check_certificate())
@@ -78,6 +92,11 @@ bool request_guard::admit(required_right right, audit_class audited) {
     return true;
   if (identity_.denied)
     return reject(*identity_.denied);
+  if (who().name.empty() && is_unnamed_)
+    return reject(
+        {denial_reason::no_credentials,
+         "The client certificate names no user: it needs exactly one common name, which can be admin only "
+         "with cluster.tls.users-ca-admin. Send a token or password with it."});
   if (who().name.empty())
     return reject({denial_reason::no_credentials,
                    "Authentication required: send a client certificate, token or password."});
@@ -143,12 +162,14 @@ bool request_guard::authorize_in_state(std::string_view key, std::string_view bo
 bool request_guard::authorize_change(const client_request& request) {
   // The newest rules apply here at every feature level; replicas follow the cluster's.
   const auto why = rules_ ? rules_->refuse_change(who(), request.body.view()) : std::nullopt;
-  if (!why)
-    return true;
-  // A retried deletion finds no token, and so no owner. The replicas know its first result.
   access::Change change;
-  if (!request.idempotency.empty() && change.ParseFromString(std::string{request.body.view()}) &&
-      change.has_delete_token())
+  const auto parsed = change.ParseFromString(std::string{request.body.view()});
+  if (!why) {
+    const auto too_early = control_.check_level(change);
+    return !too_early || reject_if_current(too_early->reason, too_early->message);
+  }
+  // A retried deletion finds no token, and so no owner. The replicas know its first result.
+  if (!request.idempotency.empty() && parsed && change.has_delete_token())
     return true;
   return reject_if_current(
       why->code == errc::forbidden ? denial_reason::forbidden : denial_reason::invalid_change, why->body);
@@ -188,17 +209,23 @@ client_request request_guard::catch_up_query(duration timeout) {
 void request_guard::name_keys(const client_request& request) {
   if (control_.setup().needs)
     needs_ = control_.setup().needs(request);
+  if (audited_ && control_.setup().subject)
+    subject_ = control_.setup().subject(request);
 }
 
 audit_entry request_guard::entry() const {
   std::string action{from_.operation};
   if (!from_.object.empty())
     action.append(" ").append(from_.object);
+  if (!subject_.name.empty())
+    action.append(" ").append(subject_.name);
+  auto keys = needs_;
+  keys.insert(keys.end(), subject_.keys.begin(), subject_.keys.end());
   return {.principal = who().name.empty() ? identity_.claimed : who().name,
           .via = std::string{identity_.via},
           .address = std::string{from_.address},
           .action = std::move(action),
-          .keys = needs_};
+          .keys = std::move(keys)};
 }
 
 bool request_guard::begin_audit() {

@@ -82,6 +82,8 @@ public:
   [[nodiscard]] bool is_audited() const { return audited_; }
   /// Names the keys of `request` in the audit log, for a port that does not call `authorize`.
   void name_keys(const client_request& request);
+  /// The same for keys that the request affects without needing permission for them, such as those of a grant.
+  void name_keys(std::vector<access_need> keys) { needs_ = std::move(keys); }
   /// Records that an audited request begins; if that fails, it must not be executed. A second call does
   /// nothing.
   [[nodiscard]] bool begin_audit();
@@ -118,11 +120,13 @@ private:
   bool enforced_;
   authentication identity_;
   bool has_certificate_ = false;
+  bool is_unnamed_ = false;  ///< the certificate names no user
 
   // Of the request that was admitted last.
   required_right right_ = required_right::none;
   bool audited_ = false;
   std::vector<access_need> needs_;
+  audit_subject subject_;
   std::shared_ptr<audit_entry> begun_;
   step next_ = step::proceed;
   denial denied_;

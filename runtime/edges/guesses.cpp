@@ -50,6 +50,15 @@ duration guesses::wait(std::string_view user, std::string_view network, time_poi
   return std::max(left(key_of(user, network), now), left(key_of({}, network), now));
 }
 
+duration guesses::wait_of_user(std::string_view user, std::string_view network, time_point now) const {
+  return left(key_of(user, network), now);
+}
+
+bool guesses::has_failed(std::string_view network, time_point now) const {
+  const auto found = known_.find(key_of({}, network));
+  return found != known_.end() && now - found->second.last <= forgotten_after;
+}
+
 void guesses::failed(std::string_view user, std::string_view network, std::string_view fingerprint,
                      time_point now) {
   make_room(now);
@@ -110,7 +119,7 @@ bool user_rates::take(std::string_view user, const limits& most, std::size_t byt
   return charge(user, most, bytes, now) == duration{0};
 }
 
-duration user_rates::charge(std::string_view user, const limits& most, std::size_t bytes, time_point now) {
+duration user_rates::wait(std::string_view user, const limits& most, time_point now) {
   if (most.requests == 0 && most.bytes == 0)
     return duration{0};
   auto found = buckets_.find(user);
@@ -131,6 +140,14 @@ duration user_rates::charge(std::string_view user, const limits& most, std::size
         std::max(most.requests > 0 ? (1 - own.requests) / r : 0.0, most.bytes > 0 ? -own.bytes / b : 0.0);
     return std::max(std::chrono::ceil<duration>(std::chrono::duration<double>{seconds}), duration{1});
   }
+  return duration{0};
+}
+
+duration user_rates::charge(std::string_view user, const limits& most, std::size_t bytes, time_point now) {
+  if (const auto remaining = wait(user, most, now);
+      remaining > duration{0} || (most.requests == 0 && most.bytes == 0))
+    return remaining;
+  auto& own = buckets_.find(user)->second;
   // Without a limit there is no debt, which a limit set later would inherit.
   own.requests -= most.requests > 0 ? 1 : 0;
   own.bytes -= most.bytes > 0 ? static_cast<double>(bytes) : 0;

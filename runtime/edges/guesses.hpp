@@ -31,6 +31,10 @@ public:
 
   /// The time until the next attempt is allowed; 0 if it is allowed now.
   [[nodiscard]] duration wait(std::string_view user, std::string_view network, time_point now) const;
+  /// The same, without the failures of the network's other users.
+  [[nodiscard]] duration wait_of_user(std::string_view user, std::string_view network, time_point now) const;
+  /// Whether an attempt from this network has failed in the last ten minutes.
+  [[nodiscard]] bool has_failed(std::string_view network, time_point now) const;
   /// Counts a wrong password. If `fingerprint` repeats the user's previous one, the attempt counts against
   /// that user only: a program with an outdated password must not lock out the other users of its network.
   void failed(std::string_view user, std::string_view network, std::string_view fingerprint, time_point now);
@@ -65,6 +69,8 @@ public:
   [[nodiscard]] bool take(std::string_view user, const limits& most, std::size_t bytes, time_point now);
   /// Like `take`, but returns the time until the user may send again, or 0 if the request was admitted.
   [[nodiscard]] duration charge(std::string_view user, const limits& most, std::size_t bytes, time_point now);
+  /// What `charge` would return, without counting a request.
+  [[nodiscard]] duration wait(std::string_view user, const limits& most, time_point now);
 
 private:
   struct bucket {

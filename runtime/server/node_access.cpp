@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_access.hpp"
 
+#include "actors/admission_hooks.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/server/request_needs.hpp"
@@ -9,6 +10,13 @@
 #include <algorithm>
 
 namespace quorate {
+
+namespace {
+
+/// It has no sink, so the replies are dropped.
+constexpr edge_id renewal_edge{250};
+
+}  // namespace
 
 namespace {
 
@@ -44,13 +52,22 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
   };
   const auto needs = std::make_shared<request_needs>(spec.machine, machine, std::move(shards));
   setup.needs = std::bind_front(&request_needs::of, needs);
-  setup.needs_in_state = [machine, level = std::move(level), &storage](const command_view& command) {
+  setup.needs_in_state = [machine, level, &storage](const command_view& command) {
     std::optional<machine_view> view;
     const auto open_state = [&]() -> const store_view* {
       return replicas_check_state(*machine, command, level()) ? nullptr
                                                               : &view.emplace(storage.state->view());
     };
     return needs_in_state(*machine, command, open_state, UINT32_MAX);
+  };
+  setup.level = std::move(level);
+  setup.subject = [machine, &storage](const client_request& request) {
+    if (request.kind != request_kind::write || !request.shards.keyspace.empty())
+      return audit_subject{};
+    command_view command;
+    command.key = request.key;
+    command.body = request.body.view();
+    return admission_hooks::in(*machine).subject_of(command, machine_view{storage.state->view()});
   };
   setup.alternative_needs = std::bind_front(&request_needs::alternative_of, needs);
   setup.redactor = [machine](service_id service) {
@@ -76,6 +93,19 @@ void node_access::guard_connections(std::shared_ptr<tls_context> tls) {
     tls_->require_client_certificates(control_->requires_certificate(rules_.get()->judged()));
 }
 
+void node_access::renew_tokens(const std::string& node,
+                               std::function<void(std::vector<client_request>)> submit) {
+  auto send = [this, submit = std::move(submit), name = std::string{node_prefix} + node,
+               sent = std::uint64_t{0}](client_request request) mutable {
+    if (control_->setup().level() < token_renewal_level)
+      return;
+    request.id = request_token(renewal_edge, ++sent);
+    request.who.name = name;
+    submit({std::move(request)});
+  };
+  control_->renewer().start({control_->setup().rules, std::move(send)});
+}
+
 void node_access::set_rules(shared_rules rules) {
   auto warnings = rules->warnings();
   for (const auto& warning : warnings)
@@ -93,7 +123,7 @@ std::string node_access::identity_of_token(std::string_view text) const {
   const auto known = rules_.get();
   const auto who = known ? authenticator::owner_of(*known, text) : std::nullopt;
   if (who)
-    return who->name + "#" + std::to_string(who->token);
+    return who->name + token_number_mark + std::to_string(who->token);
   control_->count_authentication_failure();
   return {};
 }

@@ -28,9 +28,12 @@ public:
 
   /// Keeps `tls` informed of whether clients need a certificate. Call it before the ports open.
   void guard_connections(std::shared_ptr<tls_context> tls);
+  /// Extends the login tokens in use from now on, in the name of `node`. Call `stop_renewing` before `submit` ends.
+  void renew_tokens(const std::string& node, std::function<void(std::vector<client_request>)> submit);
+  void stop_renewing() { control_->renewer().stop(); }
   /// Publishes the replica's new rules, and logs new warnings about them.
   void set_rules(shared_rules rules);
-  /// Returns the identity "user/alice#7" for a valid token on the peer port, or an empty string.
+  /// Returns the user, `token_number_mark` and the number of a valid token on the peer port, or an empty string.
   [[nodiscard]] std::string identity_of_token(std::string_view text) const;
   /// Returns a function that logs and audits refused connections. `port` is a literal that names the port.
   [[nodiscard]] std::function<void(const std::string& address, const std::string& why)>

@@ -362,6 +362,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   data_ = std::make_unique<node_data>(node_data::parts{*host_, *state, *history_, std::move(replies),
                                                        access_->control(), boot_.self.id, boot_.spec.machine,
                                                        setup_.machine(), std::move(planning)});
+  access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
   admin_ =
       std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_});
 }
@@ -433,6 +434,8 @@ void running_node::assembly::stop() {
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
   join_watch_.reset();
+  if (access_)
+    access_->stop_renewing();
   if (grpc_)
     grpc_->stop();
   if (http_)

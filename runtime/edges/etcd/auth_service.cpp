@@ -8,7 +8,11 @@
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/secrets/passwords.hpp"
 
+#include <google/protobuf/unknown_field_set.h>
+
 #include <algorithm>
+#include <iomanip>
+#include <sstream>
 
 namespace quorate::etcd {
 
@@ -16,6 +20,8 @@ namespace {
 
 /// The name of both the user and the role.
 constexpr std::string_view root_name = "root";
+/// As a key it is the first of all, and as the end of a range it stands for no end.
+constexpr std::string_view zero_key{"\0", 1};
 
 std::string stored_role(const std::string& name) {
   return name == root_name ? std::string{first_admin} : name;
@@ -23,6 +29,34 @@ std::string stored_role(const std::string& name) {
 
 bool has_role(const access::User& user, std::string_view role) {
   return std::ranges::find(user.roles(), role) != user.roles().end();
+}
+
+/// Parses a request whose field 2 is a password. etcd takes any bytes there, and Protobuf's parser only UTF-8.
+bool parse_with_password(const rpc& in, google::protobuf::MessageLite& request, secret_text& password) {
+  using google::protobuf::UnknownField;
+  constexpr int password_field = 2;
+  // The set needs some memory for each field, however small.
+  constexpr std::size_t request_bytes_max = 16 * 1024;
+  if (in.request.size() > request_bytes_max) {
+    fail(*in.call, own_error(grpc_code::invalid_argument,
+                             "A name has at most " + std::to_string(user_name_bytes_max) +
+                                 " bytes, and a password " + std::to_string(password_bytes_max) + "."));
+    return false;
+  }
+  google::protobuf::UnknownFieldSet fields;
+  auto parsed = fields.ParseFromArray(in.request.data(), static_cast<int>(in.request.size()));
+  for (int i = 0; parsed && i < fields.field_count(); ++i)
+    if (const auto& field = fields.field(i); field.number() == password_field) {
+      parsed = field.type() == UnknownField::TYPE_LENGTH_DELIMITED;
+      if (parsed)
+        password = secret_text{std::string{field.length_delimited()}};
+    }
+  fields.DeleteByNumber(password_field);
+  std::string rest;
+  parsed = parsed && fields.SerializeToString(&rest) && request.ParseFromString(rest);
+  if (!parsed)
+    fail(*in.call, errors::malformed);
+  return parsed;
 }
 
 // --- changes -------------------------------------------------------------------------------------
@@ -34,7 +68,8 @@ struct auth_change {
   known_error conflict = errors::invalid_auth_management;
   /// May reject the change, given the current rules.
   std::function<std::optional<error>(const access_rules&)> check = {};
-  secret_text password = {};  ///< to be hashed into the change's edit
+  std::vector<access_need> keys = {};  ///< for the audit log
+  secret_text password = {};           ///< to be hashed into the change's edit
 
   access::Edit& edit(access::Edit::Kind kind, const std::string& user, const std::string& role) {
     auto& out = *change.mutable_edit();
@@ -60,11 +95,26 @@ void submit_change(context& node, const grpc_call_ptr& call, const principal& wh
   });
 }
 
+/// Earlier releases stored a range from the first key with its zero byte. Such a grant is edited in that form.
+void match_stored_grant(const access_rules& rules, access::Edit& edit) {
+  const auto* role = rules.find_role(edit.role());
+  if (role == nullptr || !edit.has_grant() || !edit.grant().from().empty())
+    return;
+  for (const auto& stored : role->grants())
+    if (stored.from() == zero_key && stored.to() == edit.grant().to() && stored.keyspace().empty() &&
+        stored.service() == edit.grant().service())
+      edit.mutable_grant()->set_from(stored.from());
+}
+
 void check_and_submit(context& node, const grpc_call_ptr& call, const principal& who,
                       const std::shared_ptr<auth_change>& wanted) {
   const auto rules = node.access().rules();
   if (const auto why = wanted->check && rules ? wanted->check(*rules) : std::nullopt)
     return fail(*call, *why);
+  if (const auto why = node.access().check_level(wanted->change))
+    return fail(*call, error_of(*why));
+  if (rules && wanted->change.has_edit())
+    match_stored_grant(*rules, *wanted->change.mutable_edit());
   if (wanted->password.empty())
     return submit_change(node, call, who, *wanted);
   const auto hash = [wanted] {
@@ -80,12 +130,28 @@ void check_and_submit(context& node, const grpc_call_ptr& call, const principal&
     fail(*call, errors::too_many_requests);
 }
 
+/// Quotes a name that could be taken for two.
+std::string name_for_audit(std::string_view name) {
+  if (!is_user_name(name))
+    return "?";
+  if (name.find_first_of(" \"") == std::string_view::npos)
+    return std::string{name};
+  std::ostringstream out;
+  out << std::quoted(name);
+  return out.str();
+}
+
 /// `names` are the user and role that the audit log shows.
 void run_change(const rpc& in, auth_change change, std::initializer_list<std::string_view> names = {}) {
   access_check check{
       .right = required_right::admin, .audited = audit_class::always, .bytes = in.request.size()};
   for (const auto name : names)
-    check.subject.append(check.subject.empty() ? "" : " ").append(is_access_name(name) ? name : "?");
+    check.subject.append(check.subject.empty() ? "" : " ").append(name_for_audit(name));
+  if (!change.keys.empty())
+    check.more = [keys = change.keys](request_guard& guard) {
+      guard.name_keys(keys);
+      return true;
+    };
   in.node.admit(in.call, std::move(check),
                 [&node = in.node, call = in.call,
                  wanted = std::make_shared<auth_change>(std::move(change))](const principal& who) {
@@ -103,20 +169,20 @@ std::optional<error> protect_root(const access_rules& rules) {
 }
 
 /// Fails the call and returns false if the password cannot be stored.
-bool take_password(grpc_call& call, const std::string& password, const std::string& hashed,
+bool take_password(grpc_call& call, const secret_text& password, const std::string& hashed,
                    auth_change& out) {
   if (!hashed.empty()) {
     fail(call,
          own_error(grpc_code::invalid_argument, "A hashed password is not accepted; send the password."));
     return false;
   }
-  if (password.size() < password_bytes_min || password.size() > password_bytes_max) {
+  if (const auto bytes = password.reveal().size(); bytes < password_bytes_min || bytes > password_bytes_max) {
     fail(call, own_error(grpc_code::invalid_argument,
                          "A password must be " + std::to_string(password_bytes_min) + " to " +
                              std::to_string(password_bytes_max) + " bytes long."));
     return false;
   }
-  out.password = secret_text{password};
+  out.password = password;
   return true;
 }
 
@@ -124,17 +190,27 @@ bool take_password(grpc_call& call, const std::string& password, const std::stri
 
 /// Returns a grant without verbs for etcd's key range.
 access::Grant grant_for(const context& node, std::string_view key, std::string_view range_end) {
-  const std::string_view zero{"\0", 1};
   access::Grant grant;
   grant.set_service(node.service() + 1U);
   // No key is empty, so a range from the zero byte on is the same as one without a beginning.
-  if (key != zero || range_end != zero)
+  if (key != zero_key || range_end.empty())
     grant.set_from(key.data(), key.size());
   if (range_end.empty())
     grant.set_to(std::string{key} + '\0');
-  else if (range_end != zero)
+  else if (range_end != zero_key)
     grant.set_to(range_end.data(), range_end.size());
   return grant;
+}
+
+/// The keys of a grant, with each of the verbs.
+std::vector<access_need> keys_of_grant(const context& node, const access::Grant& grant, bool reads,
+                                       bool writes) {
+  std::vector<access_need> keys;
+  if (reads)
+    keys.push_back({access_verb::read, node.service(), grant.from(), grant.to()});
+  if (writes)
+    keys.push_back({access_verb::write, node.service(), grant.from(), grant.to()});
+  return keys;
 }
 
 void add_permission(pb::AuthRoleGetResponse& out, bool reads, bool writes, const kvs::key_range& keys) {
@@ -211,6 +287,17 @@ void log_in(context& node, const grpc_call_ptr& call, const std::string& user, p
   });
 }
 
+void check_login(context& node, const grpc_call_ptr& call, const std::string& user,
+                 const secret_text& password, bool is_current) {
+  node.admit(
+      call,
+      {.right = required_right::none,
+       .audited = audit_class::always,
+       .more = [user, password](request_guard& guard) { return guard.authenticate_as(user, password); },
+       .is_current = is_current},
+      [&node, call, user](principal who) { log_in(node, call, user, std::move(who)); });
+}
+
 }  // namespace
 
 void serve_auth_enable(const rpc& in) {
@@ -247,47 +334,47 @@ void serve_auth_status(const rpc& in) {
 
 void serve_authenticate(const rpc& in) {
   pb::AuthenticateRequest request;
-  if (!in.parse(request))
+  secret_text password;
+  if (!parse_with_password(in, request, password))
     return;
+  const auto rules = in.node.access().rules();
+  // A login that is over the limits is refused by the guard at once, without reading from the cluster.
+  if (rules && rules->judged() &&
+      in.node.access().identities().throttle(*rules, request.name(), password, in.call->peer_address(),
+                                             access_control::now()))
+    return check_login(in.node, in.call, request.name(), password, false);
   // Authentication may have just been enabled or disabled at another node.
-  in.node.catch_up(
-      in.node.timeout_of(*in.call),
-      [&node = in.node, call = in.call, user = request.name(),
-       password = secret_text{std::move(*request.mutable_password())}](const client_reply& reply) {
-        if (!succeeded(*call, reply))
-          return;
-        if (const auto rules = node.access().rules(); !rules || !rules->judged())
-          return fail(*call, errors::auth_not_enabled);
-        node.admit(
-            call,
-            {.right = required_right::none,
-             .audited = audit_class::always,
-             .more = [user, password](request_guard& guard) { return guard.authenticate_as(user, password); },
-             .is_current = true},
-            [&node, call, user](principal who) { log_in(node, call, user, std::move(who)); });
-      });
+  in.node.catch_up(in.node.timeout_of(*in.call), [&node = in.node, call = in.call, user = request.name(),
+                                                  password](const client_reply& reply) {
+    if (!succeeded(*call, reply))
+      return;
+    if (const auto current = node.access().rules(); !current || !current->judged())
+      return fail(*call, errors::auth_not_enabled);
+    check_login(node, call, user, password, true);
+  });
 }
 
 void serve_user_add(const rpc& in) {
   pb::AuthUserAddRequest request;
-  if (!in.parse(request))
+  secret_text password;
+  if (!parse_with_password(in, request, password))
     return;
   if (request.name().empty())
     return fail(*in.call, errors::no_user);
   auth_change wanted{.conflict = errors::user_exists};
   wanted.edit(access::Edit::ADD_USER, request.name(), {});
-  if (request.options().no_password() ||
-      take_password(*in.call, request.password(), request.hashedpassword(), wanted))
+  if (request.options().no_password() || take_password(*in.call, password, request.hashedpassword(), wanted))
     run_change(in, std::move(wanted), {request.name()});
 }
 
 void serve_user_change_password(const rpc& in) {
   pb::AuthUserChangePasswordRequest request;
-  if (!in.parse(request))
+  secret_text password;
+  if (!parse_with_password(in, request, password))
     return;
   auth_change wanted;
   wanted.edit(access::Edit::SET_PASSWORD, request.name(), {});
-  if (take_password(*in.call, request.password(), request.hashedpassword(), wanted))
+  if (take_password(*in.call, password, request.hashedpassword(), wanted))
     run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -394,6 +481,8 @@ void serve_role_grant_permission(const rpc& in) {
   if (permission.permtype() != pb::Permission::READ)
     grant.add_verbs(static_cast<std::uint32_t>(access_verb::write));
   auth_change wanted;
+  wanted.keys =
+      keys_of_grant(in.node, grant, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write));
   if (request.name() != root_name)
     *wanted.edit(access::Edit::SET_GRANT, {}, request.name()).mutable_grant() = std::move(grant);
   run_change(in, std::move(wanted), {request.name()});
@@ -404,9 +493,10 @@ void serve_role_revoke_permission(const rpc& in) {
   if (!in.parse(request))
     return;
   auth_change wanted{.conflict = errors::permission_not_granted};
+  auto grant = grant_for(in.node, request.key(), request.range_end());
+  wanted.keys = keys_of_grant(in.node, grant, true, true);
   if (request.role() != root_name)
-    *wanted.edit(access::Edit::REMOVE_GRANT, {}, request.role()).mutable_grant() =
-        grant_for(in.node, request.key(), request.range_end());
+    *wanted.edit(access::Edit::REMOVE_GRANT, {}, request.role()).mutable_grant() = std::move(grant);
   run_change(in, std::move(wanted), {request.role()});
 }
 

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/auth/token_renewer.hpp"
+
+#include "actors/ensure.hpp"
+#include "runtime/auth/access_requests.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+void token_renewer::start(parts node) {
+  const std::lock_guard lock{mutex_};
+  ENSURE(!node_.submit, "a token renewer is started once");
+  node_ = std::move(node);
+  running_ = true;
+}
+
+void token_renewer::stop() {
+  {
+    const std::lock_guard lock{mutex_};
+    running_ = false;
+  }
+  changed_.notify_one();
+  if (thread_.joinable())
+    thread_.join();
+}
+
+void token_renewer::note_use(const access_rules& rules, std::uint64_t number, std::uint64_t now_ms) {
+  const auto* used = rules.find_token(number);
+  const auto earned_ms = now_ms + login_seconds * 1'000;
+  if (used == nullptr || !used->login() || used->expires_ms() <= now_ms || used->expires_ms() >= earned_ms)
+    return;
+  constexpr auto step_ms = static_cast<std::uint64_t>(std::chrono::milliseconds{step}.count());
+  if (earned_ms - used->expires_ms() < step_ms && !rules.is_crowded_out_soon(number))
+    return;
+  const std::lock_guard lock{mutex_};
+  if (!running_)
+    return;
+  // Uses while a renewal is on its way must not ask for the next one.
+  const auto [pending, added] = earned_ms_.try_emplace(number, earned_ms);
+  if (!added && pending->second > used->expires_ms() && earned_ms < pending->second + step_ms)
+    return;
+  pending->second = earned_ms;
+  has_news_ = true;
+  if (!thread_.joinable())
+    thread_ = std::thread{[this]() noexcept { run(); }};
+  changed_.notify_one();
+}
+
+access::Change token_renewer::pending_change(const access_rules& rules) {
+  std::erase_if(earned_ms_, [&](const auto& one) {
+    const auto* stored = rules.find_token(one.first);
+    return stored == nullptr || stored->expires_ms() >= one.second;
+  });
+  access::Change change;
+  for (const auto& [number, expires_ms] : earned_ms_) {
+    auto& renewal = *change.mutable_renew_tokens();
+    renewal.add_tokens(number);
+    renewal.set_expires_ms(std::max(renewal.expires_ms(), expires_ms));
+  }
+  return change;
+}
+
+void token_renewer::run() {
+  std::unique_lock lock{mutex_};
+  while (running_) {
+    has_news_ = false;
+    const auto rules = node_.rules();
+    if (const auto change = rules ? pending_change(*rules) : access::Change{}; change.has_renew_tokens()) {
+      auto request = request_for(change);
+      request.timeout = retry_after;
+      lock.unlock();
+      node_.submit(std::move(request));
+      lock.lock();
+    }
+    changed_.wait_for(lock, pause, [this] { return !running_; });
+    const auto is_needed = [this] { return !running_ || has_news_; };
+    if (earned_ms_.empty())
+      changed_.wait(lock, is_needed);
+    else
+      changed_.wait_for(lock, retry_after, is_needed);
+  }
+}
+
+}  // namespace quorate
