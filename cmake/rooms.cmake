@@ -18,7 +18,7 @@ set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
 # Debian has no CMake files for nghttp2 either.
-set(external_runtime_edges_grpc nghttp2 Threads::Threads)
+set(external_runtime_edges_grpc nghttp2 nlohmann_json::nlohmann_json Threads::Threads)
 set(external_runtime_edges_etcd OpenSSL::Crypto)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
