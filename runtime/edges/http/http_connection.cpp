@@ -20,10 +20,21 @@ namespace {
 /// A slow client must take this much within write_timeout.
 constexpr std::size_t send_chunk_bytes = 256 * 1024;
 
+/// Estimates of what a connection takes beside its buffers.
+constexpr std::size_t plain_connection_bytes = 8 * 1024;
+constexpr std::size_t encrypted_connection_bytes = 48 * 1024;
+constexpr std::size_t handshake_bytes = 96 * 1024;
+
 /// Makes any close of the socket a reset, including the one after a crash.
 void set_reset_on_close(int socket, bool reset) {
   const ::linger how{reset ? 1 : 0, 0};
   ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &how, sizeof how);
+}
+
+http_answer too_many_connections_of(const std::string& user) {
+  return error_answer(http_error::too_many_connections,
+                      user +
+                          " has reached one user's share of connections_max; the request was not executed.");
 }
 
 }  // namespace
@@ -46,6 +57,53 @@ bool http_connection::start() {
     return false;
   watch();
   return true;
+}
+
+void http_connection::take_seat() {
+  is_encrypted_ = !stream_->ready();
+  seat_.emplace(
+      loop_.roster(), [this] { close(); }, opened_.time_since_epoch());
+  prove_by_handshake();
+  note_memory();
+}
+
+/// Without access control, or with a certificate, the handshake says all that there is to know.
+void http_connection::prove_by_handshake() {
+  if (!seat_ || seat_->is_proven() || !stream_->ready())
+    return;
+  if (!loop_.enforces_access())
+    static_cast<void>(prove({}));
+  else if (!certificate().empty())
+    static_cast<void>(prove(certificate()));  // otherwise its first request is refused
+}
+
+bool http_connection::prove(std::string_view user) {
+  if (!seat_ || seat_->is_proven())
+    return true;
+  if (!seat_->prove(user))
+    return false;
+  user_ = user;
+  return true;
+}
+
+void http_connection::note_anonymous(bool is_answered) {
+  // A login keeps its grace while it runs.
+  if (seat_ && is_answered)
+    seat_->mark_anonymous();
+  paused_ = !loop_.pace_anonymous(shared_from_this());
+}
+
+void http_connection::note_memory() {
+  if (!seat_ || seat_->is_proven())
+    return;
+  const auto own = !is_encrypted_     ? plain_connection_bytes
+                   : stream_->ready() ? encrypted_connection_bytes
+                                      : handshake_bytes;
+  // Strings grow by doubling, and the parser keeps their memory for the next request.
+  const auto input =
+      std::max(std::min(received_, 4 * loop_.options().header_bytes_max), parser_.body_bytes());
+  seat_->set_bytes(own + rest_.capacity() + 2 * (input + output_.unsent()));
+  loop_.trim_later();
 }
 
 void http_connection::ready(const socket_poll::event& what) {
@@ -71,13 +129,13 @@ void http_connection::turn_away(http_answer answer) {
 
 bool http_connection::may_take_request() const {
   const auto& options = loop_.options();
-  return !last_ && !held_ && slots_.size() < options.pipeline_max && reads_ < options.pipelined_reads_max &&
-         output_.unsent() < options.unsent_bytes_max;
+  return !last_ && !held_ && !paused_ && slots_.size() < options.pipeline_max &&
+         reads_ < options.pipelined_reads_max && output_.unsent() < options.unsent_bytes_max;
 }
 
 /// Where nothing is taken, nothing is read: the client notices when its send buffer is full.
 bool http_connection::wants_input() const {
-  return !closed_ && !half_closed_ && !held_ &&
+  return !closed_ && !half_closed_ && !held_ && (screening_ != screening::running || last_) &&
          (lingering_ || streams_ || parser_.in_request() || may_take_request());
 }
 
@@ -108,7 +166,9 @@ void http_connection::take_input() {
   auto& buffer = loop_.read_buffer();
   const auto got = stream_->read(buffer.data(), buffer.size());
   loop_.count_received(got.bytes);
+  received_ += got.bytes;
   holds_input_ = got.more;
+  prove_by_handshake();
   if (got.what == transfer::outcome::closed) {
     half_closed_ = true;
     last_ = true;
@@ -182,11 +242,41 @@ void http_connection::parse(std::string_view& bytes) {
 
 /// Keeps the loop's count of request bytes, and refuses the request where that has reached its limit.
 void http_connection::note_body() {
-  loop_.count_request_bytes(body_charge_, parser_.body_bytes());
-  body_charge_ = parser_.body_bytes();
-  if (parser_.in_request() && body_charge_ > 0 && !last_)
-    if (auto refused = loop_.refuse_body())
-      refuse(std::move(*refused));
+  const auto bytes = parser_.body_bytes();
+  if (!parser_.in_request() || bytes == 0 || last_)
+    return;
+  if (screening_ == screening::not_begun && bytes > loop_.options().anonymous_body_bytes_max &&
+      loop_.enforces_access()) {
+    screening_ = screening::running;
+    loop_.screen(shared_from_this(), parser_.method(), parser_.target(), parser_.fields());
+  }
+  // The roster counts for a connection without a user.
+  if (last_ || (seat_ && !seat_->is_proven()))
+    return;
+  body_charge_ = {};
+  if (auto charge = loop_.channel().reserve(user_, bytes))
+    body_charge_ = std::move(*charge);
+  else
+    refuse(error_answer(http_error::overloaded, request_channel::too_many_bytes));
+}
+
+void http_connection::on_screened(const std::string& user) {
+  screening_ = screening::passed;
+  if (closed_ || last_)
+    return;
+  if (prove(user))
+    user_ = user;
+  else
+    refuse(too_many_connections_of(user));
+}
+
+void http_connection::on_screened(http_answer refusal) {
+  screening_ = screening::passed;
+  if (closed_ || last_)
+    return;
+  if (seat_)
+    seat_->mark_anonymous();
+  refuse(std::move(refusal));
 }
 
 void http_connection::take_request(duration read) {
@@ -205,9 +295,7 @@ void http_connection::take_request(duration read) {
   if (const auto fields = parser_.fields(); !fields.traceparent.empty())
     slots_.back().trace = read_traceparent(fields.traceparent);
   last_ = !keep;
-  // From here on the body is counted as a request in flight.
-  loop_.count_request_bytes(body_charge_, 0);
-  body_charge_ = 0;
+  screening_ = screening::not_begun;
   keyspace_lookup_.reset();
   ask(false);
 }
@@ -222,6 +310,19 @@ void http_connection::ask(bool sure) {
   slots_.back().page = loop_.parsed_page();
   slots_.back().who = loop_.parsed_who();
   held_ = std::holds_alternative<http_loop::held_request>(parsed);
+  if (held_)
+    return;
+  body_charge_ = {};  // from here on it counts as a request in flight
+  if (const auto& who = loop_.parsed_who(); who.empty() && loop_.enforces_access()) {
+    note_anonymous(std::holds_alternative<http_answer>(parsed));
+  } else if (!prove(who) && slots_.back().page != nullptr &&
+             slots_.back().page->kind != page_class::at_once) {
+    // An endpoint that answers at once has acted by now.
+    const auto* call = std::get_if<http_call>(&parsed);
+    if (call != nullptr)
+      parsed = loop_.audited(call->audited, too_many_connections_of(who));
+    slots_.back().close = last_ = true;
+  }
   if (auto* call = std::get_if<http_call>(&parsed)) {
     if (!slots_.back().trace && call->page->kind != page_class::stream)
       slots_.back().trace = loop_.begin_trace();
@@ -268,10 +369,18 @@ void http_connection::go_on_after_lookup(errc result) {
     parser_.next();
 }
 
+void http_connection::go_on_after_conversion() {
+  ask(sure_);
+  if (!held_)
+    parser_.next();
+}
+
 void http_connection::refuse_held(http_answer why) {
   if (closed_ || !held_)
     return;
   held_ = false;
+  body_charge_ = {};
+  note_anonymous(true);
   answer(first_slot_ + slots_.size() - 1, std::move(why));
   parser_.next();
 }
@@ -381,6 +490,7 @@ void http_connection::resume() {
     send();
   }
   watch();
+  note_memory();
 }
 
 /// Mostly the socket takes all of it at once, and there is nothing to wait for.
@@ -522,8 +632,9 @@ void http_connection::close() {
   closed_ = true;
   loop_.sockets().remove(socket_);
   ::close(std::exchange(socket_, -1));
-  loop_.count_request_bytes(body_charge_, 0);
-  body_charge_ = 0;
+  body_charge_ = {};
+  if (seat_)
+    seat_->leave();
   slots_.clear();
   output_.clear();
   loop_.forget(shared_from_this());

@@ -6,6 +6,7 @@
 #include "runtime/edges/http/http_output.hpp"
 #include "runtime/edges/http/http_parser.hpp"
 #include "runtime/edges/http/trace_context.hpp"
+#include "runtime/gateway/connection_roster.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/request_report.hpp"
 #include "runtime/sockets/byte_stream.hpp"
@@ -35,6 +36,8 @@ public:
 
   /// Nothing else may be called where it returns false: the system has no room for one more.
   [[nodiscard]] bool start();
+  /// Enters the loop's roster, unless the connection is turned away.
+  void take_seat();
   /// The socket has something to read, or room to write, or is lost.
   void ready(const socket_poll::event& what);
   /// Answers before anything is read, and closes.
@@ -47,6 +50,16 @@ public:
   void go_on();
   /// Resumes the request that waited for a lookup of keyspaces, which had this result.
   void go_on_after_lookup(errc result);
+  /// Resumes the request that another thread has converted.
+  void go_on_after_conversion();
+  /// The request whose body is arriving is this user's; empty without access control.
+  void on_screened(const std::string& user);
+  /// It is denied.
+  void on_screened(http_answer refusal);
+  /// See http_loop::pace_anonymous.
+  void unpause() { paused_ = false; }
+  /// The identity that the connection has proven; empty if there is none.
+  [[nodiscard]] std::string_view certificate() const { return stream_->principal(); }
   /// It is not for him.
   void refuse_held(http_answer answer);
   /// The other end's address.
@@ -90,6 +103,10 @@ private:
   void ask_for(http_call call);
   void refuse(http_answer answer);
   void note_body();
+  void note_anonymous(bool is_answered);
+  void note_memory();
+  [[nodiscard]] bool prove(std::string_view user);
+  void prove_by_handshake();
   [[nodiscard]] clock::time_point due_by_default() const;
   [[nodiscard]] bool may_take_request() const;
   void prepare_stream(slot& s, http_answer& answer);
@@ -119,7 +136,15 @@ private:
   std::uint64_t written_ = 0;       // to the socket, since the beginning
   std::uint64_t acknowledged_ = 0;  // of that, by the client's side, when it was last looked at
   std::uint64_t chunk_from_ = 0;    // acknowledged_ at chunk_began_
-  std::size_t body_charge_ = 0;     // counted in the loop for the body that is coming in
+  fair_share::ticket body_charge_;  // of the body that is coming in, or is held
+
+  std::optional<connection_roster::seat> seat_;
+  std::string user_;  // whose share the body counts against
+  enum class screening : std::uint8_t { not_begun, running, passed };
+  screening screening_ = screening::not_begun;  // of the request that is coming in
+  std::size_t received_ = 0;
+  bool paused_ = false;
+  bool is_encrypted_ = false;
 
   bool reads_on_ = false;                // the loop waits for the socket to become readable
   bool writes_on_ = false;               // and for room in it

@@ -105,9 +105,13 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
     request.who = guard.who();
     const auto check_page = [&](const http_page& found) -> std::optional<http_answer> {
       page = &found;
-      if (admit(guard, found, request, address))
-        return std::nullopt;
-      return http_answer{};  // replaced below
+      if (!admit(guard, found, request, address))
+        return http_answer{};  // replaced below
+      if (guard.enforced() && guard.who().name.empty() &&
+          request.body.size() > options_.anonymous_body_bytes_max)
+        return too_large_answer("body of a request without credentials", "anonymous_body_bytes_max",
+                                options_.anonymous_body_bytes_max);
+      return std::nullopt;
     };
     auto routed = routes_.find(request, backend_, options_.answer_timeout, std::cref(check_page));
     if (auto* call = std::get_if<http_call>(&routed)) {
@@ -115,6 +119,8 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
         return {update_for(*call->lookup, call->request), page};
       if (authorize_call(guard, *call) && guard.begin_audit()) {
         call->audited = guard.begun();
+        if (!guard.enforced())
+          call->ignored_authorization.emplace(std::string{request.fields.authorization});
         return {std::move(*call), page};
       }
     } else if (guard.next() == request_guard::step::proceed) {
@@ -135,6 +141,10 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
 
 http_answer guarded_routes::reject(const verify_password& pending, const denial& why) const {
   control_->record_outcome(pending.audited, outcome_of(why.reason));
+  return response_to(pending, why);
+}
+
+http_answer guarded_routes::response_to(const verify_password& pending, const denial& why) {
   // A 401 would tell the client that its token is invalid.
   if (pending.is_confirmation && why.reason == denial_reason::wrong_credentials)
     return error_answer(http_error::forbidden, "The current password is wrong; not executed.");

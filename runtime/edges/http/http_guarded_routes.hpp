@@ -40,6 +40,10 @@ public:
   /// Records the failure of a password that `resolve` asked for, and returns the response.
   [[nodiscard]] http_answer reject(const verify_password& pending, const denial& why) const;
 
+  /// The response of `reject`.
+  [[nodiscard]] static http_answer response_to(const verify_password& pending, const denial& why);
+
+  [[nodiscard]] const std::shared_ptr<access_control>& shared_control() const { return control_; }
   [[nodiscard]] access_control& control() const { return *control_; }
 
 private:

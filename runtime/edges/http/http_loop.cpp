@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/http_loop.hpp"
 
+#include "runtime/edges/http/http_origin.hpp"
 #include "runtime/sockets/host_port.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
 #include <utility>
 
 namespace quorate {
@@ -19,6 +19,7 @@ constexpr auto tick_max = milliseconds{250};
 constexpr auto tick_min = milliseconds{5};
 /// When the system has no more file descriptors.
 constexpr auto accept_again_after = milliseconds{100};
+constexpr auto room_again_after = milliseconds{20};
 constexpr std::size_t parts_at_once = 256 * 1024;  ///< bytes of event streams, before others have their turn
 constexpr std::size_t looks_max = 4;  ///< at the sockets, while each adds to the batch that is about to leave
 
@@ -33,30 +34,41 @@ std::string name_of(const http_page& page) {
   return text(page.methods) + " " + std::string{page.path};
 }
 
-http_answer verdict_answer(admission_verdict verdict, const http_options& options) {
-  switch (verdict) {
-  case admission_verdict::stopping:
-    return error_answer(http_error::shutting_down, "This node is stopping; the request was not executed.");
-  case admission_verdict::too_many_requests:
-    return error_answer(http_error::overloaded, "The node has reached requests_in_flight_max (" +
-                                                    std::to_string(options.requests_in_flight_max) +
-                                                    "); the request was not executed.");
-  case admission_verdict::too_many_bytes:
-    return error_answer(http_error::overloaded,
-                        "The node has reached request_bytes_max; the request was not executed.");
-  case admission_verdict::admitted:
-    break;
-  }
-  return error_answer(http_error::internal, "Internal error: an admitted request produced no response.");
+channel_settings channel_settings_of(const http_options& options) {
+  return {.edge = options.edge,
+          .limits = {options.requests_in_flight_max, options.request_bytes_max},
+          .repeats_reads = options.repeats_reads,
+          .answers = options.answers,
+          .streams_max = options.streams_max,
+          .default_timeout = options.answer_timeout,
+          .trace_ratio = options.trace_ratio};
 }
 
 }  // namespace
 
 http_loop::http_loop(http_options options, edge_backend backend)
     : options_(completed(std::move(options))), backend_(std::move(backend)), routes_(options_, backend_),
-      admission_(options_.edge, {options_.requests_in_flight_max, options_.request_bytes_max},
-                 options_.answers) {
+      roster_(options_.connections_max), channel_(channel_settings_of(options_),
+                                                  {backend_.submit, routes_.shared_control(),
+                                                   backend_.subscribe, backend_.credit, backend_.report},
+                                                  thread_of_channel()) {
   date_.refresh();
+}
+
+port_thread http_loop::thread_of_channel() {
+  const auto after = [this](duration delay, std::function<void()> action) {
+    channel_timer_.expires_after(delay);
+    channel_timer_.async_wait([action = std::move(action)](socket_error stopped) {
+      if (!stopped)
+        action();
+    });
+  };
+  // Behind everything that this turn of the loop has still to read.
+  const auto request_flush = [this] {
+    if (!std::exchange(flush_requested_, true))
+      later([this] { flush_channel(); });
+  };
+  return {[this](std::function<void()> action) { later(std::move(action)); }, after, now_here, request_flush};
 }
 
 http_loop::~http_loop() {
@@ -107,7 +119,10 @@ void http_loop::stop() {
 }
 
 void http_loop::answer(std::vector<client_reply> replies) {
-  asio::post(io_, [this, replies = std::move(replies)]() mutable { deliver(std::move(replies)); });
+  asio::post(io_, [this, replies = std::move(replies)]() mutable {
+    channel_.deliver(std::move(replies));
+    resume_touched();
+  });
 }
 
 void http_loop::feed(std::vector<feed_part> parts) {
@@ -161,16 +176,23 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
   }
   if (!error) {
     accepting_failed_ = false;
-    take_connection(std::move(socket));
+    const auto room = roster_.make_room(now_here());
+    if (room == connection_roster::room::later) {
+      accept_again_.expires_after(room_again_after);
+      accept_again_.async_wait([this, socket = std::move(socket)](socket_error stopped) mutable {
+        on_accepted(stopped, std::move(socket));
+      });
+      return;
+    }
+    take_connection(std::move(socket), room == connection_roster::room::none);
     open_ = connections_.size();
   }
   accept();
 }
 
-void http_loop::take_connection(tcp::socket socket) {
-  const auto full = connections_.size() >= options_.connections_max;
+void http_loop::take_connection(tcp::socket socket, bool full) {
   if (full) {
-    admission_.count_refused();
+    channel_.count_refused();
     publish_counts();
   }
   if (connections_.size() >= options_.connections_max + options_.turned_away_max)
@@ -190,31 +212,14 @@ void http_loop::take_connection(tcp::socket socket) {
     connection->turn_away(
         error_answer(http_error::too_many_connections, "The node has reached connections_max (" +
                                                            std::to_string(options_.connections_max) + ")."));
-}
-
-std::optional<trace_context> http_loop::begin_trace() {
-  if (options_.trace_ratio <= 0 || !chances_.chance(100 * options_.trace_ratio))
-    return std::nullopt;
-  char digits[33];
-  std::snprintf(digits, sizeof digits, "%016llx%016llx", static_cast<unsigned long long>(chances_.next()),
-                static_cast<unsigned long long>(chances_.next() | 1));
-  return trace_context{digits, {}, true};
+  else
+    connection->take_seat();
 }
 
 void http_loop::report(const http_page* page, request_report what, http_answer& answer) {
-  if (!backend_.report)
-    return;
   what.page = page == nullptr ? "none" : name_of(*page);
-  // Else anybody who reaches the port could fill the room that there is for traces.
-  if (const auto rules = routes_.control().rules(); rules && rules->judged() && what.who.empty())
-    what.trace.clear();
-  if (!what.trace.empty())
-    // A trace that began here has no parent, and the field needs one.
-    answer.fields.add("traceparent",
-                      "00-" + what.trace + "-" +
-                          (what.parent.empty() ? what.trace.substr(what.trace.size() / 2) : what.parent) +
-                          "-01");
-  backend_.report(what);
+  if (const auto parent = channel_.reporter().report(std::move(what)); !parent.empty())
+    answer.fields.add("traceparent", parent);
 }
 
 void http_loop::note_lag(http_connection::clock::time_point now) {
@@ -233,16 +238,10 @@ http_traffic http_loop::traffic(bool sample) {
   out.received_bytes = received_bytes_;
   out.sent_bytes = sent_bytes_;
   out.streams = streams_.size();
-  out.commands = commands_;
-  out.writes = writes_;
   out.refused = refused_answers_;
   out.unknown_callers = routes_.control().authentication_failures();
   out.forbidden = routes_.control().permission_denials();
-  out.gaps = gaps_.all();
-  out.open_gap = gaps_.open(now_here());
-  out.recent_gap = gaps_.recent(now_here());
-  if (sample)
-    out.longest_gap = gaps_.take_longest(now_here());
+  channel_.writes()->copy_to(out, now_here(), sample);
   out.lag = lag_;
   return out;
 }
@@ -264,6 +263,7 @@ void http_loop::tick() {
       if (!connection->closed())
         connection->check_deadlines(now);
     keep_streams_open(now);
+    roster_.trim(now_here());
     finish_if_drained();
     if (!io_.stopped())
       tick();
@@ -272,187 +272,95 @@ void http_loop::tick() {
 
 // --- requests ------------------------------------------------------------------------------------
 
-admission_verdict http_loop::admit(client_request request, asker from) {
-  const auto first = admission_.batch_empty();
-  from.reads = request.kind != request_kind::write;
-  from.is_write = from.page != nullptr && from.page->kind == page_class::write && !from.reads;
-  const auto writes = from.is_write;
-  const auto now = now_here();
-  from.handed = now;
-  const auto verdict = admission_.admit(std::move(request), std::move(from));
-  if (writes && verdict == admission_verdict::admitted)
-    gaps_.begin(now);
-  // Behind everything that this turn of the loop has still to read.
-  if (verdict == admission_verdict::admitted && first)
-    asio::post(io_, [this] {
-      // And what has come meanwhile: a batch costs every member more than a look at the sockets costs here.
-      for (std::size_t looks = 0, seen = 1; looks < looks_max && admission_.in_flight() > seen; ++looks) {
-        seen = admission_.in_flight();
-        serve_sockets();
-      }
-      backend_.submit(admission_.take_batch());
-    });
-  return verdict;
+void http_loop::flush_channel() {
+  // A batch costs every member more than a look at the sockets costs here.
+  for (std::size_t looks = 0, seen = 1; looks < looks_max && channel_.in_flight() > seen; ++looks) {
+    seen = channel_.in_flight();
+    serve_sockets();
+  }
+  channel_.flush();
+  flush_requested_ = false;
 }
 
-admission_verdict http_loop::reconfigure(http_call call, asker from) {
+void http_loop::reconfigure(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call) {
   const auto reply = std::make_shared<reconfiguration_reply>();
-  from.handed = now_here();
-  from.answer = [this, reply, page = call.page, own = std::move(from.answer)](std::string_view) {
+  call.answer = [this, reply, page = call.page, own = std::move(call.answer)](std::string_view) {
     if (page->reconfigured != nullptr)
       return page->reconfigured(*reply);
     return own ? own(reply->encode()) : page->answer(reply->encode(), options_.node);
   };
-  const auto verdict = admission_.admit_unbatched(call.request, std::move(from));
-  if (verdict == admission_verdict::admitted)
-    backend_.admin->reconfigure({*call.reconfiguration, call.request.timeout, call.request.who},
-                                [this, reply, id = call.request.id](reconfiguration_reply result) {
+  const auto send = [this, reply, wish = call.reconfiguration](const client_request& request) {
+    backend_.admin->reconfigure({*wish, request.timeout, request.who},
+                                [this, reply, id = request.id](reconfiguration_reply result) {
                                   *reply = std::move(result);
                                   answer({{id, reply->code, payload{reply->message}}});
                                 });
-  return verdict;
+  };
+  auto origin = std::make_unique<http_origin>(*this, std::move(from), slot, call);
+  channel_.submit(std::move(call.request), std::move(origin), {.audited = call.audited, .send = send});
 }
 
 std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot,
                                                http_call call) {
-  if (call.slow)
-    return do_beside(from, slot, std::move(call));
-  asker to{std::move(from), slot, call.page};
-  if (call.page->again != nullptr) {
-    to.command = call.request.body;
-    if (!call.request.shards.keyspace.empty())
-      to.route =
-          std::make_shared<const keyspace_route>(keyspace_route{call.request.shards, call.request.key});
-  }
-  to.who = call.request.who;
-  to.answer = std::move(call.answer);
-  const auto begun = to.audited = call.audited;
-  // A table that a program has filled itself gets a reconfiguration through `submit`.
-  if (call.reconfiguration && backend_.admin == nullptr) {
-    const auto kind = std::exchange(call.reconfiguration, nullptr)->what;
-    if (const auto respond = call.page->reconfigured)
-      to.answer = [respond, kind](std::string_view body) {
+  // A table that a program has filled itself gets a reconfiguration through `submit`, and has no keyspaces.
+  if (backend_.admin == nullptr && !call.slow) {
+    if (call.keyspace)
+      return audited(call.audited, error_answer(http_error::not_implemented,
+                                                "This node does not support reconfiguration."));
+    if (const auto wish = std::exchange(call.reconfiguration, nullptr); wish && call.page->reconfigured)
+      call.answer = [respond = call.page->reconfigured, kind = wish->what](std::string_view body) {
         return respond(reconfiguration_reply::decode(kind, errc::ok, body));
       };
   }
-  if (call.keyspace && backend_.admin == nullptr)
-    return audited(begun,
-                   error_answer(http_error::not_implemented, "This node does not support reconfiguration."));
-  const auto verdict = call.reconfiguration ? reconfigure(std::move(call), std::move(to))
-                       : call.keyspace      ? administer(std::move(call), to)
-                       : call.follow_up     ? read_in_rounds(std::move(call), std::move(to))
-                                            : admit(std::move(call.request), std::move(to));
+  if (call.slow) {
+    do_beside(from, slot, std::move(call));
+  } else if (call.reconfiguration) {
+    reconfigure(std::move(from), slot, std::move(call));
+  } else if (call.keyspace) {
+    administer(std::move(from), slot, std::move(call));
+  } else {
+    submit_options how{.audited = std::move(call.audited)};
+    how.is_metered = call.page->kind == page_class::write && call.request.kind == request_kind::write;
+    // Trying an ordered write again could let a later one overtake it.
+    how.is_unchecked = call.ignored_authorization && call.page->right == page_right::content && !call.ordered;
+    auto origin = std::make_unique<http_origin>(*this, std::move(from), slot, call);
+    channel_.submit(std::move(call.request), std::move(origin), std::move(how));
+  }
   publish_counts();
-  if (verdict != admission_verdict::admitted)
-    return audited(begun, verdict_answer(verdict, options_));
   return std::nullopt;
 }
 
-std::optional<http_answer> http_loop::refuse_body() {
-  if (!admission_.bytes_full())
-    return std::nullopt;
-  admission_.count_refused();
-  publish_counts();
-  return verdict_answer(admission_verdict::too_many_bytes, options_);
+void http_loop::count_request_bytes(std::size_t before, std::size_t now) {
+  const auto bytes = unattributed_bytes_.amount() + now - before;
+  unattributed_bytes_ = channel_.count({}, bytes);
 }
 
-void http_loop::deliver(std::vector<client_reply> replies) {
-  std::vector<std::shared_ptr<http_connection>> touched;
-  touched.reserve(replies.size());
-  std::size_t acknowledged = 0;
-  std::size_t failed = 0;
-  const auto now = now_here();
-  for (auto& reply : replies) {
-    auto to = admission_.answered(reply.id);
-    if (!to)
-      continue;
-    if (to->next_step) {
-      to->next_step(reply);
-      continue;
-    }
-    if (to->is_write) {
-      ++commands_[reply.code];
-      writes_.add(now - to->handed);
-      ++(ends_write_gap(reply.code) ? acknowledged : failed);
-    }
-    if (to->connection->closed()) {
-      audit_reply(reply, *to, to_string(reply.code));
-      continue;
-    }
-    if (to->makes_sure) {
-      routes_.control().catch_up_ended(reply.code, access_control::now());
-      to->connection->go_on();
-      touched.push_back(std::move(to->connection));
-      continue;
-    }
-    if (reply.code == errc::ok && reply.shown_before && to->page->again != nullptr) {
-      const auto& machine = to->route ? backend_of_keyspace(to->route->shards.machine) : backend_;
-      if (auto query = to->page->again(to->command, reply.body, machine); !query.view().empty()) {
-        if (ask_again(std::move(query), *to))
-          continue;
-        reply = {reply.id, errc::overloaded, {}};
-        to->again = true;
-      }
-    }
-    deliver_one(std::move(reply), *to);
-    touched.push_back(std::move(to->connection));
-  }
+std::optional<http_answer> http_loop::refuse_body() {
+  if (channel_.bytes() <= options_.request_bytes_max)
+    return std::nullopt;
+  channel_.count_refused();
   publish_counts();
-  if (acknowledged + failed > 0)
-    gaps_.end(acknowledged, failed, now);
+  return error_answer(http_error::overloaded, request_channel::too_many_bytes);
+}
+
+void http_loop::touch(std::shared_ptr<http_connection> connection) {
+  if (touched_.empty())
+    later([this] { resume_touched(); });
+  touched_.push_back(std::move(connection));
+}
+
+void http_loop::resume_touched() {
+  publish_counts();
   // One write for all answers of a connection; a second visit finds nothing to do.
-  for (const auto& connection : touched)
-    connection->resume();
+  for (const auto& connection : std::exchange(touched_, {}))
+    if (!connection->closed())
+      connection->resume();
   finish_if_drained();
 }
 
-bool http_loop::ask_again(payload body, const asker& to) {
-  client_request query;
-  query.kind = request_kind::read;
-  query.body = std::move(body);
-  query.timeout = options_.answer_timeout;
-  query.who = to.who;
-  if (to.route) {
-    query.shards = to.route->shards;
-    query.key = to.route->key;
-  }
-  return admit(std::move(query), {to.connection, to.slot, to.page, {}, true, to.who, {}, to.audited}) ==
-         admission_verdict::admitted;
-}
-
-void http_loop::deliver_one(client_reply reply, const asker& to) {
-  const node_times times{to.handed, reply.routed, now_here(), reply.batch};
-  // That this question was not answered says nothing of the command: whoever is told that it was not executed sends it again.
-  const auto not_shown = [](std::string_view why) {
-    return error_answer(http_error::unknown_outcome,
-                        "The command was executed, but its result cannot be returned. " + std::string{why});
-  };
-  auto answer = to.answer && reply.code == errc::ok ? to.answer(reply.body.view())
-                                                    : answer_of(*to.page, reply, options_.node);
-  if (to.audited || reply.code == errc::forbidden)
-    audit_reply(reply, to, error_code_of(answer));
-  if (to.again && reply.code != errc::ok &&
-      (reply.code != errc::unknown_outcome || reply.body.view().empty()))
-    answer = not_shown({});
-  if (reply.shard)
-    answer.fields.add(shard_header, std::to_string(*reply.shard));
-  if (to.page->kind != page_class::read && !to.reads) {
-    to.connection->answer(to.slot, std::move(answer), {}, times);
-    return;
-  }
-  // What it was made from goes first.
-  reply.body = {};
-  auto lease = admission_.lease(answer.body.capacity());
-  if (!lease) {
-    constexpr std::string_view why = "The node has reached answer_bytes_max.";
-    answer = to.again ? not_shown(why) : error_answer(http_error::overloaded, why);
-  }
-  to.connection->answer(to.slot, std::move(answer), lease ? std::move(*lease) : answer_lease{}, times);
-}
-
 void http_loop::publish_counts() {
-  in_flight_.store(admission_.in_flight(), std::memory_order_relaxed);
-  refused_.store(admission_.refused(), std::memory_order_relaxed);
+  in_flight_.store(channel_.in_flight(), std::memory_order_relaxed);
+  refused_.store(channel_.refused(), std::memory_order_relaxed);
 }
 
 // --- event streams -------------------------------------------------------------------------------
@@ -461,12 +369,8 @@ std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_con
                                                   std::uint64_t slot, http_call call) {
   if (!backend_.subscribe || !backend_.credit)
     return error_answer(http_error::not_implemented, "This node does not support event streams.");
-  if (streams_.size() >= options_.streams_max)
-    return error_answer(http_error::too_many_connections,
-                        "The node has reached streams_max (" + std::to_string(options_.streams_max) + ").");
-  const auto id = request_token(options_.edge, ++last_stream_);
   const auto& wanted = *call.stream;
-  feed_subscribe request{.id = id,
+  feed_subscribe request{.id = {},
                          .from = wanted.from,
                          .credits = event_stream::credits_max,
                          .service = wanted.service,
@@ -478,14 +382,20 @@ std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_con
                          .key = wanted.routing_key};
   request.fresh = true;
   const auto shard = wanted.shards.keyspace.empty() ? std::nullopt : std::optional{wanted.shards.shard};
+  const auto id =
+      channel_.streams().open(std::move(request), [this](feed_part part) { pass(std::move(part)); });
+  if (!id)
+    return error_answer(http_error::too_many_connections,
+                        "The node has reached streams_max (" + std::to_string(options_.streams_max) + ")" +
+                            (streams_.size() < options_.streams_max ? ", or this user's share of it." : "."));
   auto stream =
-      std::make_shared<event_stream>(id, *call.page, std::move(*call.stream), [this](feed_credit credit) {
-        if (credit.stop)
-          streams_.erase(credit.id);
-        backend_.credit(credit);
+      std::make_shared<event_stream>(*id, *call.page, std::move(*call.stream), [this](feed_credit credit) {
+        if (!credit.stop)
+          return channel_.streams().credit(credit.id, credit.bytes);
+        streams_.erase(credit.id);
+        channel_.streams().close(credit.id);
       });
-  streams_[id] = {from, slot, std::move(stream), {}, call.request.who, shard};
-  backend_.subscribe(std::move(request));
+  streams_[*id] = {from, slot, std::move(stream), {}, shard};
   return std::nullopt;
 }
 
@@ -508,7 +418,7 @@ void http_loop::pass_parts() {
     auto part = std::move(parts_.front());
     for (const auto& row : part.rows)
       bytes += row.bytes.size();
-    pass(std::move(part));
+    channel_.streams().deliver(std::move(part));
     parts_.pop_front();
   }
 }
@@ -550,14 +460,7 @@ void http_loop::keep_streams_open(http_connection::clock::time_point now) {
         silent.push_back(std::move(connection));
   for (const auto& connection : silent)
     connection->resume();
-  // Replicas have no clock: when a token ends is for edges to see.
-  std::vector<feed_part> over;
-  for (const auto& [id, s] : streams_)
-    if (routes_.control().has_expired(s.who))
-      over.push_back({id, {}, errc::forbidden, payload{"The token of this stream has expired."}});
-  for (const auto& part : over)
-    backend_.credit({part.id, 0, true});
-  if (!over.empty())
+  if (auto over = channel_.streams().expire(routes_.control()); !over.empty())
     take_parts(std::move(over));
 }
 
@@ -566,7 +469,7 @@ void http_loop::keep_streams_open(http_connection::clock::time_point now) {
 void http_loop::drain() {
   if (draining())
     return;
-  admission_.stop();
+  channel_.stop();
   drain_until_ = http_connection::clock::now() + options_.drain_timeout;
   socket_error ignored;
   acceptor_.close(ignored);

@@ -2,7 +2,6 @@
 // The event loop behind an HTTP gateway.
 #pragma once
 
-#include "actors/prng.hpp"
 #include "runtime/edges/http/beast.hpp"
 #include "runtime/edges/http/event_stream.hpp"
 #include "runtime/edges/http/http_access.hpp"
@@ -12,8 +11,8 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/http_routes.hpp"
 #include "runtime/edges/http/side_worker.hpp"
-#include "runtime/edges/request_admission.hpp"
-#include "runtime/edges/write_gaps.hpp"
+#include "runtime/gateway/connection_roster.hpp"
+#include "runtime/gateway/request_channel.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/sockets/socket_poll.hpp"
@@ -27,8 +26,8 @@
 
 namespace quorate {
 
-/// Accepts connections, hands what was admitted of their requests to the backend, once per turn, and brings
-/// the answers back to them. Everything but `open`, `stop`, `answer`, `port` and `figures` is for the loop's
+/// Accepts connections, hands their requests to the port's `request_channel`, and passes event streams on to
+/// them. Everything but `open`, `stop`, `answer`, `port` and `figures` is for the loop's
 /// own thread.
 class http_loop {
 public:
@@ -52,7 +51,21 @@ public:
 
   // --- for connections ---
   [[nodiscard]] const http_options& options() const { return options_; }
-  [[nodiscard]] bool draining() const { return admission_.stopping(); }
+  [[nodiscard]] bool draining() const { return channel_.stopping(); }
+  [[nodiscard]] const edge_backend& backend() const { return backend_; }
+  [[nodiscard]] request_channel& channel() { return channel_; }
+  [[nodiscard]] connection_roster& roster() { return roster_; }
+  [[nodiscard]] bool enforces_access() const;
+  /// Resumes the connection before the loop waits again, once for all of its responses.
+  void touch(std::shared_ptr<http_connection> connection);
+  /// Authenticates the request of which `from` has the header, and calls its `on_screened`, perhaps at once.
+  void screen(const std::shared_ptr<http_connection>& from, std::string_view method, std::string_view target,
+              const request_fields& fields);
+  /// Counts a request without valid credentials. Returns false if there are too many; the connection then
+  /// takes no further request until the loop calls its `unpause`.
+  [[nodiscard]] bool pace_anonymous(const std::shared_ptr<http_connection>& from);
+  /// Evicts unauthenticated connections in a later turn, if they hold too much.
+  void trim_later();
   /// Shared by all connections: what is in it belongs to the one that reads it until that returns.
   [[nodiscard]] auto& read_buffer() { return read_buffer_; }
   /// Where they wait for their sockets.
@@ -75,6 +88,8 @@ public:
   /// Begins an event stream, or returns the answer where there cannot be one more.
   [[nodiscard]] std::optional<http_answer> open_stream(const std::shared_ptr<http_connection>& from,
                                                        std::uint64_t slot, http_call call);
+  /// Returns `answer`, after recording it as the outcome of `begun` unless that is null.
+  [[nodiscard]] http_answer audited(const std::shared_ptr<audit_entry>& begun, http_answer answer);
   void forget(const std::shared_ptr<http_connection>& connection) { connections_.erase(connection); }
   /// The page that the last request which was parsed is for; null: none.
   [[nodiscard]] const http_page* parsed_page() const { return parsed_page_; }
@@ -89,7 +104,7 @@ public:
       ++refused_answers_;
   }
   /// Of a request whose caller does not say whether it is traced: so many of them are, see http_options::trace_ratio.
-  [[nodiscard]] std::optional<trace_context> begin_trace();
+  [[nodiscard]] std::optional<trace_context> begin_trace() { return channel_.reporter().sample(); }
   /// Where the time of a request went that was slow, or is traced: its answer says which trace that is.
   void report(const http_page* page, request_report what, http_answer& answer);
   void count_received(std::size_t bytes) { received_bytes_ += bytes; }
@@ -97,65 +112,32 @@ public:
   /// For the writes of one connection that are to be executed in order: see client_request.
   [[nodiscard]] std::uint64_t new_line() { return request_token(options_.edge, ++last_line_).value + 1; }
   void count_request() { requests_.fetch_add(1, std::memory_order_relaxed); }
-  void count_request_bytes(std::size_t before, std::size_t now) { admission_.body_grew(before, now); }
+  /// Counts bytes of requests that belong to no user. Connections use request_channel::reserve.
+  void count_request_bytes(std::size_t before, std::size_t now);
   /// The answer to a request whose body is still coming in, where bodies have more than they may.
   [[nodiscard]] std::optional<http_answer> refuse_body();
   /// The Date of an answer that is sent now.
   [[nodiscard]] std::string_view date() const { return date_.text(); }
 
 private:
-  /// Where in a keyspace a write went.
-  struct keyspace_route {
-    shard_selector shards;
-    std::string key;
-  };
-  /// Where an answer goes.
-  struct asker {
-    std::shared_ptr<http_connection> connection;
-    std::uint64_t slot = 0;
-    const http_page* page = nullptr;
-    payload command = {};  ///< of a write whose answer may have to be made again
-    bool again = false;    ///< it is being made again
-    principal who = {};
-    std::function<http_answer(std::string_view body)> answer = {};  ///< instead of the page's
-    std::shared_ptr<audit_entry> audited = {};                      ///< its end is to be written down, too
-    bool makes_sure = false;  ///< nobody waits for the answer but a held request
-    time_point handed{};      ///< to the node
-    bool is_write = false;    ///< of the state machine's, for the first time: a client waits for it
-    bool reads = false;       ///< the request is a query, whatever its endpoint's class
-    std::shared_ptr<const keyspace_route> route = {};  ///< of `command`, if that is for a keyspace
-    /// If set, the reply is one step of a longer operation. It goes here, and nothing else is done with it.
-    std::function<void(const client_reply&)> next_step = {};
-  };
-
   /// A client's event stream. Until the feed has said that there is one, its connection waits for an answer.
   struct streaming {
     std::weak_ptr<http_connection> connection;
     std::uint64_t slot = 0;
     std::shared_ptr<event_stream> opening;
     std::weak_ptr<event_stream> open;
-    principal who = {};
     std::optional<std::uint32_t> shard = std::nullopt;  ///< of a stream in a keyspace
   };
 
-  [[nodiscard]] parsed_request verify_password(const std::shared_ptr<http_connection>& from,
-                                               guarded_routes::verify_password pending);
-  [[nodiscard]] std::optional<http_answer> do_beside(const std::shared_ptr<http_connection>& from,
-                                                     std::uint64_t slot, http_call call);
-  /// Returns `answer`, after recording it as the outcome of `begun` unless that is null.
-  [[nodiscard]] std::optional<http_answer> audited(const std::shared_ptr<audit_entry>& begun,
-                                                   http_answer answer);
-  /// Records the node's reply if the request is audited or a replica has denied it.
-  void audit_reply(const client_reply& reply, const asker& to, std::string_view outcome);
-  /// Into the next batch for the node.
-  [[nodiscard]] admission_verdict admit(client_request request, asker from);
+  [[nodiscard]] port_thread thread_of_channel();
+  [[nodiscard]] bool converts_aside(const http_request& request) const;
+  void convert_aside(const std::shared_ptr<http_connection>& from, http_request request, bool sure);
+  void do_beside(const std::shared_ptr<http_connection>& from, std::uint64_t slot, http_call call);
   /// Passes the call's reconfiguration to the node. \pre the backend has an `admin`
-  [[nodiscard]] admission_verdict reconfigure(http_call call, asker from);
+  void reconfigure(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call);
 
   /// Passes the call's change of a keyspace to the node. \pre the backend has an `admin`
-  [[nodiscard]] admission_verdict administer(http_call call, const asker& from);
-  /// Sends the call's query, and then each one that its `follow_up` returns.
-  [[nodiscard]] admission_verdict read_in_rounds(http_call call, asker from);
+  void administer(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call);
   /// Calls `done` in a later turn: with errc::ok once the node's view of the keyspaces includes every change that is
   /// acknowledged by now, or with the reason why that is unknown. Returns the error instead if it cannot begin.
   [[nodiscard]] std::optional<errc> update_keyspaces(guarded_routes::update_keyspaces how,
@@ -169,12 +151,11 @@ private:
   void wait_for_sockets();
   void serve_sockets();
   void accept();
-  void take_connection(tcp::socket socket);
+  void take_connection(tcp::socket socket, bool full);
   void on_accepted(socket_error error, tcp::socket socket);
-  void deliver(std::vector<client_reply> replies);
-  /// A write's answer was remembered without what it has shown: asks with this query. False where nothing more is let in.
-  [[nodiscard]] bool ask_again(payload query, const asker& to);
-  void deliver_one(client_reply reply, const asker& to);
+  void flush_channel();
+  void resume_touched();
+  void release_paused();
   void note_lag(http_connection::clock::time_point now);
   /// The time that counts for whoever guesses, sends too much, or waits.
   [[nodiscard]] static time_point now_here() {
@@ -188,7 +169,7 @@ private:
   http_options options_;
   edge_backend backend_;
   guarded_routes routes_;
-  request_admission<asker> admission_;
+  connection_roster roster_;
   std::array<char, 64 * 1024> read_buffer_;
 
   // One thread runs it: the hint spares locks that nobody needs. Posting from others stays safe.
@@ -199,12 +180,21 @@ private:
   asio::posix::stream_descriptor any_socket_{io_};  ///< lies over it
   asio::steady_timer ticker_{io_};
   asio::steady_timer accept_again_{io_};
+  asio::steady_timer channel_timer_{io_};
+  asio::steady_timer pace_timer_{io_};
   std::uint16_t port_ = 0;
 
   std::unordered_set<std::shared_ptr<http_connection>> connections_;
   std::unordered_map<token, streaming> streams_;
   std::deque<feed_part> parts_;  ///< of event streams, that are still to be passed on
-  std::uint64_t last_stream_ = 0;
+  std::vector<std::shared_ptr<http_connection>> touched_;
+  bool flush_requested_ = false;
+  bool trim_requested_ = false;
+  fair_share::ticket unattributed_bytes_;
+  /// The request that `parse` is about to get again, as another thread has resolved it.
+  std::optional<std::pair<guarded_routes::resolution, principal>> converted_;
+  time_point anonymous_until_{};  ///< when the requests without credentials so far are paid for
+  std::deque<std::weak_ptr<http_connection>> paused_;
   std::uint64_t last_line_ = 0;
   http_date date_;
   http_connection::clock::time_point next_tick_{};
@@ -214,13 +204,9 @@ private:
   const http_page* parsed_page_ = nullptr;
   std::string parsed_who_;
   std::unordered_map<const http_page*, http_traffic::page> answered_;
-  std::map<errc, std::uint64_t> commands_;
-  time_counts writes_;
   std::uint64_t refused_answers_ = 0;
   std::uint64_t received_bytes_ = 0;
   std::uint64_t sent_bytes_ = 0;
-  write_gaps gaps_;
-  prng chances_{std::random_device{}()};  ///< which requests are traced
   time_counts lag_;
 
   bool accepting_failed_ = false;
@@ -231,9 +217,7 @@ private:
   std::atomic<std::uint64_t> requests_{0};
   std::atomic<std::uint64_t> refused_{0};
 
-  side_worker beside_;  ///< the first to go: it posts to the loop
-  side_worker
-      verifier_;  ///< likewise; a thread of its own, so that setting passwords cannot crowd out logins
+  request_channel channel_;  ///< the first to go: its threads post to the loop
 };
 
 }  // namespace quorate

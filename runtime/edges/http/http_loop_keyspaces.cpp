@@ -3,7 +3,6 @@
 #include "actors/bytes.hpp"
 #include "runtime/edges/http/http_loop.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -17,18 +16,15 @@ std::optional<errc> http_loop::update_keyspaces(guarded_routes::update_keyspaces
   barrier.about_keyspaces = true;
   barrier.timeout = how.timeout;
   barrier.wait = how.wait;
-  asker from;
-  from.next_step = [this, deadline = now_here() + how.timeout,
-                    done = std::move(done)](const client_reply& reply) {
+  const auto on_reply = [this, deadline = now_here() + how.timeout,
+                         done = std::move(done)](const client_reply& reply) {
     if (reply.code == errc::ok)
       await_shard_map(byte_reader{reply.body.view()}.little<std::uint64_t>(), deadline, done);
     else
       done(reply.code == errc::unknown_outcome ? errc::no_quorum : reply.code);
   };
-  const auto verdict = admit(std::move(barrier), std::move(from));
-  if (verdict == admission_verdict::admitted)
-    return std::nullopt;
-  return verdict == admission_verdict::stopping ? errc::shutting_down : errc::overloaded;
+  channel_.submit(std::move(barrier), std::make_unique<reply_callback>(on_reply));
+  return std::nullopt;
 }
 
 // The view reaches the gateway through two more roles than the barrier's reply does, so it can be a moment late.
@@ -44,57 +40,29 @@ void http_loop::await_shard_map(std::uint64_t version, time_point deadline, std:
   });
 }
 
-admission_verdict http_loop::administer(http_call call, const asker& from) {
-  const auto respond = [this, from, change = call.keyspace](const client_reply& reply) {
-    auto response = change->answer(reply);
-    audit_reply(reply, from, error_code_of(response));
-    from.connection->answer(from.slot, std::move(response));
-    if (!from.connection->closed())
-      from.connection->resume();
+void http_loop::administer(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call) {
+  request_source source{from->address(), text(call.page->methods), std::string{call.page->path}};
+  const auto respond = [this, from = std::move(from), slot,
+                        change = call.keyspace](const client_reply& reply) {
+    from->answer(slot, change->answer(reply));
+    touch(from);
   };
-  asker step;
-  step.next_step = [this, respond](const client_reply& reply) {
+  const auto on_reply = [this, respond](const client_reply& reply) {
     // The change is made even if the view cannot be updated.
     if (reply.code != errc::ok ||
         update_keyspaces({std::chrono::seconds{1}}, [respond, reply](errc) { respond(reply); }))
       respond(reply);
   };
-  const auto verdict = admission_.admit_unbatched(call.request, std::move(step));
-  if (verdict != admission_verdict::admitted)
-    return verdict;
-  auto request = call.keyspace->request;
-  request.who = std::move(call.request.who);
-  request.timeout = call.request.timeout;
-  backend_.admin->administer(std::move(request), [this, id = call.request.id](const client_reply& reply) {
-    answer({{id, reply.code, reply.body}});
-  });
-  return verdict;
-}
-
-admission_verdict http_loop::read_in_rounds(http_call call, asker from) {
-  const auto now = now_here();
-  if (from.handed == time_point{})
-    from.handed = now;
-  from.reads = true;
-  auto request = call.request;
-  asker step;
-  step.next_step = [this, deadline = now + request.timeout, call = std::move(call),
-                    from = std::move(from)](const client_reply& reply) {
-    if (from.connection->closed())
-      return audit_reply(reply, from, to_string(reply.code));
-    auto last = reply;
-    if (auto query = reply.code == errc::ok ? call.follow_up(reply.body.view()) : std::nullopt) {
-      auto next = call;
-      next.request.body = std::move(*query);
-      next.request.timeout = std::max<duration>(deadline - now_here(), std::chrono::milliseconds{1});
-      if (read_in_rounds(std::move(next), from) == admission_verdict::admitted)
-        return;
-      last = {reply.id, errc::overloaded, {}};
-    }
-    deliver_one(std::move(last), from);
-    from.connection->resume();
+  const auto send = [this, change = call.keyspace](const client_request& admitted) {
+    auto request = change->request;
+    request.who = admitted.who;
+    request.timeout = admitted.timeout;
+    backend_.admin->administer(std::move(request), [this, id = admitted.id](const client_reply& reply) {
+      answer({{id, reply.code, reply.body}});
+    });
   };
-  return admit(std::move(request), std::move(step));
+  channel_.submit(std::move(call.request), std::make_unique<reply_callback>(on_reply, std::move(source)),
+                  {.audited = call.audited, .send = send});
 }
 
 }  // namespace quorate

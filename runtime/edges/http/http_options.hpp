@@ -51,6 +51,13 @@ struct http_options {
   std::chrono::milliseconds drain_timeout{3'000};   ///< on stop, for requests in flight
   bool restricted = false;                          ///< see restricted_mode.hpp
   std::string lineage = {};  ///< sent with every response once the cluster has been restored or recovered
+  /// Larger requests and responses are converted on another thread. Lower it only if the pages and the
+  /// backend may be used from there.
+  std::size_t converted_aside_above = SIZE_MAX;
+  bool repeats_reads =
+      false;  ///< at `answer_bytes_max`, a read waits until its deadline before it is told 429
+  /// With access control, the largest body that is read before its client is authenticated.
+  std::size_t anonymous_body_bytes_max = 16 * 1024;
 };
 
 }  // namespace quorate

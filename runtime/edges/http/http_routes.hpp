@@ -34,6 +34,8 @@ struct http_call {
   std::shared_ptr<const keyspace_change> keyspace = {};  ///< likewise
   std::optional<look_up_keyspaces> lookup = {};          ///< if set, `request` supplies only the timeout
   next_query follow_up = {};                             ///< see own_request
+  /// Set if access control was off: the header's value, perhaps empty. See submit_options::is_unchecked.
+  std::optional<secret_text> ignored_authorization = {};
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.
