@@ -94,6 +94,8 @@ std::pair<errc, payload> edge::judge(const client_request& r) {
   if (r.idempotency.size() > limits::idempotency_bytes_max)
     return {errc::too_large, payload{"an idempotency key, including the user name, is limited to " +
                                      std::to_string(limits::idempotency_bytes_max) + " bytes"}};
+  if (auto wrong = write ? classifier_.check(r) : status{})
+    return {wrong->code, payload{std::move(wrong->message)}};
   if (r.kind == request_kind::read && may_.majority_lost && !r.wait)
     return {errc::no_quorum, nobody_has_a_majority};
   if (write)

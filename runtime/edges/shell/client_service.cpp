@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "actors/shell/io_bound.hpp"
+#include "actors/user_name.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/shell/client_responses.hpp"
@@ -26,7 +27,6 @@ static_assert(external_clients == query_notice::receiving_edge);
 
 // A client has one session at a time; old ones of which outcomes may still come are few.
 constexpr std::size_t sessions_per_client_max = 16;
-constexpr std::size_t queries_max = 4'096;  // under way, of all clients
 constexpr std::uint64_t timeout_ms_max = 60'000;
 constexpr std::size_t answer_bytes_max = std::size_t{64} << 20;  // below what a frame may have
 constexpr std::size_t refusals_max = 64;                         // remembered
@@ -45,6 +45,11 @@ bool begin_audit_of(request_guard& guard, const command& c) {
   request.body = c.body;
   guard.name_keys(request);
   return guard.begin_audit();
+}
+
+/// The name under which the client's use of the node's resources is counted.
+std::string_view sharer_of(const request_guard& guard) {
+  return guard.enforced() ? std::string_view{guard.who().name} : std::string_view{};
 }
 
 /// Why a command cannot be one of a client's; ok where it can.
@@ -108,14 +113,15 @@ void client_service::on(client_hello& msg) {
     return;
   const auto known = clients_.find(msg.client);
   client asks{.answerer = msg.answerer, .sessions = {}, .openings = {}, .principal = msg.principal};
-  // "user/alice#7": he has shown his token 7.
-  if (const auto mark = asks.principal.find('#'); mark != std::string::npos) {
+  // The number of the token that the client has shown follows its name.
+  if (const auto mark = asks.principal.find(token_number_mark); mark != std::string::npos) {
     std::from_chars(asks.principal.data() + mark + 1, asks.principal.data() + asks.principal.size(),
                     asks.shown_token);
     asks.principal.resize(mark);
   }
   asks.address = msg.address;
   std::string why;
+  auto guard = guard_for(asks, "connect");
   const auto version = client_versions.negotiate(version_range::of(msg));
   if (!version)
     why = "this node supports client protocol " + client_versions.text() + " and the client " +
@@ -124,10 +130,15 @@ void client_service::on(client_hello& msg) {
     why = "this node belongs to cluster \"" + setup_.cluster + "\"";
   else if (known == clients_.end() && clients_.size() >= limits::clients_max)
     why = "this node has reached its client limit";
-  else if (!guard_for(asks, "connect").admit(required_right::user))
+  else if (known != clients_.end() && !known->second.principal.empty() &&
+           known->second.principal != asks.principal)
+    why = "another user has a client with this ID";
+  else if (!guard.admit(required_right::user))
     why = asks.principal.empty()
               ? "access control is enabled: the client needs a user certificate"
               : "the identity " + asks.principal + " is unknown to this cluster or disabled";
+  else if (known == clients_.end() && !client_shares_.has_room(sharer_of(guard)))
+    why = asks.principal + " has reached one user's share of this node's client limit";
   if (!why.empty()) {
     if (refusals_.size() < refusals_max && refusals_.insert(why + msg.cluster).second)
       setup_.log(severity::warning, "rejected a client of cluster " + quoted(msg.cluster) + ": " + why);
@@ -135,6 +146,7 @@ void client_service::on(client_hello& msg) {
     return;
   }
   auto& c = clients_[msg.client];
+  c.share = client_shares_.add(sharer_of(guard));
   if (c.answerer != msg.answerer) {
     // Of its last connection, of which we may not have heard yet that it is lost.
     stop_streams(c);
@@ -185,6 +197,10 @@ void client_service::on(client_commands& msg) {
     }
     if (!admit_command(guard, one)) {
       bad.push_back({one.id, code_of(guard.denied()), payload{guard.denied().message}});
+      continue;
+    }
+    if (auto wrong = classifier_.check(one)) {
+      bad.push_back({one.id, wrong->code, payload{std::move(wrong->message)}});
       continue;
     }
     // Everybody has idempotency keys of his own, as over HTTP.
@@ -307,10 +323,10 @@ void client_service::on(client_queries& msg) {
       refused.list.push_back({q.id, code_of(guard.denied()), payload{guard.denied().message}});
       continue;
     }
-    const auto code = !edge                                                ? errc::not_founded
-                      : has_much_to_take || queries_.size() >= queries_max ? errc::overloaded
-                      : q.request.size() > limits::command_bytes_max       ? errc::too_large
-                                                                           : errc::ok;
+    const auto code = !edge                                                           ? errc::not_founded
+                      : has_much_to_take || !query_shares_.has_room(sharer_of(guard)) ? errc::overloaded
+                      : q.request.size() > limits::command_bytes_max                  ? errc::too_large
+                                                                                      : errc::ok;
     if (code != errc::ok) {
       refused.list.push_back({q.id, code, {}});
       continue;
@@ -327,7 +343,7 @@ void client_service::on(client_queries& msg) {
       refused.list.push_back({q.id, code_of(guard.denied()), payload{guard.denied().message}});
       continue;
     }
-    queries_[r.id] = asked{msg.client, q.id, guard.begun()};
+    queries_[r.id] = asked{msg.client, q.id, guard.begun(), query_shares_.add(sharer_of(guard))};
     requests.list.push_back(std::move(r));
   }
   if (!refused.list.empty())

@@ -5,6 +5,7 @@
 #include "actors/shell/links.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/auth/request_guard.hpp"
+#include "runtime/gateway/fair_share.hpp"
 #include "runtime/messages/command_classifier.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 #include "runtime/messages/traffic_counts.hpp"
@@ -63,6 +64,7 @@ private:
         {};  ///< commands whose outcome is still to be recorded
     /// The same for commands and queries in shards.
     std::map<std::pair<group_id, command_id>, std::shared_ptr<audit_entry>> shard_audits = {};
+    fair_share::ticket share = {};  ///< of the connections
   };
   struct stream {
     std::uint64_t client;
@@ -120,7 +122,11 @@ private:
     std::uint64_t client;
     token id;  ///< the client's own
     std::shared_ptr<audit_entry> audited = {};
+    fair_share::ticket share = {};
   };
+  static constexpr std::size_t queries_max = 4'096;  ///< under way, of all clients
+  fair_share client_shares_{limits::clients_max};
+  fair_share query_shares_{queries_max};
   std::map<token, asked> queries_;   ///< with the edge, which answers each by its deadline
   std::map<token, stream> streams_;  ///< with the feed, until one of the two ends them
   std::uint64_t query_count_ = 0;    ///< streams, too
