@@ -30,7 +30,6 @@ WRITE_ALL = {"admin", "writer"}
 READ_ALL = WRITE_ALL | {"reader"}
 WRITE_SHOP = WRITE_ALL | {"shop"}
 READ_SHOP = READ_ALL | {"shop"}
-WRITE_ANY = WRITE_SHOP | {"hr"}
 PUT_COMMAND = b"\x0a\x08\x0a\x06shop/a"  # as a query, these bytes read the key
 
 # For each route: who may use it, then the target and body if they differ from the route and from none.
@@ -100,11 +99,11 @@ EXPECTED = {
     "POST /compact": (WRITE_ALL, None, {"revision": 1}),
     "GET /history": (READ_SHOP | {"hr"} | OBSERVERS,),
     "PUT /history": (WRITE_ALL, None, {"revisions_max": 100_000}),
-    "POST /leases": (WRITE_ANY, None, {"ttl_ms": 600_000}),
+    "POST /leases": (ACCOUNTS, None, {"ttl_ms": 600_000}),
     "GET /leases": (READ_ALL,),
-    "GET /leases/{name}": (WRITE_ANY | READ_ALL, "/leases/1"),
-    "PUT /leases/{name}": (WRITE_ANY, "/leases/1"),
-    "DELETE /leases/{name}": (WRITE_ANY, "/leases/1"),
+    "GET /leases/{name}": (ACCOUNTS, "/leases/1"),
+    "PUT /leases/{name}": (ACCOUNTS, "/leases/1"),
+    "DELETE /leases/{name}": (ACCOUNTS, "/leases/1"),
 }
 
 
@@ -263,7 +262,7 @@ class AccessTest(unittest.TestCase):
         self.assertEqual(self.send(erin, "PUT", f"/kv/hr%2Flock?lease={lease}", "1").status, 200)
         self.assertEqual(self.send(erin, "GET", path).json()["keys"], [{"key": "hr/lock"}])
         self.assertEqual([self.send(frank, method, path).status for method in ("GET", "PUT", "DELETE")],
-                         [403, 404, 404])
+                         [404, 404, 404])
         self.node.ok("PUT", "/access/users/erin", {"roles": ["shop"]})
         for method in ("GET", "PUT", "DELETE"):
             self.assertEqual(self.send(erin, method, path).status, 403, method)
