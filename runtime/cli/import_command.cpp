@@ -295,7 +295,8 @@ import_source import_source_of(const invocation& args) {
   return import_source{{args.text("--from"),
                         {.ca = args.text("--from-cacert"),
                          .certificate = args.text("--from-cert"),
-                         .key = args.text("--from-key")},
+                         .key = args.text("--from-key"),
+                         .crl = args.text("--from-crl")},
                         args.utf8("--from-user"),
                         args.has("--from-user") ? read_new_password(args.text("--from-password-file")) : "",
                         std::chrono::milliseconds{args.number("--timeout")}}};
@@ -327,6 +328,7 @@ void add_import_command(command& root) {
            "quorate import-etcd --from=http://10.0.0.1:2379 --follow",
            {text_value("--from", "Client URLs of the etcd, separated by commas"),
             text_value("--from-cacert", "Verify the etcd's certificate with this CA file"),
+            text_value("--from-crl", "Refuse an etcd whose certificate is revoked in this file"),
             text_value("--from-cert", "Present this client certificate to the etcd"),
             text_value("--from-key", "The key file of that certificate"),
             text_value("--from-user", "Log in to the etcd as this user, who may read all keys"),

@@ -2,13 +2,16 @@
 #include "runtime/cli/import_source.hpp"
 
 #include "runtime/cli/asking.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/encoding/base64.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <thread>
+#include <utility>
 
 namespace quorate::cli {
 
@@ -16,23 +19,25 @@ using nlohmann::json;
 
 namespace {
 
-/// The page size adapts to the values, so that a page has about this many bytes.
-constexpr std::size_t source_page_bytes = std::size_t{8} << 20;
-constexpr std::size_t source_page_keys_max = 2'000;
+/// The limit of a request adapts to the values, so that its response has about this many bytes.
+constexpr std::size_t source_page_bytes = std::size_t{4} << 20;
+/// Large values may follow small ones, and etcd holds several copies of a response, so only this limit bounds
+/// its memory.
+constexpr std::size_t source_page_keys_max = 64;
+constexpr std::size_t source_response_bytes_max = std::size_t{32} << 20;
+/// `read` joins responses up to these sizes, so that the cluster gets few steps.
+constexpr std::size_t source_read_bytes = std::size_t{1} << 20;
+constexpr std::size_t source_read_keys = 4'096;
 /// etcd is silent while it reads a large range or an old part of its history.
 constexpr std::chrono::milliseconds source_silence_min = std::chrono::seconds{30};
 constexpr std::chrono::milliseconds source_retry_pause{100};
 constexpr std::chrono::milliseconds source_probe_timeout = std::chrono::seconds{5};
+constexpr std::int64_t grpc_cancelled = 1;
 /// A zero byte, which is both the first key and the end of all keys.
 constexpr const char* all_keys_bound = "AA==";
 
 /// Another attempt may succeed.
 class transient_source_error : public std::runtime_error {
-public:
-  using std::runtime_error::runtime_error;
-};
-
-class oversized_source_response : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
 };
@@ -94,7 +99,16 @@ import_source::import_source(options settings)
 void import_source::require_available() const {
   auto impatient = options_;
   impatient.timeout = std::min(options_.timeout, source_probe_timeout * static_cast<int>(addresses_.size()));
-  static_cast<void>(import_source{std::move(impatient)}.current());
+  try {
+    static_cast<void>(import_source{std::move(impatient)}.current());
+  } catch (const transient_source_error& e) {
+    // A store that an import has closed names this command, and stays closed.
+    if (std::string_view{e.what()}.find("import-etcd") != std::string_view::npos)
+      throw;
+    import_source patient{options_};
+    patient.has_responded_ = has_responded_;
+    static_cast<void>(patient.current());
+  }
 }
 
 std::string import_source::name() const {
@@ -102,9 +116,9 @@ std::string import_source::name() const {
 }
 
 void import_source::fail(std::int64_t grpc_code, const std::string& message) {
-  constexpr std::int64_t deadline_exceeded = 4;
-  constexpr std::int64_t resource_exhausted = 8;
-  constexpr std::int64_t unavailable = 14;
+  // CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, INTERNAL and UNAVAILABLE: a member
+  // that stops or is overloaded gives any of them, depending on where the request is.
+  constexpr std::array<std::int64_t, 7> transient_codes{grpc_cancelled, 2, 4, 8, 10, 13, 14};
   const auto mentions = [&](const char* text) { return message.find(text) != std::string::npos; };
   const auto text = name() + " reports: " + message;
   if (mentions("has been compacted"))
@@ -113,16 +127,26 @@ void import_source::fail(std::int64_t grpc_code, const std::string& message) {
     token_.clear();
     throw transient_source_error{text};
   }
-  if (grpc_code == deadline_exceeded || grpc_code == resource_exhausted || grpc_code == unavailable)
-    throw transient_source_error{text};
   if (mentions("user name is empty") || mentions("permission denied") || mentions("authentication failed"))
     throw std::runtime_error{text + "; name a user who may read all keys with --from-user and "
                                     "--from-password-file"};
+  if (std::ranges::find(transient_codes, grpc_code) != transient_codes.end())
+    throw transient_source_error{text};
   throw std::runtime_error{text};
+}
+
+// Streams nest the error, and the name of its code depends on the version of the gateway.
+void import_source::fail(const json& response) {
+  const auto& error =
+      response.contains("error") && response["error"].is_object() ? response["error"] : response;
+  fail(gateway_number(error, error.contains("grpc_code") ? "grpc_code" : "code"),
+       text_of(error, error.contains("message") ? "message" : "error"));
 }
 
 json import_source::parse(const std::string& body) const {
   auto parsed = json::parse(body, nullptr, false);
+  if (!parsed.is_object() && has_responded_)
+    throw transient_source_error{name() + " has sent an incomplete response"};
   if (!parsed.is_object())
     throw std::runtime_error{name() + " does not answer as etcd's JSON gateway does: check that --from is a "
                                       "client URL of etcd 3.4 or later, without --enable-grpc-gateway=false"};
@@ -139,13 +163,14 @@ std::string import_source::send(const std::string& path, const json& body,
   if (!token_.empty())
     request.fields["Authorization"] = token_;
   const http_client::limits within{.connect = options_.timeout / static_cast<int>(addresses_.size()),
-                                   .inactivity = std::max(options_.timeout, source_silence_min)};
+                                   .inactivity = std::max(options_.timeout, source_silence_min),
+                                   .body_bytes_max = path == "/v3/kv/range"
+                                                         ? source_response_bytes_max
+                                                         : http_client::limits{}.body_bytes_max};
   auto result = connection_->send(request, within, sink);
   if (const auto* error = std::get_if<http_client::error>(&result)) {
     const auto text = name() + " cannot be read: " + error->message;
-    if (error->cause == kind::protocol && error->message.find("larger than") != std::string::npos)
-      throw oversized_source_response{text};
-    if (error->cause == kind::tls || error->cause == kind::protocol)
+    if (!has_responded_ && (error->cause == kind::tls || error->cause == kind::protocol))
       throw std::runtime_error{text +
                                " (for the source, use --from, --from-cacert, --from-cert and --from-key)"};
     throw transient_source_error{text};
@@ -154,12 +179,11 @@ std::string import_source::send(const std::string& path, const json& body,
   if (response.status == 200)
     return std::move(response.body);
   auto error = json::parse(response.body, nullptr, false);
-  if (error.is_object() && error.contains("error") && error["error"].is_object())
-    fail(gateway_number(error["error"], "grpc_code"), text_of(error["error"], "message"));
-  if (error.is_object() && error.contains("code"))
-    fail(gateway_number(error, "code"), text_of(error, "message"));
+  if (error.is_object() &&
+      (error.contains("code") || (error.contains("error") && error["error"].is_object())))
+    fail(error);
   const auto text = name() + " returns HTTP status " + std::to_string(response.status);
-  if (response.status >= 500)
+  if (response.status >= 500 || response.status == 408 || response.status == 429)
     throw transient_source_error{text};
   // etcd explains in plain text why it refuses a client certificate.
   if (response.status == 400 && !error.is_object())
@@ -168,8 +192,9 @@ std::string import_source::send(const std::string& path, const json& body,
                            ": check that --from is a client URL of etcd 3.4 or later"};
 }
 
-void import_source::retry(const std::function<void()>& attempt) {
-  std::optional<std::chrono::steady_clock::time_point> deadline;
+void import_source::retry(const std::function<void()>& attempt, const std::function<bool()>& reduce) {
+  std::optional<std::chrono::steady_clock::time_point> failing_since;
+  auto has_warned = false;
   for (std::size_t failures = 1;; ++failures) {
     try {
       if (token_.empty() && !options_.user.empty()) {
@@ -177,11 +202,15 @@ void import_source::retry(const std::function<void()>& attempt) {
         token_ = text_of(parse(send("/v3/auth/authenticate", login, {})), "token");
       }
       return attempt();
-    } catch (const transient_source_error&) {
+    } catch (const transient_source_error& e) {
       const auto time = std::chrono::steady_clock::now();
-      deadline = deadline.value_or(time + options_.timeout);
-      if (time >= *deadline && failures >= addresses_.size())
+      if ((reduce && reduce()) || !failing_since)
+        failing_since = time;
+      const auto patience = has_responded_ ? std::max(options_.timeout, import_outage_min) : options_.timeout;
+      if (time - *failing_since >= patience && failures >= addresses_.size())
         throw;
+      if (has_responded_ && time - *failing_since >= source_probe_timeout && !std::exchange(has_warned, true))
+        print_note(std::string{e.what()} + "; still trying");
     }
     connection_.reset();
     current_ = (current_ + 1) % addresses_.size();
@@ -194,6 +223,7 @@ json import_source::call(const std::string& path, const json& body) {
   retry([&] { response = parse(send(path, body, {})); });
   if (!response.contains("header"))
     throw std::runtime_error{name() + " is not an etcd: its response has no header"};
+  has_responded_ = true;
   return response;
 }
 
@@ -204,29 +234,58 @@ import_source::position import_source::current() {
 }
 
 import_source::page import_source::read(const std::string& after, std::int64_t revision) {
-  json response;
-  while (response.is_null()) {
-    try {
-      response = call("/v3/kv/range", {{"key", encoding::to_base64(after + '\0')},
-                                       {"range_end", all_keys_bound},
-                                       {"revision", std::to_string(revision)},
-                                       {"limit", std::to_string(page_keys_)}});
-    } catch (const oversized_source_response&) {
-      if (page_keys_ == 1)
-        throw;
-      page_keys_ = std::max<std::size_t>(page_keys_ / 16, 1);
-    }
-  }
+  // A scan that an error has interrupted has passed keys that the caller lacks.
+  auto previous = std::exchange(scan_, std::nullopt);
+  auto progress = previous && previous->last_key == after && previous->revision == revision
+                      ? *std::move(previous)
+                      : scan{after, revision, import_window{after + '\0'}};
   page out;
-  std::size_t bytes = 1;
-  for (const auto& one : list_of(response, "kvs"))
-    bytes += out.entries.emplace_back(gateway_entry(one)).ByteSizeLong();
-  out.remaining = gateway_number(response, "count") - std::ssize(out.entries);
-  if (out.remaining < 0 || (out.entries.empty() && out.remaining > 0))
-    throw std::runtime_error{name() + " returns a wrong number of keys"};
-  page_keys_ = std::clamp<std::size_t>(out.entries.size() * source_page_bytes / bytes, 1,
-                                       std::min(4 * page_keys_, source_page_keys_max));
+  for (std::size_t bytes = 0;
+       progress.remaining != 0 && bytes < source_read_bytes && out.entries.size() < source_read_keys;)
+    bytes += read_window(progress, out);
+  if (out.remaining > 0) {
+    progress.last_key = out.entries.back().key();
+    scan_ = std::move(progress);
+  }
   return out;
+}
+
+std::size_t import_source::read_window(scan& progress, page& out) {
+  const auto end = progress.window.end();
+  json response;
+  const auto request_page = [&] {
+    response = parse(send("/v3/kv/range",
+                          {{"key", encoding::to_base64(progress.window.from())},
+                           {"range_end", end.empty() ? all_keys_bound : encoding::to_base64(end)},
+                           {"revision", std::to_string(progress.revision)},
+                           {"limit", std::to_string(page_keys_)}},
+                          {}));
+    if (!response.contains("header"))
+      throw transient_source_error{name() + " has sent a response without a header"};
+  };
+  // A page that is too large fails in many ways: with an error, a timeout or a member that is out of memory.
+  retry(request_page,
+        [&] { return std::exchange(page_keys_, std::max<std::size_t>(page_keys_ / 4, 1)) > 1; });
+
+  const auto& listed = list_of(response, "kvs");
+  std::size_t bytes = 0;
+  for (const auto& one : listed)
+    bytes += out.entries.emplace_back(gateway_entry(one)).ByteSizeLong();
+  const auto count = gateway_number(response, "count");
+  const auto received = std::ssize(listed);
+  out.remaining = progress.remaining.value_or(count) - received;
+  progress.remaining = out.remaining;
+  if (count < received || count - received > out.remaining || (received == 0 && count > 0) ||
+      (end.empty() && count - received != out.remaining))
+    throw std::runtime_error{name() + " returns a wrong number of keys"};
+  if (count > received)
+    progress.window.pass_page((out.entries.end() - received)->key(), out.entries.back().key(), count);
+  else if (out.remaining > 0)
+    progress.window.pass_window(received > 0 ? std::string_view{out.entries.back().key()} : "");
+  if (bytes > 0)
+    page_keys_ = std::clamp<std::size_t>(listed.size() * source_page_bytes / bytes, 1,
+                                         std::min(2 * page_keys_, source_page_keys_max));
+  return bytes;
 }
 
 void import_source::watch(std::int64_t from, bool with_previous, const event_handler& handler) {
@@ -237,13 +296,13 @@ void import_source::watch(std::int64_t from, bool with_previous, const event_han
                     {"fragment", true}};
   auto has_delivered = false;
   const auto on_message = [&](const json& message) {
-    if (message.contains("error"))
-      fail(gateway_number(message["error"], "grpc_code"), text_of(message["error"], "message"));
+    if (!message.contains("result"))
+      fail(message);
     const auto& result = message.at("result");
     if (gateway_number(result, "compact_revision") > 0)
       throw history_lost{name() + " has compacted revision " + std::to_string(from)};
     if (result.value("canceled", false))
-      fail(0, "the watch was canceled: " + text_of(result, "cancel_reason"));
+      fail(grpc_cancelled, "the watch was canceled: " + text_of(result, "cancel_reason"));
     auto events = gateway_events(result);
     has_delivered = has_delivered || !events.empty();
     return events.empty() || handler(std::move(events), result.value("fragment", false));

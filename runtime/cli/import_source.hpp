@@ -2,6 +2,7 @@
 // Reads an etcd through its JSON gateway.
 #pragma once
 
+#include "runtime/cli/import_window.hpp"
 #include "runtime/http_client/connection.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 
@@ -16,6 +17,9 @@
 
 namespace quorate::cli {
 
+/// An import outlasts an outage of the source or the cluster that is this long, or as long as its timeout.
+inline constexpr std::chrono::milliseconds import_outage_min = std::chrono::seconds{30};
+
 /// The source no longer has the revision that was requested.
 class history_lost : public std::runtime_error {
 public:
@@ -23,7 +27,8 @@ public:
 };
 
 /// Only reads. A request is repeated at the other endpoints until the timeout, and after a new login if the
-/// token has expired. All functions throw std::runtime_error with a message for the user.
+/// token has expired. Once the source has responded, an outage may last for `import_outage_min`.
+/// All functions throw std::runtime_error with a message for the user.
 class import_source {
 public:
   struct options {
@@ -61,8 +66,20 @@ public:
   [[nodiscard]] std::int64_t granted_ttl(std::int64_t id);
 
 private:
+  /// Where the last `read` has ended.
+  struct scan {
+    std::string last_key;
+    std::int64_t revision = 0;
+    import_window window;
+    std::optional<std::int64_t> remaining = {};
+  };
+
   /// Calls `attempt` until it returns normally, moving to the next endpoint after each transient failure.
-  void retry(const std::function<void()>& attempt);
+  /// `reduce`, if set, is called then, and returns whether the next attempt will ask for less.
+  void retry(const std::function<void()>& attempt, const std::function<bool()>& reduce = {});
+  /// Appends the keys of one request to `out`, and returns their bytes.
+  std::size_t read_window(scan& progress, page& out);
+  [[noreturn]] void fail(const nlohmann::json& response);
   [[nodiscard]] nlohmann::json call(const std::string& path, const nlohmann::json& body);
   /// One attempt. Returns the body of a successful response, unless `sink` takes it.
   std::string send(const std::string& path, const nlohmann::json& body, const http_client::body_sink& sink);
@@ -76,7 +93,9 @@ private:
   std::shared_ptr<const http_client::client_tls> tls_;
   std::optional<http_client::connection> connection_;
   std::string token_;
+  bool has_responded_ = false;
   std::size_t page_keys_ = 16;
+  std::optional<scan> scan_;
 };
 
 }  // namespace quorate::cli

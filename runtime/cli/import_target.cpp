@@ -2,9 +2,14 @@
 #include "runtime/cli/import_target.hpp"
 
 #include "actors/service.hpp"
+#include "runtime/cli/import_source.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/machines/kv/limits.hpp"
 
 #include <algorithm>
+#include <random>
+#include <thread>
+#include <utility>
 
 namespace quorate::cli {
 
@@ -13,6 +18,13 @@ namespace {
 // These bound the time for which one step occupies the nodes.
 constexpr std::size_t import_step_bytes = std::size_t{1} << 20;
 constexpr std::size_t import_step_items = 4'096;
+constexpr std::chrono::milliseconds target_retry_pause{250};
+
+std::string draw_step_key() {
+  std::random_device random;
+  std::uniform_int_distribution<std::uint64_t> bits;
+  return "import-" + std::to_string(bits(random)) + "-" + std::to_string(bits(random));
+}
 
 /// Moves the items of one request from the front of `items` to `out`.
 template <class Message>
@@ -38,15 +50,38 @@ void check_import_size(const kvs::msg::KeyValue& kv) {
 
 }  // namespace
 
-import_target::import_target(const common& settings) : cluster_(settings.cluster()) {
+import_target::import_target(const common& settings)
+    : cluster_(settings.cluster()), timeout_(settings.timeout_ms) {
   refresh();
+  has_responded_ = true;
 }
 
 reply import_target::post(const std::string& path, const std::string& body) {
   const auto service = has_services_ ? "?service=" + std::to_string(key_value_service) : "";
   request what{"POST", path + service, body, {{"Content-Type", "application/octet-stream"}}};
-  what.repeat = path == "/query" ? repetition::harmless : repetition::with_key;
-  return cluster_.ask(what);
+  const auto is_step = path == "/command";
+  what.repeat = is_step ? repetition::with_key : repetition::harmless;
+  const auto deadline = std::chrono::steady_clock::now() + std::max(timeout_, import_outage_min);
+  const auto gives_up = [&] { return !has_responded_ || std::chrono::steady_clock::now() >= deadline; };
+  for (auto has_warned = false, outcome_unknown = false;; std::this_thread::sleep_for(target_retry_pause)) {
+    // With the same key, a step that was executed returns its result instead of looking like another process's.
+    if (is_step && !outcome_unknown)
+      what.fields["Idempotency-Key"] = draw_step_key();
+    std::string cause;
+    try {
+      auto response = cluster_.ask(what);
+      if ((response.status != 429 && response.status != 503) || gives_up())
+        return response;
+      cause = refused{response}.what();
+    } catch (const unreachable& e) {
+      if (gives_up())
+        throw;
+      outcome_unknown = true;
+      cause = e.what();
+    }
+    if (!std::exchange(has_warned, true))
+      print_note(cause + "; still trying");
+  }
 }
 
 void import_target::refresh() {

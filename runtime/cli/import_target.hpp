@@ -16,7 +16,7 @@ public:
 };
 
 /// Splits its input into requests that a node accepts. Functions throw `refused`, `unreachable` or
-/// import_overtaken.
+/// import_overtaken. After the first response, requests are repeated throughout an outage.
 class import_target {
 public:
   /// Reads the state of the import.
@@ -43,6 +43,8 @@ private:
   void check(const reply& response);
 
   endpoints cluster_;
+  std::chrono::milliseconds timeout_;
+  bool has_responded_ = false;
   bool has_services_ = true;
   kvs::msg::ImportState state_;
 };
