@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/guarded_program.hpp"
 
+#include "runtime/cli/etcd_lock.hpp"
 #include "runtime/cli/held_lock.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -92,7 +93,8 @@ public:
   program_guard(int channel, milliseconds ttl, pid_t parent_group)
       : channel_(channel), ttl_(ttl), parent_group_(parent_group) {}
 
-  void run(const caught_signals& signals, const std::vector<std::string>& words, const std::string& lock) {
+  void run(const caught_signals& signals, const std::vector<std::string>& words, const std::string& lock,
+           bool is_etcd_lock) {
     ::prctl(PR_SET_NAME, "lock-guard");
     // Orphans become children of the guard, so that it can find and reap them.
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -114,7 +116,7 @@ public:
     // The parent may have been frozen since it computed the deadline.
     stopped_ = boot_time() >= deadline_ - ttl_ / 4;
     if (!stopped_) {
-      spawn(signals, words, lock, *first);
+      spawn(signals, words, is_etcd_lock ? etcd_lock_key(lock, std::to_string(first->lease)) : lock, *first);
       supervise(children.get());
     }
     send_message(channel_, {message_kind::exited, exit_code_.value_or(failed), stopped_ ? 1 : 0});
@@ -250,7 +252,7 @@ private:
 }  // namespace
 
 guarded_program::guarded_program(const caught_signals& signals, const std::vector<std::string>& words,
-                                 const std::string& lock, milliseconds ttl) {
+                                 const std::string& lock, milliseconds ttl, bool is_etcd_lock) {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
     throw_system_error("socketpair");
@@ -263,7 +265,7 @@ guarded_program::guarded_program(const caught_signals& signals, const std::vecto
     return;
   channel_.close();
   try {
-    program_guard{guard_end.get(), ttl, ::getpgrp()}.run(signals, words, lock);
+    program_guard{guard_end.get(), ttl, ::getpgrp()}.run(signals, words, lock, is_etcd_lock);
   } catch (const std::exception& e) {
     print_note(e.what());
   }

@@ -23,8 +23,9 @@ public:
   };
 
   /// Starts the guard, but not yet the program. \pre this process has only one thread
+  /// With `is_etcd_lock`, the key that the program is told consists of `lock` and the lease.
   guarded_program(const caught_signals& signals, const std::vector<std::string>& words,
-                  const std::string& lock, std::chrono::milliseconds ttl);
+                  const std::string& lock, std::chrono::milliseconds ttl, bool is_etcd_lock = false);
   /// Stops the program if it still runs, and waits for the guard.
   ~guarded_program();
   guarded_program(const guarded_program&) = delete;

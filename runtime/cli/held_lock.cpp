@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/held_lock.hpp"
 
+#include "runtime/cli/etcd_lock.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
 
@@ -20,6 +21,15 @@ constexpr milliseconds lock_retry_pause{100};
 /// Other programs may release a lock by deleting its key, and keep their lease.
 constexpr milliseconds predecessor_wait_max{10'000};
 
+reply ask_expecting(endpoints& to, const request& what, std::initializer_list<unsigned> expected) {
+  auto response = to.ask(what);
+  if (response.status == 503 || response.status == 429)
+    throw unreachable{refused{response}.what()};
+  if (std::ranges::find(expected, response.status) == expected.end())
+    throw refused{response};
+  return response;
+}
+
 }  // namespace
 
 milliseconds boot_time() {
@@ -29,7 +39,7 @@ milliseconds boot_time() {
 }
 
 held_lock::held_lock(const common& c, lock_options options)
-    : settings_(c), options_(std::move(options)), path_(kv(options_.name)) {}
+    : settings_(c), options_(std::move(options)), key_(options_.name) {}
 
 held_lock::~held_lock() {
   stopping_.set();
@@ -61,7 +71,7 @@ void held_lock::acquire(int cancel_descriptor) {
   for (auto reached = false;; reached = true) {
     key_changed_.clear();
     try {
-      if (try_to_take(to))
+      if (options_.etcd ? try_to_lead_queue(to) : try_to_take(to))
         break;
       outage.clear();
       progress.show("waiting for the holder of " + options_.name);
@@ -76,23 +86,60 @@ void held_lock::acquire(int cancel_descriptor) {
     if (left <= milliseconds{0})
       throw std::runtime_error{options_.name + " was not acquired within --wait: " +
                                (outage.empty() ? "another client holds it" : outage)};
-    wait_readable({key_changed_.descriptor(), cancel_descriptor}, std::min(left, lock_poll_interval));
+    // A client in etcd's queue has a lease to renew.
+    const auto pause = std::min({left, lock_poll_interval, options_.etcd ? options_.ttl / 4 : left});
+    wait_readable({key_changed_.descriptor(), cancel_descriptor}, pause);
   }
   renewer_ = std::thread{[this] { keep_renewing(); }};
 }
 
+bool held_lock::renew_or_grant(endpoints& to) {
+  const auto began = boot_time();
+  const auto renewed =
+      !lease_.empty() &&
+      ask_expecting(to, {"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless}, {200, 404})
+              .status == 200;
+  if (!renewed) {
+    const request grant{"POST", "/leases", R"({"ttl_ms":)" + std::to_string(options_.ttl.count()) + "}"};
+    lease_ = text_of(parse_object(ask_expecting(to, grant, {200}).body), "id");
+  }
+  renewed_at_ = began;
+  return renewed;
+}
+
+bool held_lock::try_to_lead_queue(endpoints& to) {
+  for (auto attempts = 0; attempts < 3; ++attempts) {
+    if ((lease_.empty() || boot_time() - renewed_at_ >= options_.ttl / 8) && !renew_or_grant(to)) {
+      key_ = etcd_lock_key(options_.name, lease_);
+      is_queued_ = false;
+    }
+    // A client whose key was deleted, alone or with its lease, joins the queue again.
+    if (is_queued_)
+      is_queued_ = ask_expecting(to, {"GET", kv(key_)}, {200, 404}).status == 200;
+    if (!is_queued_) {
+      const request create{"PUT", kv(key_) + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}};
+      is_queued_ = ask_expecting(to, create, {200, 404, 412}).status != 404;
+    }
+    if (!is_queued_) {
+      lease_.clear();
+      continue;
+    }
+    const auto holder = read_etcd_lock_holder(to, options_.name);
+    if (holder.key != key_ || holder.lease != lease_)
+      return false;
+    if (boot_time() - renewed_at_ < options_.ttl / 4) {
+      token_ = holder.create_revision;
+      publish({renewed_at_ + options_.ttl, {}});
+      return true;
+    }
+  }
+  throw unreachable{"the cluster responds too slowly for this --ttl"};
+}
+
 bool held_lock::try_to_take(endpoints& to) {
-  const auto send = [&to](const request& what, std::initializer_list<unsigned> expected) {
-    auto response = to.ask(what);
-    if (response.status == 503 || response.status == 429)
-      throw unreachable{refused{response}.what()};
-    if (std::ranges::find(expected, response.status) == expected.end())
-      throw refused{response};
-    return response;
-  };
   // The key can be this client's already, after a write whose outcome was unknown or whose response was slow.
   for (auto attempts = 0; attempts < 3; ++attempts) {
-    const auto found = send({"GET", path_}, {200, 404});
+    const auto found = ask_expecting(to, {"GET", kv(key_)}, {200, 404});
     if (found.status == 200 && (lease_.empty() || found.field("x-quorate-lease") != lease_)) {
       predecessor_lease_ = found.field("x-quorate-lease");
       predecessor_seen_ = boot_time();
@@ -103,17 +150,12 @@ bool held_lock::try_to_take(endpoints& to) {
         to.ask({"GET", "/leases/" + percent_encoded(predecessor_lease_)}).status == 200)
       return false;
     const auto began = boot_time();
-    const auto renewed =
-        !lease_.empty() &&
-        send({"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless}, {200, 404}).status == 200;
-    if (!renewed) {
-      const request grant{"POST", "/leases", R"({"ttl_ms":)" + std::to_string(options_.ttl.count()) + "}"};
-      lease_ = text_of(parse_object(send(grant, {200}).body), "id");
-    }
+    const auto renewed = renew_or_grant(to);
     auto token = found.field("x-quorate-create-revision");
     if (found.status == 404 || !renewed) {
-      const auto created = send({"PUT", path_ + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}},
-                                {200, 404, 412});
+      const auto created =
+          ask_expecting(to, {"PUT", kv(key_) + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}},
+                        {200, 404, 412});
       if (created.status == 412)
         return false;
       if (created.status == 404)
@@ -130,7 +172,7 @@ bool held_lock::try_to_take(endpoints& to) {
 }
 
 std::string held_lock::check_key(endpoints& to) const {
-  const auto found = to.ask({"GET", path_});
+  const auto found = to.ask({"GET", kv(key_)});
   if (found.status == 404)
     return "its key was deleted, or its lease has ended";
   if (found.status != 200)
@@ -185,7 +227,10 @@ void held_lock::keep_watching() {
       // The key may have changed before the stream began.
       auto first = true;
       follow_events(
-          from, "/watch" + parameters({{"key", options_.name}}), [&] { first = true; },
+          from,
+          "/watch" +
+              parameters({{options_.etcd ? "prefix" : "key", options_.name + (options_.etcd ? "/" : "")}}),
+          [&] { first = true; },
           [&](const std::string& data, std::string&) {
             if (std::exchange(first, false) || !data.empty())
               key_changed_.set();

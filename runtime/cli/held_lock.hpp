@@ -44,6 +44,10 @@ public:
 private:
   /// Returns false if another client holds the key.
   bool try_to_take(endpoints& to);
+  /// The same for etcd's locks. The key stays in the queue, and its lease is renewed.
+  bool try_to_lead_queue(endpoints& to);
+  /// Renews the lease, or grants a new one and returns false.
+  bool renew_or_grant(endpoints& to);
   /// Returns the cause if the key is not the one that this client created.
   [[nodiscard]] std::string check_key(endpoints& to) const;
   void keep_renewing();
@@ -52,11 +56,13 @@ private:
 
   common settings_;
   lock_options options_;
-  std::string path_;
+  std::string key_;
   std::string lease_;
   std::string token_;
   std::string predecessor_lease_;  ///< of the holder that this client has last seen
   std::chrono::milliseconds predecessor_seen_{0};
+  bool is_queued_ = false;  ///< with `etcd`: the key of `lease_` has been written
+  std::chrono::milliseconds renewed_at_{0};
   wakeup key_changed_;
   wakeup updated_;
   wakeup stopping_;

@@ -40,6 +40,11 @@ int run_lock_or_election(const invocation& args, bool election) {
                        std::chrono::milliseconds{args.number("--ttl")}, args.list("program"), election};
   if (args.has("--wait"))
     options.wait = std::chrono::milliseconds{args.number("--wait")};
+  options.etcd = args.has("--etcd");
+  if (options.etcd && options.name.empty())
+    throw std::invalid_argument{"the name is empty; give the name that etcd's clients use"};
+  if (options.etcd && !election)
+    options.value.clear();
   return hold_lock(args.settings(), options);
 }
 
@@ -68,12 +73,13 @@ void add_lease_commands(command& root) {
   const auto wait =
       duration_value("--wait", "Give up after this time, or at once with 0 (default: wait forever)")
           .between(0, 31'536'000'000);
+  const auto etcd = flag("--etcd", "Contend with etcd's clients, such as etcdctl, through keys below NAME/");
   root.add("lock", "Run a program while holding a lock: lock NAME -- PROGRAM...",
-           "quorate lock backup -- ./backup.sh --full", {name, program.required(), ttl, wait},
+           "quorate lock backup -- ./backup.sh --full", {name, program.required(), ttl, wait, etcd},
            [](const invocation& args) { return run_lock_or_election(args, false); });
   root.add("elect", "Campaign in an election, and lead until stopped or until a program exits",
            "quorate elect scheduler \"$HOSTNAME\" -- ./scheduler",
-           {name, text_value("value", "Value to publish while elected").required(), program, ttl, wait},
+           {name, text_value("value", "Value to publish while elected").required(), program, ttl, wait, etcd},
            [](const invocation& args) { return run_lock_or_election(args, true); });
 }
 

@@ -76,7 +76,7 @@ int hold_lock(const common& c, const lock_options& options) {
   held_lock lock{c, options};
   std::optional<guarded_program> program;
   if (!options.program.empty())
-    program.emplace(signals, options.program, options.name, options.ttl);
+    program.emplace(signals, options.program, options.name, options.ttl, options.etcd);
   for (auto acquired = false; !acquired;) {
     try {
       lock.acquire(signals.descriptor());

@@ -15,6 +15,7 @@ struct lock_options {
   std::vector<std::string> program = {};               ///< empty: hold the lock until a signal arrives
   bool announce = false;                               ///< print "elected"
   std::optional<std::chrono::milliseconds> wait = {};  ///< for the lock; by default forever
+  bool etcd = false;                                   ///< use the keys of etcd's Lock and Election services
 };
 
 /// Acquires the lock, runs the program and releases the lock. Returns the program's exit code, or `failed` if
