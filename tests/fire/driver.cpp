@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/healing.hpp"
 #include "tests/harness/process/kv_clients.hpp"
+#include "tests/harness/process/lock_clients.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -105,13 +106,14 @@ bool fire::round() {
                        "h" + number + "-",
                        {.per_node = 1, .timeout = milliseconds{100}, .think = options_.think}};
   kv_clients keys{"r" + number + ".", cluster_->endpoints(), peer_ports(), cluster_->etcd_endpoints()};
+  lock_clients locks{"lock" + number, cluster_->etcd_endpoints(), options_.seed + rounds_.size()};
   for (const auto& a : std::exchange(options_.first, {}))
     perform({{a}, milliseconds{200}, {}});
   for (std::size_t i = 0; i < strikes_per_round && !over(); ++i)
     perform(plan_.next());
   const auto healed = cluster_->wait_all_healthy(heal_takes);
   if (healed)
-    wrong_ += keys.stop();
+    wrong_ += keys.stop() + locks.stop();
   if (keys.acknowledged() >= 200 && keys.acknowledged_by_etcd_ports() == 0)
     wrong_ += "the etcd ports have acknowledged no put\n";
   append_round r{page->end, patient.stop()};
@@ -121,7 +123,8 @@ bool fire::round() {
   r.seen.add(std::exchange(away_, {}));
   say("round " + number + ": " + std::to_string(r.seen.count(append_fate::acknowledged)) + " appends and " +
       std::to_string(keys.acknowledged()) + " puts (" + std::to_string(keys.acknowledged_by_etcd_ports()) +
-      " over gRPC) acknowledged, longest gap " + std::to_string(gap / milliseconds{1}) + " ms");
+      " over gRPC) acknowledged, " + std::to_string(locks.granted()) + " locks granted, longest gap " +
+      std::to_string(gap / milliseconds{1}) + " ms");
   rounds_.push_back(std::move(r));
   if (!healed || !cluster_->trouble().empty())
     return false;

@@ -83,9 +83,14 @@ class SharedKeyTest(unittest.TestCase):
                     time.sleep(attempt % 4 * 0.0005)
                     if attempt % 2:
                         call.cancel()
-            # The call that creates the key is cancelled while a second one is granted.
-            for _ in range(8):
-                lock = Contention(self.etcd, lock.method)
+        self.assert_kept(held)
+
+    @full_run_only
+    def test_cancelling_the_call_that_created_a_key_spares_a_call_that_is_granted(self):
+        held = []
+        for method in LOCK, CAMPAIGN:
+            for _ in range(5):
+                lock = Contention(self.etcd, method)
                 holder, lease = lock.acquire(self.first), lock.lease()
                 creator, repeated = lock.queue(self.second, lease), lock.call(self.third, lease)
                 created = lock.entry(lease)["create_revision"]
@@ -94,13 +99,17 @@ class SharedKeyTest(unittest.TestCase):
                 creator.cancel()
                 repeated.receive()
                 held.append((lock, lease, created))
-        lock.outlast_withdrawals()
+        self.assert_kept(held)
+
+    def assert_kept(self, held):
+        held[0][0].outlast_withdrawals()
         for lock, lease, created in held:
             self.assertEqual(lock.entry(lease).get("create_revision"), created)
 
     def test_a_waiting_call_keeps_its_place_when_another_with_its_lease_is_cancelled(self):
         queues = []
-        for lock, cancelled in itertools.chain(*(zip(self.both_kinds(), [which] * 2) for which in (0, 1))):
+        for method, cancelled in itertools.product((LOCK, CAMPAIGN), (0, 1)):
+            lock = Contention(self.etcd, method)
             holder, lease, later = lock.acquire(self.first), lock.lease(), lock.lease()
             calls = [lock.queue(self.second, lease), lock.queue(self.third, lease)]
             lock.queue(self.first, later)
