@@ -69,7 +69,7 @@ class Frames(unittest.TestCase):
                                     (request[:-1], {}, INTERNAL), (b"\1" + request[1:], {}, INTERNAL),
                                     (b"\0\xff\xff\xff\xff", {}, RESOURCE_EXHAUSTED),
                                     (request, {":method": "GET"}, INTERNAL),
-                                    (request, {":path": ""}, UNIMPLEMENTED),
+                                    (request, {":path": "/"}, UNIMPLEMENTED),
                                     (request, {"content-type": "application/grpc+json"}, UNIMPLEMENTED)):
             with self.subTest(body=body, headers=headers):
                 stream = self.channel.open(RANGE, headers).send_bytes(body, last=True)

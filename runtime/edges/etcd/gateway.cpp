@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/etcd/gateway.hpp"
 
+#include "runtime/edges/etcd/call_gate.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/watch_service.hpp"
 
@@ -9,10 +10,11 @@ namespace quorate::etcd {
 struct gateway::services {
   services(grpc_server& server, const options& settings, data_backend& data, admin_backend& admin,
            monitor_backend& monitor)
-      : node(server, settings, data, admin, monitor), watches(node) {}
+      : node(server, settings, data, admin, monitor), watches(node), gate(node) {}
 
   context node;
   watch_service watches;
+  call_gate gate;
 };
 
 gateway::gateway(grpc_server& server, options settings, data_backend& data, admin_backend& admin,
@@ -21,10 +23,13 @@ gateway::gateway(grpc_server& server, options settings, data_backend& data, admi
   auto& node = services_->node;
   add_methods(node, services_->watches);
   add_endpoints(node);
+  auto& gate = services_->gate;
   server.set_hooks(
       {.on_turn_end = [&node] { node.end_turn(); },
        .on_drain = [&node] { node.begin_drain(); },
-       .on_call_end = [&node](const grpc_call& call, grpc_code code) { node.end_call(call, code); }});
+       .on_call_end = [&node](const grpc_call& call, grpc_code code) { node.end_call(call, code); },
+       .on_call_begin = [&gate](const grpc_call_ptr& call) { gate.check(call); },
+       .user_of_connection = [&gate](const std::string& identity) { return gate.user_of(identity); }});
 }
 
 gateway::~gateway() = default;

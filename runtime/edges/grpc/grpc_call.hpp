@@ -5,11 +5,13 @@
 #include "runtime/edges/grpc/grpc_status.hpp"
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace quorate {
 
@@ -28,6 +30,15 @@ struct grpc_handlers {
   /// The call has ended without `finish`: it was cancelled, its deadline has passed, its connection is lost,
   /// its input is malformed, or the server stops. The client has been told, if that is possible.
   std::function<void()> on_cancel = {};
+};
+
+/// The terms on which a call is served; see `grpc_hooks::on_call_begin`.
+struct grpc_admission {
+  /// Whether the client has valid credentials, or needs none. Its connection then leaves the anonymous budget.
+  bool trusted = true;
+  /// Whose share of the connections, calls and buffers it uses. Empty: there are no shares.
+  std::string_view user = {};
+  std::size_t message_bytes_max = SIZE_MAX;  ///< lowers `grpc_options::message_bytes_max`
 };
 
 /// A call over gRPC or the JSON gateway. Messages are serialized Protobuf in both cases.
@@ -71,7 +82,7 @@ public:
   /// Queues a response message, whatever `writable` says.
   virtual void send(std::string_view message) = 0;
   /// Begins a response message of exactly `size` bytes, which `send_piece` supplies. Until it is complete,
-  /// only `finish` with an error is allowed besides. The JSON gateway collects the pieces, and cancels the
+  /// only `finish` with an error is allowed besides, which resets the stream if a part has been written. The JSON gateway collects the pieces, and cancels the
   /// call if `size` exceeds `grpc_options::json_response_bytes_max`.
   virtual void begin_message(std::size_t size) = 0;
   virtual void send_piece(std::string_view bytes) = 0;
@@ -92,6 +103,14 @@ public:
   /// Whether the memory budgets of the connection and the server allow a response of this size. If not, a
   /// read should be refused. Small responses always fit.
   [[nodiscard]] virtual bool has_room(std::size_t bytes) const = 0;
+  /// Calls `ready` as an event of the call once a response of this size fits the budgets, in the order of
+  /// asking within a connection. The bytes stay reserved until the call has sent a whole message, asks again
+  /// or ends. If the call ends first, `ready` is destroyed without running, so it may own the call.
+  virtual void when_room(std::size_t /*bytes*/, std::function<void()> ready) { std::exchange(ready, {})(); }
+  /// Sets how many bytes of delivered messages the service still keeps. They count as buffered input.
+  virtual void hold_input(std::size_t /*bytes*/) {}
+  /// Lets the call reach its service, unless a limit refuses it. \pre called once, after `on_call_begin`
+  virtual void admit(const grpc_admission& /*terms*/) {}
 };
 
 using grpc_call_ptr = std::shared_ptr<grpc_call>;

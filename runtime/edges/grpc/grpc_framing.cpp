@@ -50,6 +50,20 @@ std::optional<std::chrono::nanoseconds> parse_grpc_timeout(std::string_view text
   return *unit * static_cast<std::int64_t>(count);
 }
 
+std::optional<std::uint64_t> parse_content_length(std::string_view text) {
+  const auto* const end = text.data() + text.size();
+  std::uint64_t length = 0;
+  const auto [stopped, error] = std::from_chars(text.data(), end, length);
+  return error == std::errc{} && stopped == end ? std::optional{length} : std::nullopt;
+}
+
+std::size_t grpc_prefixed_size(std::string_view bytes) {
+  std::size_t size = 0;
+  for (std::size_t i = 1; i < grpc_prefix_bytes; ++i)
+    size = size << 8 | static_cast<unsigned char>(bytes[i]);
+  return size;
+}
+
 std::optional<std::string_view> grpc_codec_of(std::string_view content_type) {
   constexpr std::string_view base = "application/grpc";
   const auto type = content_type.substr(0, content_type.find_first_of("; "));
@@ -92,9 +106,7 @@ message_splitter::result message_splitter::next_prefixed(std::string_view& bytes
     return {};
   if (bytes[0] != 0)
     return {outcome::malformed};
-  std::size_t size = 0;
-  for (std::size_t i = 1; i < grpc_prefix_bytes; ++i)
-    size = size << 8 | static_cast<unsigned char>(bytes[i]);
+  const auto size = grpc_prefixed_size(bytes);
   if (size > bytes_max_)
     return {outcome::too_large, {}, size};
   if (bytes.size() < grpc_prefix_bytes + size)

@@ -23,6 +23,12 @@ enum class http_version : std::uint8_t { undecided, http1, http2 };
 /// Parses a `grpc-timeout` such as "100m". The result saturates at `grpc_timeout_max`.
 [[nodiscard]] std::optional<std::chrono::nanoseconds> parse_grpc_timeout(std::string_view text);
 
+/// Parses a `content-length`, which has only digits.
+[[nodiscard]] std::optional<std::uint64_t> parse_content_length(std::string_view text);
+
+/// Returns the size that the prefix at the front of `bytes` announces. \pre it is complete
+[[nodiscard]] std::size_t grpc_prefixed_size(std::string_view bytes);
+
 /// Returns the codec that a gRPC content type names, "proto" by default; nothing for other content types.
 [[nodiscard]] std::optional<std::string_view> grpc_codec_of(std::string_view content_type);
 

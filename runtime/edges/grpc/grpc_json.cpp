@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/grpc/grpc_json.hpp"
 
+#include "runtime/edges/grpc/json_check.hpp"
 #include "runtime/edges/http/http_output.hpp"
 #include "runtime/edges/http/json_text.hpp"
 
@@ -24,6 +25,8 @@ std::unique_ptr<google::protobuf::Message> new_message_of(const google::protobuf
 }  // namespace
 
 status json_to_protobuf(const google::protobuf::Descriptor& type, std::string_view json, std::string& out) {
+  if (const auto problem = json_problem_of(type, json); !problem.empty())
+    return failure{errc::invalid_command, "the body is not a valid " + type.name() + ": " + problem};
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   const auto message = new_message_of(type);

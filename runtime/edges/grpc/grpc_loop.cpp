@@ -5,11 +5,13 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <system_error>
+#include <tuple>
 
 namespace quorate {
 
@@ -19,14 +21,14 @@ using std::chrono::milliseconds;
 
 /// A batch costs every member more than another poll costs here, so a turn polls until nothing is ready.
 constexpr std::size_t polls_per_turn_max = 4;
-constexpr std::size_t accepts_per_turn_max = 64;
+constexpr std::size_t accepts_per_turn_max = 4;
 /// One pass over the connections replaces a timer for each call. These bound its frequency.
 constexpr milliseconds check_interval_min{20};
 constexpr milliseconds check_interval_max{1'000};
-constexpr milliseconds accept_retry_delay{100};
+constexpr milliseconds accept_retry_delay{20};
 constexpr std::chrono::seconds warning_interval{60};
 
-/// Idle connections are never closed, so TCP has to find the clients that have vanished.
+/// Idle connections of authenticated clients are never closed, so TCP has to find the clients that have vanished.
 void configure_client_socket(int socket) {
   const auto set = [socket](int level, int name, int value) {
     ::setsockopt(socket, level, name, &value, sizeof value);
@@ -36,6 +38,11 @@ void configure_client_socket(int socket) {
   set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
   set(IPPROTO_TCP, TCP_KEEPINTVL, 15);
   set(IPPROTO_TCP, TCP_KEEPCNT, 4);
+}
+
+bool has_waiting_connection(int listener) {
+  pollfd watched{listener, POLLIN, 0};
+  return ::poll(&watched, 1, 0) > 0;
 }
 
 std::uint16_t bound_port_of(int socket) {
@@ -52,7 +59,10 @@ grpc_loop::grpc_loop(grpc_options options)
     : options_(std::move(options)),
       wakeup_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), input_pool_{options_.connection_input_bytes_max,
                                                                      options_.input_bytes_max},
-      output_pool_{options_.connection_output_bytes_max, options_.output_bytes_max} {
+      output_pool_{options_.connection_output_bytes_max, options_.output_bytes_max},
+      request_pool_{options_.connection_input_bytes_max / 2, options_.input_bytes_max / 2},
+      roster_(options_.connections_max, options_.anonymous_bytes_max), call_shares_(options_.calls_max),
+      converter_([this](std::function<void()> action) { post(std::move(action)); }) {
   if (wakeup_ < 0)
     throw std::system_error{errno, std::generic_category(), "eventfd"};
 }
@@ -112,9 +122,10 @@ void grpc_loop::run() {
 void grpc_loop::turn() {
   auto busy = serve_sockets(prepare_wait());
   for (auto* connection : std::exchange(to_read_, {}))
-    connection->read();
+    connection->read_soon();
   for (std::size_t polls = 1; busy && polls < polls_per_turn_max; ++polls)
     busy = serve_sockets(milliseconds{0});
+  serve_newcomers();
   run_posted();
   run_timers();
   check_connections();
@@ -124,6 +135,9 @@ void grpc_loop::turn() {
   flush_connections();
   shed_connections(input_pool_, &grpc_connection::input_account);
   shed_connections(output_pool_, &grpc_connection::output_account);
+  roster_.trim(now_.time_since_epoch());
+  request_queue_.serve(now_);
+  response_queue_.serve(now_);
   destroy_closed();
 }
 
@@ -141,6 +155,7 @@ milliseconds grpc_loop::prepare_wait() {
   const auto now = clock::now();
   auto until =
       std::min(std::max(next_check_, earliest_check_), drain_until_.value_or(now + grpc_timeout_max));
+  until = std::min(until, accept_due_ ? pacer_.next_slice() : pacer_.next_run());
   if (!timers_->empty())
     until = std::min(until, timers_->begin()->first.first);
   return std::clamp<milliseconds>(std::chrono::ceil<milliseconds>(until - now), milliseconds{0},
@@ -154,7 +169,8 @@ bool grpc_loop::serve_sockets(milliseconds timeout) {
   auto busy = false;
   for (const auto& event : std::span{ready}.first(count)) {
     if (event.whose == &listener_) {
-      accept_connections();
+      accept_due_ = true;
+      sockets_.change(listener_, &listener_, false, false);
     } else if (event.whose == &wakeup_) {
       eventfd_t ignored = 0;
       ::eventfd_read(wakeup_, &ignored);
@@ -164,6 +180,19 @@ bool grpc_loop::serve_sockets(milliseconds timeout) {
     }
   }
   return busy;
+}
+
+void grpc_loop::serve_newcomers() {
+  if ((accept_due_ ? pacer_.next_slice() : pacer_.next_run()) > now_)
+    return;
+  const auto began = clock::now();
+  if (accept_due_)
+    accept_connections();
+  pacer_.run(began, [this](grpc_connection& connection) {
+    const auto cost = connection.read_paced();
+    roster_.trim(now_.time_since_epoch());
+    return cost;
+  });
 }
 
 void grpc_loop::run_posted() {
@@ -196,6 +225,7 @@ void grpc_loop::check_connections() {
   next_check_ = connections_.empty() ? clock::time_point::max() : now_ + check_interval_max;
   for (const auto& [key, connection] : connections_)
     connection->check();
+  close_stalled_connection();
 }
 
 void grpc_loop::flush_connections() {
@@ -210,39 +240,78 @@ void grpc_loop::flush_connections() {
 
 void grpc_loop::accept_connections() {
   for (std::size_t accepts = 0; accepts < accepts_per_turn_max; ++accepts) {
+    if (pacer_.is_behind())
+      return;
+    // Nobody is evicted for a connection that is not there.
+    accept_due_ = has_waiting_connection(listener_);
+    if (!accept_due_)
+      return sockets_.change(listener_, &listener_, true, false);
+    const auto room = roster_.make_room(now_.time_since_epoch());
+    if (room == connection_roster::room::later)
+      return pause_accepting();
     const auto socket = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
       warn("gRPC connections cannot be accepted: " + std::generic_category().message(errno));
-      sockets_.change(listener_, &listener_, false, false);
-      after(accept_retry_delay, [this] {
-        if (!draining())
-          sockets_.change(listener_, &listener_, true, false);
-      }).detach();
+      pause_accepting();
     }
     if (socket < 0)
       return;
-    if (connections_.size() - closed_.size() >= options_.connections_max) {
-      ::close(socket);
-      count_refusal();
-      warn("refusing gRPC connections: the limit of " + std::to_string(options_.connections_max) +
-           " is reached");
+    if (room == connection_roster::room::free) {
+      add_connection(socket);
       continue;
     }
-    configure_client_socket(socket);
-    auto peer = std::make_shared<grpc_peer>();
-    peer->id = ++last_connection_;
-    peer->address = address_behind(socket);
-    peer->all_calls = calls_;
-    auto connection = std::make_unique<grpc_connection>(*this, socket, std::move(peer));
-    if (const auto* const key = connection.get(); connection->start())
-      connections_.emplace(key, std::move(connection));
-    check_at(now_ + check_interval_max);
+    ::close(socket);
+    count_refusal();
+    warn("refusing gRPC connections: the limit of " + std::to_string(options_.connections_max) +
+         " is reached");
   }
+}
+
+void grpc_loop::pause_accepting() {
+  accept_due_ = false;
+  after(accept_retry_delay, [this] {
+    if (!draining())
+      sockets_.change(listener_, &listener_, true, false);
+  }).detach();
+}
+
+void grpc_loop::add_connection(int socket) {
+  configure_client_socket(socket);
+  auto peer = std::make_shared<grpc_peer>();
+  peer->id = ++last_connection_;
+  peer->address = address_behind(socket);
+  peer->all_calls = calls_;
+  peer->abandoned_bytes = abandoned_bytes_;
+  auto connection = std::make_unique<grpc_connection>(*this, socket, std::move(peer));
+  if (const auto* const key = connection.get(); connection->start())
+    connections_.emplace(key, std::move(connection));
+  check_at(now_ + check_interval_max);
+}
+
+void grpc_loop::close_stalled_connection() {
+  const auto since = now_ - options_.stall_timeout;
+  if (!response_queue_.is_blocked_since(since))
+    return;
+  const auto weight = [since](const auto& entry) {
+    const auto& account = entry.second->output_account();
+    return std::tuple{account.is_stalled_since(since), account.user_bytes(), account.bytes()};
+  };
+  auto& worst = *std::ranges::max_element(connections_, {}, weight)->second;
+  if (!worst.output_account().is_stalled_since(since))
+    return;
+  warn("closing a gRPC connection from " + worst.peer()->address +
+       ": it does not read its responses, and other calls wait for their memory");
+  count_refusal();
+  worst.close();
+  check_at(now_);
 }
 
 void grpc_loop::shed_connections(const buffer_pool& pool, buffer_account& (grpc_connection::*account)()) {
   while (pool.overflows()) {
-    const auto burden = [&](const auto& entry) { return ((*entry.second).*account)().burden(now_); };
+    const auto burden = [&](const auto& entry) {
+      const auto& held = ((*entry.second).*account)();
+      return std::pair{held.bytes() > 0 ? held.user_bytes() : 0, held.burden(now_)};
+    };
     auto& worst = *std::ranges::max_element(connections_, {}, burden)->second;
     warn("closing a gRPC connection from " + worst.peer()->address +
          ": the buffers of all connections exceed " + std::to_string(2 * pool.bytes_max) +
@@ -271,6 +340,7 @@ void grpc_loop::warn(const std::string& line) {
 
 void grpc_loop::drain() {
   drain_until_ = now_ + options_.drain_timeout;
+  accept_due_ = false;
   sockets_.remove(listener_);
   ::close(std::exchange(listener_, -1));
   if (hooks_.on_drain)

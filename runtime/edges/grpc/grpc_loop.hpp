@@ -4,6 +4,9 @@
 
 #include "runtime/edges/grpc/grpc_connection.hpp"
 #include "runtime/edges/grpc/grpc_server.hpp"
+#include "runtime/edges/grpc/json_converter.hpp"
+#include "runtime/edges/grpc/read_pacer.hpp"
+#include "runtime/edges/grpc/room_queue.hpp"
 
 #include <array>
 #include <mutex>
@@ -45,6 +48,14 @@ public:
   [[nodiscard]] socket_poll& sockets() { return sockets_; }
   [[nodiscard]] buffer_pool& input_pool() { return input_pool_; }
   [[nodiscard]] buffer_pool& output_pool() { return output_pool_; }
+  /// The room of large requests, from their first bytes until they have been served.
+  [[nodiscard]] buffer_pool& request_pool() { return request_pool_; }
+  [[nodiscard]] room_queue& request_queue() { return request_queue_; }
+  [[nodiscard]] room_queue& response_queue() { return response_queue_; }
+  [[nodiscard]] connection_roster& roster() { return roster_; }
+  [[nodiscard]] fair_share& call_shares() { return call_shares_; }
+  [[nodiscard]] read_pacer& pacer() { return pacer_; }
+  [[nodiscard]] json_converter& converter() { return converter_; }
   /// All connections share these, so an idle one holds no buffer.
   [[nodiscard]] std::span<char> read_buffer() { return read_buffer_; }
   [[nodiscard]] std::string& write_buffer() { return write_buffer_; }
@@ -64,6 +75,11 @@ private:
   /// Returns whether any connection was ready.
   bool serve_sockets(std::chrono::milliseconds timeout);
   void accept_connections();
+  void add_connection(int socket);
+  void pause_accepting();
+  /// Accepts connections and reads the anonymous ones, as far as the pacer allows.
+  void serve_newcomers();
+  void close_stalled_connection();
   void run_posted();
   void run_timers();
   void run_events();
@@ -80,16 +96,25 @@ private:
   grpc_hooks hooks_;
   socket_poll sockets_;
   int listener_ = -1;
-  int wakeup_ = -1;  ///< an eventfd
+  bool accept_due_ = false;  ///< connections wait, and the listener is not watched meanwhile
+  int wakeup_ = -1;          ///< an eventfd
   std::uint16_t port_ = 0;
   clock::time_point now_ = clock::now();
   std::optional<clock::time_point> drain_until_;
 
   buffer_pool input_pool_;
   buffer_pool output_pool_;
+  buffer_pool request_pool_;
+  room_queue request_queue_;
+  room_queue response_queue_;
+  connection_roster roster_;
+  fair_share call_shares_;
+  read_pacer pacer_;
   std::array<char, 64 * 1024> read_buffer_{};
   std::string write_buffer_;
   const std::shared_ptr<std::atomic<std::size_t>> calls_ = std::make_shared<std::atomic<std::size_t>>(0);
+  const std::shared_ptr<std::atomic<std::size_t>> abandoned_bytes_ =
+      std::make_shared<std::atomic<std::size_t>>(0);
   std::unordered_map<const grpc_connection*, std::unique_ptr<grpc_connection>> connections_;
   std::uint64_t last_connection_ = 0;
   std::vector<grpc_connection*> to_read_;
@@ -110,6 +135,8 @@ private:
   bool sleeping_ = false;  ///< the next `post` must wake the thread
   bool released_ = false;
   grpc_stats published_;
+
+  json_converter converter_;  ///< last, because its thread calls `post`
 };
 
 }  // namespace quorate

@@ -21,10 +21,15 @@ struct grpc_method {
   const google::protobuf::Descriptor* request_type = nullptr;
   const google::protobuf::Descriptor* response_type = nullptr;
   bool streams_responses = false;
-  /// For a method with one request message, whose bytes are valid until the handler returns.
+  /// For a method with one request message, whose bytes are valid until the handler returns. Unless it
+  /// `streams_responses`, it is called only after the request has ended.
   std::function<void(const grpc_call_ptr& call, std::string_view request)> on_request = {};
   /// For a method with a stream of requests. It sets the call's handlers, or finishes the call.
   std::function<void(const grpc_call_ptr& call)> on_open = {};
+  /// Sees each request message before the handlers. It returns false after finishing the call. Optional.
+  std::function<bool(grpc_call& call, std::string_view request)> accepts = {};
+  /// If set, a response that cannot be sent is not reported as a refusal.
+  bool may_write = false;
 };
 
 /// A plain HTTP resource for GET and HEAD. The handler calls `grpc_call::respond`, at once or later.

@@ -33,6 +33,12 @@ struct grpc_hooks {
   std::function<void()> on_drain = {};
   /// A call to a method has ended, by `finish` or by cancellation. For metrics.
   std::function<void(const grpc_call& call, grpc_code code)> on_call_end = {};
+  /// The header of a call to a method or endpoint has arrived. At once or later, the hook calls `admit` or
+  /// finishes the call; its body is held back until then. Without the hook, every call is trusted.
+  std::function<void(const grpc_call_ptr& call)> on_call_begin = {};
+  /// Returns the user whom a new connection's certificate proves, an empty name if clients need no credentials,
+  /// and otherwise nothing. `identity` is empty without a certificate. Without the hook, none are needed.
+  std::function<std::optional<std::string>(const std::string& identity)> user_of_connection = {};
 };
 
 /// Serves a table of methods on one thread of its own. It knows no particular service.

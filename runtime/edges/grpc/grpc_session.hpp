@@ -27,6 +27,8 @@ public:
   virtual void produce(std::string& out, std::size_t bytes_max) = 0;
   /// An estimate of the memory of queued output that belongs to no call.
   [[nodiscard]] virtual std::size_t queued_bytes() const { return 0; }
+  /// An estimate of all its memory, except for the calls and the bytes that it counts in an account.
+  [[nodiscard]] virtual std::size_t memory_bytes() const { return 0; }
 
   /// Tells the client to begin no more calls.
   virtual void drain() = 0;

@@ -14,13 +14,16 @@ namespace quorate {
 namespace {
 
 /// Reading goes on up to here while a request waits, because only a read shows that the client has left.
-constexpr std::size_t unparsed_bytes_max = 64 * 1024;
+constexpr std::size_t unparsed_bytes_max = 16 * 1024;
 
 class http1_session final : public grpc_session {
 public:
   explicit http1_session(grpc_connection& connection)
       : connection_(connection),
         parser_(connection.loop().options().header_bytes_max, http_parser::streamed{}) {}
+  ~http1_session() override { count_unparsed(0); }
+  http1_session(const http1_session&) = delete;
+  http1_session& operator=(const http1_session&) = delete;
 
   void receive(std::string_view bytes) override {
     if (finished_ || rejected_)
@@ -32,6 +35,7 @@ public:
     if (!put_aside_ && !bytes.empty())
       parse(bytes);
     unparsed_ = bytes;
+    count_unparsed(unparsed_.size());
   }
 
   [[nodiscard]] bool wants_input() const override {
@@ -51,7 +55,19 @@ public:
       produce_response(out, bytes_max);
     if (call_ && response_done_ && (request_done_ || last_))
       end_call();
+    // The rest of a request that has been answered is read and dropped, but not for ever.
+    if (call_ && response_done_ && !std::exchange(discarding_, true))
+      connection_.close_after(connection_.loop().options().body_timeout);
     finished_ = last_ && !call_;
+  }
+
+  [[nodiscard]] std::size_t memory_bytes() const override {
+    // The parser keeps its largest header, in up to three copies, and a piece of the body.
+    constexpr std::size_t parser_bytes = 4 * 1024;
+    const auto header_bytes =
+        std::min<std::size_t>(connection_.received_bytes(), connection_.loop().options().header_bytes_max);
+    return parser_bytes + 3 * header_bytes +
+           parser_.all_fields().capacity() * sizeof(http_parser::field_list::value_type);
   }
 
   void drain() override { last_ = true; }
@@ -59,6 +75,10 @@ public:
 
 private:
   [[nodiscard]] bool can_parse() const { return !call_ || (!request_done_ && call_->accepts_input()); }
+
+  void count_unparsed(std::size_t bytes) {
+    connection_.input_account().update(unparsed_share_, bytes, connection_.loop().now());
+  }
 
   void parse(std::string_view& bytes) {
     const auto progress = parser_.feed(bytes);
@@ -128,20 +148,21 @@ private:
   void produce_response(std::string& out, std::size_t bytes_max) {
     const auto chunked = call_->streams() && !is_http_1_0_;
     if (!std::exchange(call_->transport.head_sent, true)) {
+      last_ = last_ || call_->is_overdue();
       append_head(out, call_->http_status(), call_->content_type());
       if (const auto allowed = call_->allowed_methods(); !allowed.empty())
         out.append("Allow: ").append(allowed).append("\r\n");
       if (chunked)
         out.append("Transfer-Encoding: chunked\r\n");
       if (!call_->streams())
-        out.append("Content-Length: ").append(std::to_string(call_->unsent_bytes())).append("\r\n");
+        out.append("Content-Length: ").append(std::to_string(call_->output().size())).append("\r\n");
       out.append("\r\n");
     }
     const auto piece = call_->is_head_request() ? call_->output() : call_->output().substr(0, bytes_max);
     if (!call_->is_head_request())
       out.append(piece);
     call_->take_output(piece.size());
-    response_done_ = call_->ended() && call_->unsent_bytes() == 0;
+    response_done_ = call_->is_answered() && call_->output().empty();
     if (response_done_ && chunked)
       out.append("0\r\n\r\n");
   }
@@ -149,6 +170,8 @@ private:
   void end_call() {
     connection_.remove_call(*std::exchange(call_, nullptr));
     request_done_ = response_done_ = false;
+    if (std::exchange(discarding_, false))
+      connection_.keep_open();
     parser_.next();
   }
 
@@ -156,6 +179,7 @@ private:
   http_parser parser_;
   http_date date_;
   std::string unparsed_;
+  std::size_t unparsed_share_ = 0;
   std::string own_output_;         ///< comes before the call's response
   grpc_exchange* call_ = nullptr;  ///< until both its request and its response are complete
   bool put_aside_ = false;         ///< the parser has not seen `unparsed_`
@@ -163,6 +187,7 @@ private:
   bool is_http_1_0_ = false;
   bool request_done_ = false;
   bool response_done_ = false;
+  bool discarding_ = false;
   bool rejected_ = false;
   bool last_ = false;  ///< no request follows the current one
   bool finished_ = false;

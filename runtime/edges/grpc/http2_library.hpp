@@ -2,8 +2,10 @@
 // Owning pointers and string conversions for nghttp2's C interface.
 #pragma once
 
+#include <malloc.h>
 #include <nghttp2/nghttp2.h>
 
+#include <cstdlib>
 #include <memory>
 #include <new>
 #include <string_view>
@@ -30,6 +32,28 @@ using http2_session_ptr = std::unique_ptr<nghttp2_session, http2_deleter>;
   if (nghttp2_session_callbacks_new(&created) != 0)
     throw std::bad_alloc{};
   return {created, {}};
+}
+
+/// An allocator that keeps the size of its blocks in `bytes`, which outlives the session.
+[[nodiscard]] inline nghttp2_mem counting_http2_allocator(std::size_t& bytes) {
+  static constexpr auto add = [](void* block, void* total) {
+    *static_cast<std::size_t*>(total) += ::malloc_usable_size(block);
+    return block;
+  };
+  return {
+      &bytes, [](std::size_t size, void* total) { return add(std::malloc(size), total); },
+      [](void* block, void* total) {
+        *static_cast<std::size_t*>(total) -= ::malloc_usable_size(block);
+        std::free(block);
+      },
+      [](std::size_t count, std::size_t size, void* total) { return add(std::calloc(count, size), total); },
+      [](void* block, std::size_t size, void* total) {
+        const auto before = ::malloc_usable_size(block);
+        auto* const moved = std::realloc(block, size);
+        if (moved != nullptr || size == 0)
+          *static_cast<std::size_t*>(total) -= before;
+        return add(moved, total);
+      }};
 }
 
 [[nodiscard]] inline std::string_view http2_text(const std::uint8_t* bytes, std::size_t size) {

@@ -20,12 +20,16 @@ struct outcome {
 };
 
 /// /Echo and /Chat return what they get. /Hold never answers. /Stall reads nothing until `release`. /Flood sends for
-/// as long as it may. /Large returns a message of the size in its request, in pieces.
+/// as long as it may. /Large returns a message of the size in its request, in pieces. /Room does the same
+/// at once, after waiting for room. /write is /Hold for a method that may write.
 class test_server {
 public:
   static constexpr std::size_t piece_bytes = 10'000;
 
-  explicit test_server(grpc_options options = {}) : server(std::move(options)) {
+  /// With `by_user`, a call is anonymous unless its metadata "user" names one. The user "later" is held instead.
+  enum class gate : std::uint8_t { none, by_user };
+
+  explicit test_server(grpc_options options = {}, gate checks = gate::none) : server(std::move(options)) {
     const auto* const type = etcd::pb::PutRequest::descriptor();
     server.add(
         {"/Echo", {"/echo"}, type, type, false, [](const grpc_call_ptr& call, std::string_view request) {
@@ -49,10 +53,25 @@ public:
     server.add({.path = "/Large", .on_request = [](const grpc_call_ptr& call, std::string_view size) {
                   send_large(call, std::stoul(std::string{size}));
                 }});
+    server.add({.path = "/Room", .on_request = [](const grpc_call_ptr& call, std::string_view text) {
+                  const auto size = std::stoul(std::string{text});
+                  call->when_room(size, [call, size] { call->reply(std::string(size, 'r')); });
+                }});
+    server.add({.path = "/Write",
+                .json_paths = {"/write"},
+                .request_type = type,
+                .response_type = type,
+                .on_request = [this](const grpc_call_ptr& call, std::string_view) { hold(call); },
+                .may_write = true});
     server.add(grpc_endpoint{
         "/query/", [](const grpc_call_ptr& call) { call->respond(200, "text/plain", call->query()); }});
-    server.set_hooks({.on_drain = [this] { draining = true; },
-                      .on_call_end = [this](const grpc_call&, grpc_code) { ++ended; }});
+    grpc_hooks hooks{.on_drain = [this] { draining = true; },
+                     .on_call_end = [this](const grpc_call&, grpc_code) { ++ended; }};
+    if (checks == gate::by_user) {
+      hooks.on_call_begin = [this](const grpc_call_ptr& call) { check_user(call); };
+      hooks.user_of_connection = [](const std::string&) { return std::optional<std::string>{}; };
+    }
+    server.set_hooks(std::move(hooks));
     REQUIRE_FALSE(server.start(std::get<listening_socket>(listening_socket::open("127.0.0.1", 0, "a test"))));
   }
 
@@ -107,6 +126,13 @@ private:
   void hold(const grpc_call_ptr& call) {
     held_.push_back(call);
     ++held;
+  }
+
+  void check_user(const grpc_call_ptr& call) {
+    const auto user = call->metadata("user");
+    if (user == "later")
+      return hold(call);
+    call->admit({.trusted = !user.empty(), .user = user});
   }
 
   void chat(const grpc_call_ptr& call) {

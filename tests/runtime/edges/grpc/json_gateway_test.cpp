@@ -36,9 +36,10 @@ TEST_CASE("json gateway: requests are converted, and errors leave the connection
   CHECK(echo(R"( {"key":"YQ==","lease":7,"prevKv":true,"ignore_value":false,"unknown":{"a":"}"}})") ==
         R"(200 {"key":"YQ==","lease":"7","prev_kv":true})");
   CHECK(echo("") == "200 {}");
-  CHECK(echo(R"({"lease":"-1"} ignored)") == R"(200 {"lease":"-1"})");
-  for (const auto* body :
-       {"[]", "null", R"({"key":)", R"({"key":"!"})", R"({"lease":"x"})", "{\"key\":\"\xff\"}"})
+  CHECK(echo(R"({"lease":"-1"})"
+             "\r\n") == R"(200 {"lease":"-1"})");
+  for (const auto* body : {"[]", "null", "{} {}", "{} x", R"({"lease":1,})", R"({"key":)", R"({"key":"!"})",
+                           R"({"lease":"x"})", "{\"key\":\"\xff\"}"})
     CHECK_MESSAGE(echo(body).starts_with(R"(400 {"error":")"), body);
   CHECK(echo(R"({"key":")" + std::string(4 << 20, 'A') + "\"}").starts_with("429 "));
   std::string deep;
@@ -110,9 +111,9 @@ TEST_CASE("json gateway: a paused stream resumes") {
 
 TEST_CASE("json gateway: a message in pieces is converted as a whole, up to a limit") {
   test_server s{{.json_response_bytes_max = 4}};
-  const auto answer = [&](std::string_view message) {
+  const auto answer = [&](std::string_view message, const std::string& target = "/hold") {
     auto reply = std::async(std::launch::async, [&] {
-      return testing::http_client{s.server.port(), 90s}.post("/hold", "");
+      return testing::http_client{s.server.port(), 90s}.post(target, "");
     });
     s.wait_until([&] { return s.held.exchange(0) == 1; });
     s.release([message](grpc_call& call) {
@@ -125,6 +126,46 @@ TEST_CASE("json gateway: a message in pieces is converted as a whole, up to a li
   };
   CHECK(answer("\x18\x05\x20\x01") == R"(200 {"lease":"5","prev_kv":true})");
   CHECK(answer("\x18\x05\x20\x01\x28\x01").starts_with("429 "));
+  CHECK(
+      answer("\x18\x05\x20\x01\x28\x01", "/write").starts_with(R"(500 {"error":"the request was executed)"));
+}
+
+TEST_CASE("json gateway: large and small messages keep their order, and an error comes last") {
+  test_server s;
+  std::string body;
+  std::vector<std::string> lines;
+  for (std::size_t i = 1; i <= 12; ++i) {
+    const auto message = R"({"key":")" + std::string(i % 3 == 0 ? 40'000 : 4, 'A') + R"(","lease":")" +
+                         std::to_string(i) + "\"}";
+    body += message;
+    lines.push_back(R"({"result":)" + message + "}\n");
+  }
+  lines.emplace_back(R"({"error":{"grpc_code":3,)");
+  testing::plain_socket socket{s.server.port()};
+  socket.send(post_of("/chat", body + "x"));
+  const auto bytes = read_until(s, socket, "\r\n0\r\n\r\n");
+  std::size_t position = 0;
+  for (const auto& line : lines)
+    position = bytes.find(line, position);
+  CHECK(position != std::string::npos);
+}
+
+TEST_CASE("json gateway: large messages are converted after the turn in which they are ready") {
+  test_server s;
+  const auto json = R"({"key":")" + std::string(40'000, 'A') + "\"}";
+  auto reply = std::async(std::launch::async, [&] {
+    return testing::http_client{s.server.port(), 90s}.post("/hold", json);
+  });
+  s.wait_until([&] { return s.held == 1; });
+  etcd::pb::PutRequest response;
+  response.set_key(std::string(30'000, '\0'));
+  std::size_t queued = 0;
+  s.release([&](grpc_call& call) {
+    call.reply(response.SerializeAsString());
+    queued = call.unsent_bytes();
+  });
+  CHECK(queued == response.ByteSizeLong());
+  CHECK((summary_of(reply.get()) == "200 " + json));
 }
 
 }  // namespace json_gateway_test
