@@ -2,9 +2,11 @@
 // etcd's KV service.
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/kv_codec.hpp"
+#include "runtime/edges/etcd/large_delete.hpp"
 #include "runtime/edges/etcd/large_range.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/wire.hpp"
+#include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 
 namespace quorate::etcd {
@@ -30,8 +32,10 @@ request_kind read_kind_of(const request_summary& summary) {
 
 /// Responds with the member `Field` of a kvs::msg::Answer.
 template <std::uint32_t Field, void (*Append)(std::string&, std::string_view)>
-void respond_to_write(context& node, const grpc_call_ptr& call, const payload&, const principal&,
+void respond_to_write(context& node, const grpc_call_ptr& call, const payload& request, const principal& who,
                       std::string_view answer) {
+  if (continue_large_delete(node, call, request, who, answer, respond_to_write<Field, Append>))
+    return;
   node.reply_with(*call, revision_of_command(answer),
                   [answer](std::string& out) { Append(out, bytes_in(answer, Field)); });
 }
@@ -69,12 +73,11 @@ std::optional<error> check_txn(const request_summary& summary, std::string_view 
     return errors::malformed;
   if (summary.invalid_sort)
     return errors::invalid_sort;
-  status failed;
-  if (summary.too_deep) {
-    failed = kvs::refusal_for(kvs::refusal_reason::nested_too_deeply);
-  } else if (summary.empty_operation) {
+  auto failed = summary.too_deep ? kvs::refusal_for(kvs::refusal_reason::nested_too_deeply)
+                                 : kvs::check_size(kvs::msg::Txn::descriptor(), txn);
+  if (!failed && summary.empty_operation)
     return errors::key_not_found;
-  } else if (summary.keeps_state) {
+  if (!failed && summary.keeps_state) {
     // The store makes all other checks for both branches itself.
     kvs::msg::Txn parsed;
     if (!parsed.ParseFromArray(txn.data(), static_cast<int>(txn.size())))

@@ -26,7 +26,9 @@ kvs::msg::Txn sample_txn(bool extras) {
   auto& range = *txn.add_success()->mutable_range();
   range.set_key("r");
   range.set_max_create_revision(9);
-  txn.add_success()->mutable_delete_range()->set_prev_kv(true);
+  auto& deletion = *txn.add_success()->mutable_delete_range();
+  deletion.set_prev_kv(true);
+  deletion.set_parts(extras ? kvs::msg::DeleteRange::NEXT : kvs::msg::DeleteRange::IF_TOO_LARGE);
   if (extras) {
     put.set_ttl_ms(5);
     put.set_content_type("text/plain");
