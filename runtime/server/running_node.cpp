@@ -282,6 +282,8 @@ http_options running_node::assembly::gateway_options() {
   options.answer_timeout = std::chrono::duration_cast<milliseconds>(spec.timeouts.request);
   options.requests_in_flight_max = spec.limits.requests_in_flight;
   options.pages = http_pages();
+  options.converted_aside_above = 64 * 1024;
+  options.repeats_reads = true;
   options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
   options.trace_ratio = spec.observe.trace_ratio;
   if (spec.observe.metrics_open)
@@ -298,6 +300,7 @@ void running_node::assembly::create_etcd_gateway() {
   settings.metrics_open = spec.observe.metrics_open;
   settings.limits.in_flight_max = spec.limits.requests_in_flight;
   settings.request_timeout = spec.timeouts.request;
+  settings.trace_ratio = spec.observe.trace_ratio;
   settings.suspect_timeout = spec.timeouts.suspect;
   settings.progress_interval = spec.etcd.progress;
   settings.slow_request = spec.observe.slow_request;

@@ -27,15 +27,38 @@ bool hosts_key_value_store(const data_backend& data) {
                              [](const event_rows& rows) { return rows.service == key_value_service; });
 }
 
+// The server limits the memory of responses, so the channel needs no budget for them.
+channel_settings channel_settings_of(const options& settings) {
+  return {.edge = gateway_edge,
+          .limits = settings.limits,
+          .queues_requests = true,
+          .repeats_reads = true,
+          .default_timeout = settings.request_timeout,
+          .trace_ratio = settings.trace_ratio};
+}
+
+channel_backend channel_backend_of(data_backend& data, monitor_backend& monitor) {
+  return {std::bind_front(&data_backend::submit, &data), data.access(),
+          std::bind_front(&data_backend::subscribe, &data), std::bind_front(&data_backend::credit, &data),
+          std::bind_front(&monitor_backend::report, &monitor)};
+}
+
 }  // namespace
 
-// The server limits the memory of responses, so the admission needs no budget for them.
 context::context(grpc_server& server, etcd::options settings, data_backend& data, admin_backend& admin,
                  monitor_backend& monitor)
     : server_(server), options_(settings), data_(data), admin_(admin), monitor_(monitor),
       access_(data.access()), has_services_(data.has_services()), has_store_(hosts_key_value_store(data)),
-      admission_(gateway_edge, options_.limits, nullptr) {
+      channel_(channel_settings_of(options_), channel_backend_of(data, monitor), thread_of_channel()) {
   ticker_ = server_.after({}, [this] { tick(); });
+}
+
+port_thread context::thread_of_channel() {
+  return {[this](std::function<void()> action) { server_.post(std::move(action)); },
+          [this](duration delay, std::function<void()> action) {
+            channel_timer_ = server_.after(delay, std::move(action));
+          },
+          [this] { return now(); }};
 }
 
 // --- the cluster ---------------------------------------------------------------------------------
@@ -160,27 +183,22 @@ void context::send_response(grpc_call& call) {
 // --- event streams -------------------------------------------------------------------------------
 
 token context::subscribe(feed_subscribe request, std::function<void(feed_part)> sink) {
-  const auto id = request.id = request_token(gateway_edge, ++last_stream_);
-  streams_[id] = std::make_shared<std::function<void(feed_part)>>(std::move(sink));
-  data_.subscribe(std::move(request));
-  return id;
+  const auto id = channel_.streams().open(std::move(request), std::move(sink));
+  ENSURE(id.has_value(), "the gateway's streams have no limit");
+  return id.value_or(token{});
 }
 
 void context::credit(token stream, std::size_t bytes) {
-  data_.credit({stream, bytes, false});
+  channel_.streams().credit(stream, bytes);
 }
 
 void context::unsubscribe(token stream) {
-  if (streams_.erase(stream) > 0)
-    data_.credit({stream, 0, true});
+  channel_.streams().close(stream);
 }
 
 void context::deliver(std::vector<feed_part> parts) {
   for (auto& part : parts)
-    if (const auto found = streams_.find(part.id); found != streams_.end()) {
-      const auto sink = found->second;  // it may unsubscribe
-      (*sink)(std::move(part));
-    }
+    channel_.streams().deliver(std::move(part));
 }
 
 }  // namespace quorate::etcd

@@ -10,8 +10,8 @@
 #include "runtime/edges/etcd/options.hpp"
 #include "runtime/edges/etcd/traffic.hpp"
 #include "runtime/edges/grpc/grpc_server.hpp"
-#include "runtime/edges/http/side_worker.hpp"
 #include "runtime/edges/monitor_backend.hpp"
+#include "runtime/gateway/request_channel.hpp"
 #include "runtime/machines/kv/rows.hpp"
 
 #include <unordered_map>
@@ -57,6 +57,7 @@ public:
   [[nodiscard]] admin_backend& admin() const { return admin_; }
   [[nodiscard]] monitor_backend& monitor() const { return monitor_; }
   [[nodiscard]] access_control& access() const { return *access_; }
+  [[nodiscard]] request_channel& channel() { return channel_; }
   [[nodiscard]] traffic_counter& traffic() { return traffic_; }
   /// The ID of the key-value store in subscriptions and access needs.
   [[nodiscard]] service_id service() const { return has_services_ ? key_value_service : 0; }
@@ -136,6 +137,8 @@ public:
   /// `who`, which the replicas authorize. `done` runs once, in a later turn; the reply's `body` is the
   /// complete answer.
   void submit(client_request request, reply_handler done);
+  /// The same for the request that decides a unary call, which is then traced and reported if it is slow.
+  void submit(const grpc_call_ptr& call, client_request request, reply_handler done);
   /// Calls `done` once the local state has every write that was acknowledged before.
   void catch_up(duration timeout, reply_handler done);
 
@@ -156,32 +159,12 @@ public:
   void end_call(const grpc_call& call, grpc_code code);
 
 private:
-  /// A request that the node has not answered yet. Either `call` and `respond` are set, or `done`.
-  struct pending {
-    grpc_call_ptr call = {};
-    responder respond = nullptr;
-    reply_handler done = {};
-    payload body = {};
-    principal who = {};
-    std::shared_ptr<audit_entry> audited = {};
-    time_point handed{};
-    /// Its kind, if it was submitted without authentication because access control was off.
-    std::optional<request_kind> unchecked = {};
-    bool is_write = false;
-    bool repeats_answer = false;  ///< it is the query that rebuilds the answer to the command in `body`
-  };
-  struct pending_check;
+  class call_origin;
 
-  /// Continues a check that `guard` has interrupted or rejected.
-  void resume_check(const std::shared_ptr<pending_check>& check, const request_guard& guard, bool current);
-  void run_check(const std::shared_ptr<pending_check>& check, bool current);
+  [[nodiscard]] port_thread thread_of_channel();
   void tick();
   void send_response(grpc_call& call);
-  void enqueue(client_request request, pending waiter);
-  void complete(client_reply& reply, pending& waiter);
-  void audit_reply(const client_reply& reply, const pending& waiter);
-  void execute_again(pending waiter);
-  void report_if_slow(const client_reply& reply, const pending& waiter);
+  void report(const grpc_call& call, const request_result& result);
   [[nodiscard]] time_point now() const { return server_.now().time_since_epoch(); }
 
   grpc_server& server_;
@@ -203,14 +186,11 @@ private:
   std::int64_t answered_revision_ = 0;
   std::string response_;  ///< a buffer for `reply`
 
-  request_admission<pending> admission_;
-  std::unordered_map<token, std::shared_ptr<std::function<void(feed_part)>>> streams_;
-  std::uint64_t last_stream_ = 0;
+  grpc_timer channel_timer_;
   /// The audit entries that await the end of their calls.
   std::unordered_multimap<const grpc_call*, std::shared_ptr<audit_entry>> audited_;
-  traffic_counter traffic_;
-  side_worker verifier_;  ///< last, because its jobs use the other members
-  side_worker worker_;
+  request_channel channel_;
+  traffic_counter traffic_{channel_.writes()};
 };
 
 }  // namespace quorate::etcd

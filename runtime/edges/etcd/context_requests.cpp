@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The context's path of a request: access control, the batch for the node, and the reply.
+// Connects calls to the port's request channel: credentials, errors and responses in etcd's terms.
 #include "runtime/edges/etcd/context.hpp"
 
 #include "runtime/edges/etcd/wire.hpp"
@@ -13,7 +13,6 @@ namespace {
 
 constexpr std::string_view audit_operation = "etcd";
 constexpr std::chrono::seconds request_timeout_max{60};
-constexpr std::size_t password_checks_max = 4'096;
 
 std::string_view path_of(const grpc_call& call) {
   return call.method() != nullptr ? std::string_view{call.method()->path} : "/metrics";
@@ -30,7 +29,7 @@ bool authenticate_call(request_guard& guard, const grpc_call& call) {
   }
   // As in etcd, a token overrides the certificate.
   if (!token.empty())
-    return guard.authenticate({.token = token});
+    return guard.authenticate({.token = token, .has_certificate = !call.peer_identity().empty()});
   return guard.authenticate({.certificate = call.peer_identity()});
 }
 
@@ -40,20 +39,97 @@ std::string_view audit_outcome_of(grpc_code code) {
   return code == grpc_code::permission_denied ? "forbidden" : to_string(code);
 }
 
+request_source source_of(const grpc_call& call) {
+  return {call.peer_address(), std::string{audit_operation}, std::string{path_of(call)}};
+}
+
 }  // namespace
+
+/// A request to the store. Either `respond` answers the call, or `done` gets the reply.
+class context::call_origin final : public request_origin {
+public:
+  call_origin(context& node, grpc_call_ptr call, responder respond)
+      : node_(node), call_(std::move(call)), respond_(respond) {}
+  /// `call` may be null.
+  call_origin(context& node, grpc_call_ptr call, reply_handler done)
+      : node_(node), call_(std::move(call)), done_(std::move(done)) {}
+
+  void respond(request_result& result) override {
+    const auto& reply = result.reply;
+    if (!done_ && result.may_wait && !call_->has_room(reply.body.size()) && reply.body.size() > reserved_) {
+      result.missing_room = reply.body.size();
+      return;
+    }
+    if (call_)
+      node_.report(*call_, result);
+    if (done_)
+      done_(reply);
+    else if (reply.code != errc::ok)
+      fail(*call_, error_of(reply.code, reply.body.view()));
+    else
+      respond_(node_, call_, result.request.body, result.request.who, reply.body.view());
+  }
+
+  [[nodiscard]] bool is_gone() const override { return !done_ && call_->ended(); }
+  [[nodiscard]] request_source source() const override {
+    return call_ ? source_of(*call_) : request_source{.operation = std::string{audit_operation}};
+  }
+  [[nodiscard]] bool authenticate(request_guard& guard) const override {
+    return authenticate_call(guard, *call_);
+  }
+  void deny(const denial& why) override { fail(*call_, error_of(why)); }
+
+  [[nodiscard]] payload result_query(const client_request& command, const payload& answer) const override {
+    if (command.about_users)
+      return {};
+    const auto query = kvs::again_query(node_.message_in(command.body), answer.view(), true);
+    return node_.store_request(request_kind::read, query).body;
+  }
+
+  [[nodiscard]] bool await_room(std::size_t bytes, const std::function<void()>& ready) override {
+    reserved_ = bytes;
+    call_->when_room(bytes, ready);
+    return true;
+  }
+
+private:
+  context& node_;
+  grpc_call_ptr call_;
+  responder respond_ = nullptr;
+  reply_handler done_;
+  std::size_t reserved_ = 0;  ///< for the response
+};
 
 // --- access control ------------------------------------------------------------------------------
 
-struct context::pending_check {
-  grpc_call_ptr call;
-  access_check wanted;
-  std::function<void(caller)> done;
-  bool charged = false;
-};
-
 void context::authorize(const grpc_call_ptr& call, access_check check, std::function<void(caller)> done) {
   const auto current = check.is_current;
-  run_check(std::make_shared<pending_check>(pending_check{call, std::move(check), std::move(done)}), current);
+  const auto conclude = std::make_shared<std::function<void(caller)>>(std::move(done));
+  const auto steps = std::make_shared<repeatable_check>();
+  steps->source = source_of(*call);
+  if (!check.subject.empty())
+    steps->source.object.append(" ").append(check.subject);
+  steps->run = [call, wanted = std::move(check), charged = false](request_guard& guard) mutable {
+    if (!authenticate_call(guard, *call) || !guard.admit(wanted.right, wanted.audited))
+      return false;
+    charged = charged || guard.charge(wanted.bytes);
+    return charged && (wanted.needs.empty() || guard.authorize(wanted.needs)) &&
+           (!wanted.more || wanted.more(guard)) && guard.begin_audit();
+  };
+  steps->passed = [this, call, conclude](const request_guard& guard) {
+    if (auto begun = guard.begun()) {
+      // A stream of requests may be checked any number of times before it ends.
+      if (call->method() == nullptr || call->method()->on_open)
+        access_->record_outcome(*begun, "ok");
+      else
+        audited_.emplace(call.get(), std::move(begun));
+    }
+    (*conclude)({std::nullopt, guard.who()});
+  };
+  steps->denied = [conclude](const denial& why) { (*conclude)({error_of(why)}); };
+  steps->is_gone = [call] { return call->ended(); };
+  steps->dropped = [conclude] { (*conclude)({own_error(grpc_code::cancelled, "the call has ended")}); };
+  channel_.checks().check(steps, current);
 }
 
 void context::admit(const grpc_call_ptr& call, access_check check, std::function<void(principal)> done) {
@@ -65,61 +141,8 @@ void context::admit(const grpc_call_ptr& call, access_check check, std::function
   });
 }
 
-void context::run_check(const std::shared_ptr<pending_check>& check, bool current) {
-  const auto& call = *check->call;
-  const auto& wanted = check->wanted;
-  if (call.ended())
-    return check->done({own_error(grpc_code::cancelled, "the call has ended")});
-  const auto object = std::string{path_of(call)} + (wanted.subject.empty() ? "" : " ") + wanted.subject;
-  request_guard guard{*access_, {call.peer_address(), audit_operation, object}, current};
-  auto passed = authenticate_call(guard, call) && guard.admit(wanted.right, wanted.audited);
-  if (passed && !check->charged)
-    passed = check->charged = guard.charge(wanted.bytes);
-  passed = passed && (wanted.needs.empty() || guard.authorize(wanted.needs)) &&
-           (!wanted.more || wanted.more(guard)) && guard.begin_audit();
-  if (!passed)
-    return resume_check(check, guard, current);
-  if (auto begun = guard.begun()) {
-    // A stream of requests may be checked any number of times before it ends.
-    if (call.method() == nullptr || call.method()->on_open)
-      access_->record_outcome(*begun, "ok");
-    else
-      audited_.emplace(&call, std::move(begun));
-  }
-  check->done({std::nullopt, guard.who()});
-}
-
-void context::resume_check(const std::shared_ptr<pending_check>& check, const request_guard& guard,
-                           bool current) {
-  if (guard.next() == request_guard::step::catch_up) {
-    return submit(request_guard::catch_up_query(options_.request_timeout),
-                  [this, check](const client_reply& reply) {
-                    access_->catch_up_ended(reply.code, access_control::now());
-                    run_check(check, true);
-                  });
-  }
-  if (guard.next() != request_guard::step::verify_password)
-    return check->done({error_of(guard.denied())});
-  auto verify = [this, check = check, current, password = guard.pending_password(),
-                 entry = guard.entry()]() mutable {
-    auto denied = access_->identities().verify(*password, access_control::now());
-    server_.post([this, check = std::move(check), current, entry, denied = std::move(denied)] {
-      if (!denied)
-        return run_check(check, current);
-      const auto why = access_->confirm(*denied, access_control::now());
-      access_->record_outcome(entry, outcome_of(why.reason));
-      check->done({error_of(why)});
-    });
-  };
-  if (!verifier_.add(std::move(verify), password_checks_max))
-    check->done({errors::too_many_requests});
-}
-
 bool context::run_aside(std::function<void()> work, std::function<void()> done) {
-  return worker_.add([this, work = std::move(work), done = std::move(done)]() mutable {
-    work();
-    server_.post(std::exchange(done, nullptr));
-  });
+  return channel_.run_aside(std::move(work), std::move(done));
 }
 
 void context::end_call(const grpc_call& call, grpc_code code) {
@@ -131,19 +154,6 @@ void context::end_call(const grpc_call& call, grpc_code code) {
       break;
     access_->record_outcome(*entry.mapped(), audit_outcome_of(code));
   }
-}
-
-void context::audit_reply(const client_reply& reply, const pending& waiter) {
-  if (waiter.audited)
-    return access_->record_outcome(*waiter.audited, to_string(reply.code), reply.body.view());
-  if (reply.code != errc::forbidden)
-    return;
-  audit_entry entry{.principal = waiter.who.name, .action = std::string{audit_operation}};
-  if (waiter.call) {
-    entry.address = waiter.call->peer_address();
-    entry.action.append(" ").append(path_of(*waiter.call));
-  }
-  access_->record_outcome(std::move(entry), "forbidden", reply.body.view());
 }
 
 // --- requests to the node ------------------------------------------------------------------------
@@ -185,37 +195,20 @@ duration context::timeout_of(const grpc_call& call) const {
 }
 
 void context::execute(const grpc_call_ptr& call, client_request request, responder respond) {
-  const auto audited = request.kind == request_kind::write ? audit_class::write : audit_class::read;
   request.timeout = timeout_of(*call);
-  request_guard guard{*access_, {call->peer_address(), audit_operation, path_of(*call)}, false};
-  const auto charged = authenticate_call(guard, *call) && guard.admit(required_right::data, audited) &&
-                       guard.charge(request.body.size());
-  if (charged && guard.authorize(request) && guard.begin_audit()) {
-    request.who = guard.who();
-    pending waiter{.call = call, .respond = respond, .audited = guard.begun()};
-    if (!guard.enforced())
-      waiter.unchecked = request.kind;
-    return enqueue(std::move(request), std::move(waiter));
-  }
-  const auto held = std::make_shared<client_request>(std::move(request));
-  access_check wanted{.audited = audited, .bytes = held->body.size(), .more = [held](request_guard& again) {
-                        return again.authorize(*held);
-                      }};
-  auto proceed = [this, call, held, respond](caller result) {
-    if (result.denied)
-      return fail(*call, *result.denied);
-    held->who = std::move(result.who);
-    enqueue(std::move(*held), {.call = call, .respond = respond});
-  };
-  resume_check(
-      std::make_shared<pending_check>(pending_check{call, std::move(wanted), std::move(proceed), charged}),
-      guard, false);
+  // A client without a deadline would rather wait for its turn than fail.
+  const auto patience = call->deadline() ? duration{} : duration{request_timeout_max};
+  channel_.execute(std::move(request), std::make_unique<call_origin>(*this, call, respond), patience);
 }
 
 void context::submit(client_request request, reply_handler done) {
-  if (request.timeout == duration{})
-    request.timeout = options_.request_timeout;
-  enqueue(std::move(request), {.done = std::move(done)});
+  submit(nullptr, std::move(request), std::move(done));
+}
+
+void context::submit(const grpc_call_ptr& call, client_request request, reply_handler done) {
+  submit_options how{.is_metered = request.kind == request_kind::write && !request.about_users};
+  channel_.submit(std::move(request), std::make_unique<call_origin>(*this, call, std::move(done)),
+                  std::move(how));
 }
 
 void context::catch_up(duration timeout, reply_handler done) {
@@ -224,99 +217,37 @@ void context::catch_up(duration timeout, reply_handler done) {
   submit(std::move(query), std::move(done));
 }
 
-void context::enqueue(client_request request, pending waiter) {
-  if (!waiter.repeats_answer) {
-    waiter.body = request.body;
-    waiter.who = request.who;
-    waiter.handed = now();
-    waiter.is_write = request.kind == request_kind::write && !request.about_users;
-  }
-  const auto is_write = waiter.is_write;
-  // `admit` leaves its arguments alone when it refuses.
-  if (admission_.admit(std::move(request), std::move(waiter)) == admission_verdict::admitted) {
-    if (is_write)
-      traffic_.begin_write(now());
-    return;
-  }
-  server_.post([this, waiter = std::move(waiter)]() mutable {  // NOLINT(bugprone-use-after-move)
-    client_reply refusal{token{}, errc::overloaded, payload{}};
-    complete(refusal, waiter);
-  });
-}
-
 void context::end_turn() {
-  if (!admission_.batch_empty())
-    data_.submit(admission_.take_batch());
+  channel_.flush();
 }
 
 void context::deliver(std::vector<client_reply> replies) {
-  for (auto& reply : replies) {
-    auto waiter = admission_.answered(reply.id);
-    if (!waiter)
-      continue;
-    if (waiter->is_write)
-      traffic_.end_write(reply.code, now() - waiter->handed);
-    complete(reply, *waiter);
-  }
-  traffic_.end_turn(now());
+  channel_.deliver(std::move(replies));
 }
 
-// This node ignored the credentials because it had not yet heard that access control is on.
-void context::execute_again(pending waiter) {
-  const auto timeout = timeout_of(*waiter.call);
-  catch_up(timeout, [this, waiter = std::move(waiter)](const client_reply&) {
-    if (const auto rules = access_->rules(); !rules || !rules->judged())
-      return fail(*waiter.call, errors::forbidden);
-    client_request request;
-    request.kind = waiter.unchecked.value_or(request_kind::write);
-    request.body = waiter.body;
-    execute(waiter.call, std::move(request), waiter.respond);
-  });
-}
-
-void context::complete(client_reply& reply, pending& waiter) {
-  if (!waiter.repeats_answer)
-    audit_reply(reply, waiter);
-  else if (reply.code != errc::ok)
-    reply.code = errc::unknown_outcome;  // the command was executed, so the client must not repeat it
-  if (waiter.call && waiter.call->ended())
+void context::report(const grpc_call& call, const request_result& result) {
+  auto trace = read_traceparent(call.metadata("traceparent"));
+  if (!trace)
+    trace = channel_.reporter().sample();
+  const time_point began = call.started().time_since_epoch();
+  const auto is_slow = now() - began >= options_.slow_request;
+  if (!is_slow && !(trace && trace->sampled))
     return;
-  if (reply.code == errc::forbidden && waiter.unchecked)
-    return execute_again(std::move(waiter));
-  if (reply.code == errc::ok && reply.shown_before && waiter.is_write) {
-    auto query =
-        store_request(request_kind::read, kvs::again_query(message_in(waiter.body), reply.body.view(), true));
-    query.who = waiter.who;
-    query.timeout = waiter.call ? timeout_of(*waiter.call) : options_.request_timeout;
-    waiter.is_write = false;
-    waiter.repeats_answer = true;
-    return enqueue(std::move(query), std::move(waiter));
-  }
-  if (reply.code == errc::ok && !reply.shown.empty())
-    reply.body = std::move(reply.shown);
-  if (!waiter.call)
-    return waiter.done(reply);
-  report_if_slow(reply, waiter);
-  if (reply.code != errc::ok)
-    return fail(*waiter.call, error_of(reply.code, reply.body.view()));
-  // Only a read can be refused at this point.
-  if (!waiter.is_write && !waiter.repeats_answer && !waiter.call->has_room(reply.body.size()))
-    return fail(*waiter.call, errors::too_many_requests);
-  waiter.respond(*this, waiter.call, waiter.body, waiter.who, reply.body.view());
-}
-
-void context::report_if_slow(const client_reply& reply, const pending& waiter) {
-  const time_point began = waiter.call->started().time_since_epoch();
-  if (now() - began < options_.slow_request)
-    return;
+  const auto& reply = result.reply;
   request_report report;
-  report.page = path_of(*waiter.call);
-  report.who = waiter.who.name;
+  report.page = path_of(call);
+  report.status =
+      http_status_of(reply.code == errc::ok ? grpc_code::ok : error_of(reply.code, reply.body.view()).code);
+  report.who = result.request.who.name;
   report.began = began;
-  report.node = {waiter.handed, reply.routed, now(), reply.batch};
+  report.node = result.times;
   report.ended = now();
-  report.slow = true;
-  monitor_.report(report);
+  report.slow = is_slow;
+  if (trace && trace->sampled) {
+    report.trace = std::move(trace->trace);
+    report.parent = std::move(trace->parent);
+  }
+  channel_.reporter().report(std::move(report));
 }
 
 }  // namespace quorate::etcd

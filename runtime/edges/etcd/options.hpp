@@ -28,6 +28,7 @@ struct options {
   duration progress_interval = std::chrono::seconds{5};  ///< of idle watchers with `progress_notify`
   duration slow_request = std::chrono::milliseconds{250};
   std::size_t watchers_max = 100'000;
+  double trace_ratio = 0;  ///< of the calls without a `traceparent`
 };
 
 }  // namespace quorate::etcd

@@ -14,25 +14,6 @@ void traffic_counter::count_call(const grpc_method& method, grpc_code code, dura
     ++totals_.refused;
 }
 
-void traffic_counter::begin_write(time_point now) {
-  const std::lock_guard lock{mutex_};
-  gaps_.begin(now);
-}
-
-void traffic_counter::end_write(errc code, duration took) {
-  ++(ends_write_gap(code) ? acknowledged_ : failed_);
-  const std::lock_guard lock{mutex_};
-  ++totals_.commands[code];
-  totals_.writes.add(took);
-}
-
-void traffic_counter::end_turn(time_point now) {
-  if (acknowledged_ + failed_ == 0)
-    return;
-  const std::lock_guard lock{mutex_};
-  gaps_.end(std::exchange(acknowledged_, 0), std::exchange(failed_, 0), now);
-}
-
 void traffic_counter::set_watchers(std::size_t count) {
   const std::lock_guard lock{mutex_};
   totals_.watchers = count;
@@ -48,11 +29,7 @@ etcd_traffic traffic_counter::get(time_point now, bool sample) {
       if (counts.by_code[code] > 0)
         named.codes[std::string{to_string(static_cast<grpc_code>(code))}] = counts.by_code[code];
   }
-  out.gaps = gaps_.all();
-  out.open_gap = gaps_.open(now);
-  out.recent_gap = gaps_.recent(now);
-  if (sample)
-    out.longest_gap = gaps_.take_longest(now);
+  writes_->copy_to(out, now, sample);
   return out;
 }
 

@@ -3,10 +3,11 @@
 #pragma once
 
 #include "runtime/edges/grpc/grpc_method.hpp"
-#include "runtime/edges/write_gaps.hpp"
+#include "runtime/gateway/write_meter.hpp"
 #include "runtime/messages/etcd_traffic.hpp"
 
 #include <array>
+#include <memory>
 #include <mutex>
 #include <unordered_map>
 
@@ -15,12 +16,16 @@ namespace quorate::etcd {
 /// `get` is thread-safe; the other functions are for the server's thread.
 class traffic_counter {
 public:
+  traffic_counter() = default;
+  /// Reports the writes that `writes` counts.
+  explicit traffic_counter(std::shared_ptr<write_meter> writes) : writes_(std::move(writes)) {}
+
   /// `method` must outlive the object.
   void count_call(const grpc_method& method, grpc_code code, duration took);
-  void begin_write(time_point now);
-  void end_write(errc code, duration took);
+  void begin_write(time_point now) { writes_->begin(now); }
+  void end_write(errc code, duration took) { writes_->end(code, took); }
   /// The writes that have ended since the last call end one write gap together.
-  void end_turn(time_point now);
+  void end_turn(time_point now) { writes_->end_turn(now); }
   void set_watchers(std::size_t count);
 
   /// `sample`: the longest write gap starts over.
@@ -32,12 +37,10 @@ private:
     time_counts took;
   };
 
-  std::size_t acknowledged_ = 0;
-  std::size_t failed_ = 0;
+  std::shared_ptr<write_meter> writes_ = std::make_shared<write_meter>();
   std::mutex mutex_;  ///< guards what follows
   std::unordered_map<const grpc_method*, method_counts> methods_;
   etcd_traffic totals_;
-  write_gaps gaps_;
 };
 
 }  // namespace quorate::etcd

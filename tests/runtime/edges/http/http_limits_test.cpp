@@ -172,11 +172,13 @@ TEST_CASE("that nobody can show again what a command has found does not mean tha
     node.gateway().answer({{node.await(asked + 2)[asked + 1].id, code, {}}});
     check();
   }
-  // Nor that no more reads are taken.
+  // If no more reads are taken, the query waits for its turn.
   auto reader = node.client();
   REQUIRE(reader.send("GET /log HTTP/1.1\r\nHost: n\r\n\r\n"));
   const auto asked = node.await(9).size();
   executed(asked + 1);
+  node.gateway().answer({{node.await(asked)[asked - 1].id, errc::no_quorum, {}}});
+  node.gateway().answer({{node.await(asked + 2)[asked + 1].id, errc::no_quorum, {}}});
   check();
 }
 
