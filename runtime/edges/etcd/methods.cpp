@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table of etcd's methods: their gRPC and JSON paths, message types and handlers.
 #include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/edges/etcd/request_check.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/watch_service.hpp"
 
@@ -55,6 +56,14 @@ private:
         method.json_paths.emplace_back(prefix).append(path);
     method.request_type = request;
     method.response_type = response;
+    method.accepts = [request](grpc_call& call, std::string_view message) {
+      const auto why = check_request(*request, message);
+      if (why)
+        fail(call, *why);
+      return !why;
+    };
+    // Only the KV service has responses that can be too large to send.
+    method.may_write = service_ == "etcdserverpb.KV" && name != "Range";
     return method;
   }
 

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Checks the encoding of a request message against its type.
+#pragma once
+
+#include "runtime/edges/etcd/errors.hpp"
+
+#include <optional>
+
+namespace google::protobuf {
+class Descriptor;
+}
+
+namespace quorate::etcd {
+
+/// More than any valid request has. It bounds the time that reading one takes.
+inline constexpr std::size_t request_fields_max = 32'768;
+
+/// Returns why a serialized request is refused: it is cut short, has too many fields, or has a known field
+/// with the wrong wire type, which Protobuf would drop and etcd refuses. Unknown fields are allowed.
+[[nodiscard]] std::optional<error> check_request(const google::protobuf::Descriptor& type,
+                                                 std::string_view message);
+
+}  // namespace quorate::etcd
