@@ -2,8 +2,11 @@
 // grpc.health.v1 and the HTTP endpoints for probes and monitoring.
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
+#include "runtime/edges/http/http_target.hpp"
 
 #include <algorithm>
+#include <array>
+#include <span>
 
 namespace quorate::etcd {
 
@@ -13,9 +16,14 @@ constexpr std::chrono::milliseconds health_poll_interval{500};
 constexpr std::string_view plain_text_type = "text/plain; charset=utf-8";
 constexpr std::string_view json_type = "application/json";
 
+/// etcd's checks. Each stands for some of the node's own.
+constexpr std::array<std::string_view, 1> etcd_liveness_checks = {"serializable_read"};
+constexpr std::array<std::string_view, 3> etcd_readiness_checks = {"data_corruption", "linearizable_read",
+                                                                   "serializable_read"};
+
 bool has_parameter(const grpc_call& call, std::string_view parameter) {
-  return ("&" + std::string{call.query()} + "&").find("&" + std::string{parameter} + "&") !=
-         std::string::npos;
+  const auto query = percent_decoded(call.query(), true).value_or(std::string{call.query()});
+  return ("&" + query + "&").find("&" + std::string{parameter} + "&") != std::string::npos;
 }
 
 bool all_pass(const std::vector<health_check>& checks) {
@@ -44,6 +52,51 @@ void respond_to_probe(grpc_call& call, const std::vector<health_check>& checks) 
       body += check.fault.empty() ? "[+]" + check.name + " ok\n"
                                   : "[-]" + check.name + " failed: " + check.fault + "\n";
   call.respond(passed ? 200 : 503, plain_text_type, passed ? body + "ok\n" : body);
+}
+
+/// The check of etcd that `check` is a part of; empty if there is none.
+std::string_view etcd_check_of(const health_check& check) {
+  if (check.why == errc::state_differs)
+    return "data_corruption";
+  if (check.why == errc::disk_full || check.name == "disk")
+    return {};
+  return check.name == "cluster" || check.name == "log" ? "linearizable_read" : "serializable_read";
+}
+
+health_check summary_of(std::string_view etcd_check, const std::vector<health_check>& checks) {
+  const auto failed = std::ranges::find_if(checks, [etcd_check](const health_check& check) {
+    return !check.fault.empty() && etcd_check_of(check) == etcd_check;
+  });
+  return {std::string{etcd_check}, failed == checks.end() ? "" : failed->fault};
+}
+
+/// Responds with all checks that the query does not exclude, by their own name or by etcd's.
+void respond_with_checks(grpc_call& call, std::vector<health_check> checks,
+                         std::span<const std::string_view> etcd_checks) {
+  const auto is_excluded = [&call](std::string_view name) {
+    return !name.empty() && has_parameter(call, "exclude=" + std::string{name});
+  };
+  std::erase_if(checks, [&](const health_check& check) {
+    return is_excluded(check.name) || is_excluded(etcd_check_of(check));
+  });
+  auto all = checks;
+  for (const auto name : etcd_checks)
+    if (!is_excluded(name))
+      all.push_back(summary_of(name, checks));
+  respond_to_probe(call, all);
+}
+
+/// Adds a probe at `path`, and each of etcd's checks below it.
+void add_probe(context& node, const std::string& path, std::span<const std::string_view> etcd_checks,
+               std::vector<health_check> (*checks_of)(context&)) {
+  node.server().add(grpc_endpoint{path, [&node, etcd_checks, checks_of](const grpc_call_ptr& call) {
+                                    respond_with_checks(*call, checks_of(node), etcd_checks);
+                                  }});
+  for (const auto name : etcd_checks)
+    node.server().add(
+        grpc_endpoint{path + "/" + std::string{name}, [&node, name, checks_of](const grpc_call_ptr& call) {
+                        respond_to_probe(*call, {summary_of(name, checks_of(node))});
+                      }});
 }
 
 /// `reason` is one of etcd's, or empty if the node is healthy.
@@ -82,11 +135,20 @@ void get_metrics(context& node, const grpc_call_ptr& call) {
   });
 }
 
+/// Anybody may open thousands of health streams, so those that are due in one turn share the checks.
+bool is_serving(context& node) {
+  thread_local grpc_server::clock::time_point checked_at;
+  thread_local auto serving = false;
+  if (std::exchange(checked_at, node.server().now()) != node.server().now())
+    serving = all_pass(readiness_of(node));
+  return serving;
+}
+
 std::string serving_status(context& node, bool known_service) {
   using response_type = pb::HealthCheckResponse;
   response_type response;
   if (known_service)
-    response.set_status(all_pass(readiness_of(node)) ? response_type::SERVING : response_type::NOT_SERVING);
+    response.set_status(is_serving(node) ? response_type::SERVING : response_type::NOT_SERVING);
   else
     response.set_status(response_type::SERVICE_UNKNOWN);
   return response.SerializeAsString();
@@ -134,8 +196,8 @@ void add_endpoints(context& node) {
                       std::string{cluster_version} + "\"}");
   });
   add("/health", [&node](const grpc_call_ptr& call) { get_health(node, call); });
-  add("/livez", [&node](const grpc_call_ptr& call) { respond_to_probe(*call, node.monitor().checks(true)); });
-  add("/readyz", [&node](const grpc_call_ptr& call) { respond_to_probe(*call, readiness_of(node)); });
+  add_probe(node, "/livez", etcd_liveness_checks, [](context& own) { return own.monitor().checks(true); });
+  add_probe(node, "/readyz", etcd_readiness_checks, readiness_of);
   add("/metrics", [&node](const grpc_call_ptr& call) { get_metrics(node, call); });
 }
 
