@@ -6,11 +6,11 @@ import json
 import unittest
 
 from cluster import FULL_RUN, Cluster
-from grpc_client import Channel, GrpcError
+from grpc_client import Channel
 
 KEY, RANGE_END, START, PROGRESS_NOTIFY, FILTERS, PREV_KV, WATCH_ID, FRAGMENT = range(1, 9)
 NOPUT, NODELETE = 0, 1
-UNAVAILABLE, OUT_OF_RANGE = 14, 11
+UNAVAILABLE = 14
 LARGE = 400_000
 
 
@@ -247,9 +247,7 @@ class OneNodeTest(unittest.TestCase):
             self.assertIsNone(stream.receive())
         compact(self.channel, revision)
         overtaken.resume()
-        with self.assertRaises(GrpcError) as failure:
-            overtaken.receive()
-        self.assertEqual(failure.exception.code, OUT_OF_RANGE)
+        self.assertTrue([(kv.bytes(1), kv.bytes(5)) for kv in overtaken.receive().messages(2)] == entries)
 
 
 class ThreeNodesTest(unittest.TestCase):
