@@ -19,7 +19,7 @@ LOGIN = {"user": "root", "password": "root-password"}
 class CertificateGateTest(unittest.TestCase):
     def assert_refused_without_certificate(self, node, token):
         headers = {"Authorization": f"Bearer {token}"}
-        for method, path in (("GET", "/kv/a"), ("PUT", "/kv/a"), ("GET", "/cluster"), ("GET", "/access/users")):
+        for method, path in (("GET", "/kv/a"), ("PUT", "/kv/a"), ("GET", "/cluster"), ("GET", "/access")):
             response = node.request(method, path, headers=headers, identity=None)
             self.assertEqual(response.status, 401, path)
             self.assertIn("requires a client certificate", response.json()["message"])
@@ -43,7 +43,8 @@ class CertificateGateTest(unittest.TestCase):
                 etcd("auth/user/add", name="root", password=LOGIN["password"])
                 etcd("auth/user/grant", user="root", role="root")
                 self.assert_refused_without_certificate(node, "none")
-                self.assertTrue(node.ok("GET", "/access/me", identity="operator").json()["certificate_required"])
+                me = node.ok("GET", "/access/me", identity="operator").json()
+                self.assertTrue(me["certificate_required"])
                 etcd("auth/enable")
 
             token = node.ok("POST", "/access/login", LOGIN, identity=None).json()["token"]

@@ -49,7 +49,8 @@ class LoginsTest(unittest.TestCase):
             self.assertEqual(app.error("kv/range", key=b"a")[0], 7)
         lines = map(json.loads, (self.n1.directory / "audit.log").read_text().splitlines())
         granted = next(line for line in lines if 'RoleGrantPermission "low keys"' in line["action"])
-        self.assertEqual([(key["verb"], key["from"], key["to"]) for key in granted["keys"]], [("read", "", "m")])
+        key, = granted["keys"]
+        self.assertEqual((key["verb"], key["from"], key["to"]), ("read", "", "m"))
 
     def is_known(self, token):
         return self.n2.request("GET", "/access/me", headers={"Authorization": f"Bearer {token}"},

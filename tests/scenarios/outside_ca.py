@@ -25,7 +25,8 @@ class OutsideCaCluster(Cluster):
         make_certificate(self.path / "certs", "users", "/CN=etcd-ca")
 
     def config(self) -> str:
-        return super().config().replace("tls {", f'tls {{ users-ca = "certs/users.pem"\n{self.tls_settings}\n')
+        more = f'users-ca = "certs/users.pem"\n{self.tls_settings}\n'
+        return super().config().replace("tls {", "tls { " + more)
 
     def issue(self, name: str, subject: str, *extensions: str, ca: str = "users") -> None:
         make_certificate(self.path / "certs", name, subject, ca, "basicConstraints=CA:FALSE", *extensions)

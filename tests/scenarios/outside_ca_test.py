@@ -53,7 +53,8 @@ class OutsideCaTest(unittest.TestCase):
         with Gateway(self.node, "named") as etcd:
             etcd("kv/put", key=b"a")
         token = self.cli("token", "create", name)["token"]
-        for file, subject in (("no-name", "/O=etcd"), ("two-names", "/CN=admin/CN=b"), ("fake-admin", "/CN=admin")):
+        subjects = {"no-name": "/O=etcd", "two-names": "/CN=admin/CN=b", "fake-admin": "/CN=admin"}
+        for file, subject in subjects.items():
             self.cluster.issue(file, subject)
             with Gateway(self.node, file) as etcd, Gateway(self.node, file, token) as with_token:
                 self.assertEqual(etcd.error("kv/put", key=b"a"), NOBODY)
@@ -107,8 +108,8 @@ class OutsideCaTest(unittest.TestCase):
             make_certificate(certs, "users", "/CN=users", "ca")
             for name, identity, ca in (("n1", "node/n1", "ca"), ("admin", "user/admin", "ca"),
                                        ("fake", "node/n2", "users"), ("alice", "user/alice", "users")):
-                cluster.issue(name, f"/CN={name}", f"subjectAltName=URI:spiffe://demo/{identity},IP:127.0.0.1",
-                              ca=ca)
+                names = f"subjectAltName=URI:spiffe://demo/{identity},IP:127.0.0.1"
+                cluster.issue(name, f"/CN={name}", names, ca=ca)
             append(certs / "fake.pem", certs / "users.pem")
             append(certs / "users.pem", certs / "ca.pem")
             node, = cluster.start()
@@ -136,12 +137,13 @@ class RevokedIntermediateTest(unittest.TestCase):
         (self.folder / "ca.cnf").write_text(
             f"[ca]\ndefault_ca=c\n[c]\ndatabase={name}.index\ndefault_md=sha256\ndefault_crl_days=9\n")
         return subprocess.check_output(
-            ["openssl", "ca", "-config", "ca.cnf", "-cert", f"{name}.pem", "-keyfile", f"{name}.key", *arguments],
-            cwd=self.folder, stderr=subprocess.DEVNULL)
+            ["openssl", "ca", "-config", "ca.cnf", "-cert", f"{name}.pem", "-keyfile", f"{name}.key",
+             *arguments], cwd=self.folder, stderr=subprocess.DEVNULL)
 
     def reached_by(self, cluster, server, ca):
         """Returns whether the CLI and the Python client send a request."""
-        (self.folder / "crl.pem").write_bytes(self.run_ca("root", "-gencrl") + self.run_ca("middle", "-gencrl"))
+        lists = self.run_ca("root", "-gencrl") + self.run_ca("middle", "-gencrl")
+        (self.folder / "crl.pem").write_bytes(lists)
         config = self.folder / "curl.conf"
         config.write_text(f'cacert = "{ca}.pem"\ncrlfile = "crl.pem"\noauth2-bearer = "qt_secret"\n')
         endpoint = f"https://127.0.0.1:{server.server_port}"
@@ -149,7 +151,7 @@ class RevokedIntermediateTest(unittest.TestCase):
         cluster.cli("-K", config, f"--endpoints={endpoint}", "get", "a")
         by_cli, server.requests = server.requests, 0
         with contextlib.suppress(quorate.Refused, quorate.Unreachable):
-            quorate.Cluster(endpoint, config=str(config), patience=0.2, timeout=TIMEOUT_SECONDS).get("a")
+            quorate.Cluster(endpoint, config=str(config), patience=TIMEOUT_SECONDS).get("a")
         return by_cli > 0, server.requests > 0
 
     def test_no_client_talks_to_a_server_below_it(self):
