@@ -105,6 +105,8 @@ private:
   /// Authorizes a stream and subscribes it to the feed, or ends it.
   void open_stream(token id, request_guard& guard);
   void end_stream(token id, errc code, std::string why);
+  /// Counts open streams as a use of their clients' tokens, and repeats that for as long as there are any.
+  void keep_tokens_in_use();
   /// Applies the client's permissions to a part that the feed has sent.
   void restrict_part(stream& to, const client& of, feed_part& part);
   void lost(const caf::actor_addr& source);
@@ -130,6 +132,7 @@ private:
   std::map<token, asked> queries_;   ///< with the edge, which answers each by its deadline
   std::map<token, stream> streams_;  ///< with the feed, until one of the two ends them
   std::uint64_t query_count_ = 0;    ///< streams, too
+  bool keeps_tokens_in_use_ = false;
   admission may_;
   command_classifier classifier_{setup_.make_machine};
   client_members members_;

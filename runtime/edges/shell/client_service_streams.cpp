@@ -16,6 +16,7 @@ constexpr std::size_t streams_max = 10'000;                           // of one 
 constexpr std::uint64_t stream_credits_max = std::uint64_t{1} << 20;  // at the beginning
 /// Given back at once: a page, and a row that may be much longer.
 constexpr std::uint64_t more_credits_max = std::uint64_t{64} << 20;
+constexpr std::chrono::seconds token_use_interval{2};
 
 }  // namespace
 
@@ -62,6 +63,8 @@ void client_service::on(client_follow& msg) {
   const auto id = request_token(external_clients, ++query_count_);
   c.streams.emplace(msg.id, id);
   streams_.emplace(id, stream{msg.client, msg});
+  if (c.shown_token != 0 && !keeps_tokens_in_use_)
+    keep_tokens_in_use();
   auto guard = guard_for(c, "watch");
   if (!guard.admit(required_right::data) || !guard.charge(0)) {
     end_stream(id, code_of(guard.denied()), guard.denied().message);
@@ -73,6 +76,15 @@ void client_service::on(client_follow& msg) {
     query.id = id;
     enqueue(self_, edge, setup_.own, client_requests{{std::move(query)}});
   }
+}
+
+void client_service::keep_tokens_in_use() {
+  keeps_tokens_in_use_ = false;
+  for (const auto& [number, c] : clients_)
+    if (c.shown_token != 0 && !c.streams.empty() && !setup_.access->has_expired({{}, 0, c.shown_token}))
+      keeps_tokens_in_use_ = true;
+  if (keeps_tokens_in_use_)
+    self_->run_delayed(token_use_interval, [this] { keep_tokens_in_use(); });
 }
 
 void client_service::open_stream(token id, request_guard& guard) {
