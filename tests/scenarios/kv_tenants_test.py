@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Users who share the key-value store can neither read nor disturb each other's keys and leases."""
+import json
+import sys
 import unittest
 
-from cluster import Cluster
+from cluster import BUILD, ROOT, Cluster
 from etcd_json import PATIENT, Gateway
 from grpc_client import encode
+
+sys.path.append(str(ROOT / "tests/released"))
+
+from archived_cluster import ArchivedCluster  # noqa: E402
 
 DENIED = (7, "permission denied")
 BY_KEY, BY_VERSION, BY_VALUE = 0, 1, 4
@@ -70,3 +76,77 @@ class TenantsTest(unittest.TestCase):
         self.assertEqual(self.http("bob", "POST", "/command?service=1", merged).status, 403)
         self.assertEqual(self.http("alice", "PUT", "/kv/alice%2Fmember?lease=71", "1").status, 200)
         self.assertEqual(self.http("alice", "PUT", "/leases/71").status, 200)
+
+    def test_another_users_lease_looks_like_a_missing_one(self):
+        for lease in (81, 82):
+            self.etcd("alice")("lease/grant", ID=lease, TTL=600)
+        self.etcd("alice")("kv/put", key=b"alice/session", lease=82)
+        for user in ("bob", "nobody"):
+            for lease in (72, 81, 82, 83):
+                self.assertEqual(self.http(user, "GET", f"/leases/{lease}").status, 404)
+                for keys in (False, True):
+                    response = self.etcd(user)("lease/timetolive", ID=lease, keys=keys)
+                    del response["header"]
+                    self.assertEqual(response, {"ID": str(lease), "TTL": "-1"})
+        for user, lease in (("alice", 72), ("alice", 82), ("monitor", 72)):
+            self.assertEqual(len(self.http(user, "GET", f"/leases/{lease}").json()["keys"]), 1)
+            self.assertEqual(len(self.etcd(user)("lease/timetolive", ID=lease, keys=True)["keys"]), 1)
+
+    def test_any_user_can_hold_a_session(self):
+        for user in ("monitor", "nobody"):
+            etcd = self.etcd(user)
+            lease = etcd("lease/grant", TTL=600)["ID"]
+            self.assertEqual(etcd("lease/keepalive", ID=lease)["result"]["TTL"], "600")
+            self.assertEqual(etcd("lease/timetolive", ID=lease)["grantedTTL"], "600")
+            self.assertEqual(etcd.error("kv/put", key=b"alice/a", lease=lease), DENIED)
+            self.assertEqual(etcd.error("lease/revoke", ID=72), DENIED)
+            etcd("lease/revoke", ID=lease)
+            lease = self.http(user, "POST", "/leases", {"ttl_ms": 600_000}).json()["id"]
+            for method in ("PUT", "GET", "DELETE"):
+                self.assertEqual(self.http(user, method, f"/leases/{lease}").status, 200)
+
+    def test_the_audit_log_names_a_revoked_lease_and_its_keys(self):
+        alice = self.etcd("alice")
+        for lease, keys in ((91, 2), (92, 2), (93, 120)):
+            alice("lease/grant", ID=lease, TTL=600)
+            alice("kv/txn", success=[{"request_put": {"key": b"alice/%d/%03d" % (lease, i), "lease": lease}}
+                                     for i in range(keys)])
+        alice("lease/revoke", ID=91)
+        self.http("alice", "DELETE", "/leases/92")
+        self.http("alice", "POST", "/command?service=1", encode({6: {1: 93}}))
+        lines = map(json.loads, (self.node.directory / "audit.log").read_text().splitlines())
+        named = {line["action"]: [item["key"] for item in line.get("keys", []) if "key" in item]
+                 for line in lines if line["outcome"] == "ok"}
+        self.assertEqual(named["etcd /etcdserverpb.Lease/LeaseRevoke lease 91"],
+                         ["alice/91/000", "alice/91/001"])
+        self.assertEqual(named["DELETE /leases/92 lease 92"], ["alice/92/000", "alice/92/001"])
+        self.assertEqual(len(named["POST /command lease 93 with more than 100 keys"]), 100)
+
+
+class BelowLevel6Test(unittest.TestCase):
+    def test_the_receiving_node_guards_a_lease_without_an_owner(self):
+        cluster = self.enterContext(ArchivedCluster(BUILD, "9d0d5fa/raft-stopped"))
+        cluster.open()
+
+        def send(token, method, path, body=None, status=200):
+            headers = {"Authorization": "Bearer " + token} if token else {}
+            response = cluster.request("n1", path + "?timeout_ms=60000", method, body and json.dumps(body),
+                                       headers)
+            self.assertEqual(response[0], status, response)
+            return response[1]
+
+        def attach(key):
+            return "POST", "/txn", {"success": [{"put": {"key": key, "value": "1", "lease": 77}}]}
+
+        self.assertEqual(cluster.request("n1", "/cluster")[1]["level"], 5)
+        send(None, "PUT", "/access/mode", {"mode": "open"})
+        send(None, "POST", "/leases", {"id": 77, "ttl_ms": 600_000})
+        send(None, *attach("alice/leader"))
+        tokens = {}
+        for name in ("alice", "bob"):
+            send(None, "PUT", "/access/roles/" + name, {"grants": [{"verbs": ["write"], "prefix": name}]})
+            send(None, "PUT", "/access/users/" + name, {"roles": [name]})
+            tokens[name] = send(None, "POST", "/access/tokens", {"user": name})["token"]
+        send(None, "PUT", "/access/mode", {"mode": "users"})
+        send(tokens["bob"], *attach("bob/x"), status=403)
+        send(tokens["alice"], *attach("alice/member"))

@@ -269,7 +269,7 @@ bool pages_agree(const store_on_disk& store, msg::Query q, const msg::RangeAnswe
   return true;
 }
 
-/// Plays a seed's commands on both: at level 4, at level 5, or with an upgrade in between.
+/// Plays a seed's commands on both: at level 4, at level 5 or 6, or with an upgrade in between.
 /// \returns the first difference, or nothing
 std::string play(std::uint64_t seed, const row_fault& wrong = {}) {
   store_on_disk store;
@@ -280,7 +280,7 @@ std::string play(std::uint64_t seed, const row_fault& wrong = {}) {
   std::vector<std::pair<msg::Command, machine_answer>> shown;
   const auto upgrade_round = seed % 3 == 0 ? 40 : seed % 3 == 1 ? 0 : static_cast<int>(random.between(1, 39));
   for (int round = 0; round < 40; ++round) {
-    store.level = round < upgrade_round ? 4 : 5;
+    store.level = round < upgrade_round ? 4 : seed % 2 == 0 ? 5 : 6;
     std::vector<msg::Command> commands;
     std::vector<std::pair<errc, msg::Answer>> expected;
     for (auto n = random.between(1, 6); n > 0; --n) {

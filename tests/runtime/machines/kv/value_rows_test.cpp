@@ -499,14 +499,14 @@ TEST_CASE("from level 5 on a lease ID may be negative, and a query for lease 0 n
   CHECK(none.list(0).ttl_ms() == -1);
   CHECK(none.revision() == 2);
   query.mutable_lease()->set_id(-7);
-  CHECK(needs_of(query).empty());
+  CHECK(needs_of(query) == std::vector{access_need{access_verb::read}});
   query.mutable_lease()->set_keys(true);
   CHECK(store.ask<msg::LeaseAnswers>(query).list(0).keys(0) == "k");
   const auto needs = alternative_needs_of(query.SerializeAsString(), {}, store.rows);
   REQUIRE(needs);
-  REQUIRE(needs->size() == 1);
-  CHECK(needs->front().what == access_verb::read);
-  CHECK(needs->front().from == "k");
+  // The first is for any key, because the lease has no owner.
+  REQUIRE(needs->size() == 2);
+  CHECK(needs->back() == access_need::key(access_verb::read, "k"));
 }
 
 TEST_CASE("the reason of a refusal is recognized as stored and as displayed") {
