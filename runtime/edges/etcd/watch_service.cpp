@@ -35,7 +35,8 @@ std::vector<key_change> key_changes_in(const watch_response& response) {
 /// Connects the watch_set to the node, the calls and the timers.
 class watch_service::state final : public watch_source, public std::enable_shared_from_this<state> {
 public:
-  explicit state(context& node) : node_(node), watchers_(*this) {}
+  explicit state(context& node)
+      : node_(node), budget_(std::make_shared<watch_budget>(node.options().watchers_max)), watchers_(*this) {}
 
   void open(const grpc_call_ptr& call);
   [[nodiscard]] change_wait wait_for_change(const key_wait_request& request, change_handler done);
@@ -59,6 +60,7 @@ private:
   void tick();
 
   context& node_;
+  std::shared_ptr<watch_budget> budget_;
   watch_set watchers_;
   std::unordered_map<watch_stream*, std::shared_ptr<watch_stream>> streams_;
   std::unordered_set<waiter*> waiters_;  ///< each has one watcher
@@ -109,7 +111,8 @@ private:
 };
 
 void watch_service::state::open(const grpc_call_ptr& call) {
-  const auto stream = std::make_shared<watch_stream>(node_, watchers_, call, [this] { return refresh(); });
+  const auto stream = std::make_shared<watch_stream>(
+      node_, watchers_, call, [this] { return refresh(); }, budget_);
   auto* const opened = stream.get();
   streams_.emplace(opened, stream);
   // The stream is removed only after its call has ended: at once if it is cancelled, else by the next tick.

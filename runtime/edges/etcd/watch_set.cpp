@@ -22,7 +22,8 @@ watch_set::~watch_set() {
 
 // --- watchers ------------------------------------------------------------------------------------
 
-bool watch_set::add(watch_sink& sink, watch_spec spec, std::uint64_t revision_min) {
+bool watch_set::add(watch_sink& sink, watch_spec spec, std::uint64_t revision_min,
+                    std::shared_ptr<void> reservation) {
   auto& owner = streams_[&sink];
   owner.sink = &sink;
   if (spec.range.empty() || (spec.id != 0 && owner.watchers.contains(spec.id))) {
@@ -44,6 +45,9 @@ bool watch_set::add(watch_sink& sink, watch_spec spec, std::uint64_t revision_mi
   added.number = ++last_number_;
   added.owner = &owner;
   added.spec = std::move(spec);
+  added.reservation = std::move(reservation);
+  if (added.spec.start_revision != 0)
+    owner.starts.insert(added.spec.start_revision);
   ++size_;
   {
     const std::lock_guard lock{all_->mutex};
@@ -64,6 +68,8 @@ bool watch_set::add(watch_sink& sink, watch_spec spec, std::uint64_t revision_mi
     return true;
   }
   added.next = std::max(start, first_event_revision);
+  if (added.spec.start_revision == 0)
+    owner.announced = std::max(owner.announced, revision);
   added.shared_from = window->next;
   added.previous_from = window->first + 1;
   if (size_ == 1) {
@@ -106,6 +112,8 @@ void watch_set::remove(watcher& gone) {
   auto& owner = *gone.owner;
   if (gone.behind)
     owner.behind.erase(gone);
+  if (gone.spec.start_revision != 0)
+    owner.starts.erase(owner.starts.find(gone.spec.start_revision));
   const auto id = gone.spec.id;
   owner.watchers.erase(id);
   --size_;
@@ -124,15 +132,17 @@ void watch_set::end_compacted(stream* owner, std::uint64_t served, std::uint64_t
                               std::uint64_t reported) {
   if (served + 1 >= first)
     return;
-  const auto end_in = [&](stream& of) {
-    for (auto at = of.watchers.begin(); at != of.watchers.end();)
-      if (auto& one = (at++)->second; one.behind == (owner != nullptr) && one.next < first)
-        end(one, {.revision = std::max(reported, shared_.cursor.revision()), .compact_revision = reported});
-  };
-  if (owner != nullptr)
-    return end_in(*owner);
+  const watch_response last{.revision = std::max(reported, shared_.cursor.revision()),
+                            .compact_revision = reported};
+  if (owner != nullptr) {
+    for (auto* one : owner->behind.needing_before(first))
+      end(static_cast<watcher&>(*one), last);
+    return;
+  }
   for (auto& [sink, each] : streams_)
-    end_in(each);
+    for (auto at = each.watchers.begin(); at != each.watchers.end();)
+      if (auto& one = (at++)->second; !one.behind && one.next < first)
+        end(one, last);
 }
 
 bool watch_set::is_permitted(watcher& checked) {
@@ -161,29 +171,19 @@ void watch_set::fall_behind(watcher& late) {
   auto& owner = *late.owner;
   if (owner.own && late.next <= owner.own->cursor.revision())
     drop_own_subscription(owner);
-  late.behind = true;
   owner.behind.insert(late);
 }
 
 void watch_set::rejoin(stream& caught_up) {
   const auto revision = caught_up.own->cursor.revision();
-  if (revision < shared_.cursor.revision())
-    return;
-  for (auto& [id, one] : caught_up.watchers)
-    if (one.behind && revision + 1 >= one.shared_from) {
-      one.next = std::max(one.next, revision + 1);
-      one.behind = false;
-      caught_up.behind.erase(one);
-    }
+  if (revision >= shared_.cursor.revision())
+    caught_up.behind.release(revision);
 }
 
 void watch_set::drop_own_subscription(stream& of) {
   if (!of.own)
     return;
-  if (!of.behind.empty())
-    for (auto& [id, one] : of.watchers)
-      if (one.behind)
-        one.next = std::max(one.next, of.own->cursor.revision() + 1);
+  of.behind.pass(of.own->cursor.revision());
   unsubscribe(*of.own);
   of.own.reset();
 }
@@ -212,10 +212,7 @@ void watch_set::start_waiting() {
     auto& started = found->second;
     if (!std::exchange(started.queued, false) || started.behind.empty() || started.sink->congested())
       continue;
-    auto next = UINT64_MAX;
-    for (const auto& [id, one] : started.watchers)
-      if (one.behind)
-        next = std::min(next, one.next);
+    const auto next = started.behind.first_needed();
     started.own = std::make_unique<subscription>();
     started.own->began_at = next - 1;
     started.own->cursor.reset(next - 1);
@@ -338,7 +335,7 @@ status watch_set::read_own(stream& owner) {
 bool watch_set::dispatch(const watch_cursor& cursor, stream* owner) {
   const auto revision = cursor.revision() + 1;
   const auto& changes = cursor.changes()->changes;
-  const auto& index = owner != nullptr ? owner->behind : all_->index;
+  const auto& index = owner != nullptr ? owner->behind.index() : all_->index;
   matched_.clear();
   for (std::uint32_t at = 0; at < changes.size(); ++at)
     index.for_each_match(changes[at].key, [&](index_entry& entry) {
@@ -386,6 +383,7 @@ void watch_set::send_events(watcher& to, const watch_cursor& cursor) {
       response.events.push_back(at);
   }
   to.next = revision + 1;
+  to.owner->announced = std::max(to.owner->announced, revision);
   if (response.events.empty())
     return;
   to.idle = false;
@@ -432,12 +430,12 @@ void watch_set::send_progress(stream& to) {
   if (revision == 0 || revision < to.progress_wanted || to.sink->congested())
     return;
   // A client resumes at revision + 1, which must not lie before a watcher's start or one of its events.
-  for (const auto& [id, one] : to.watchers)
-    if (one.next > revision + 1) {
-      if (one.spec.start_revision > revision + 1)
-        awaiting_progress_.erase(&to);
-      return;
-    }
+  if (!to.starts.empty() && *to.starts.rbegin() > revision + 1) {
+    awaiting_progress_.erase(&to);
+    return;
+  }
+  if (to.announced > revision)
+    return;
   to.progress_wanted = to.progress_wanted_last;
   if (revision >= to.progress_wanted)
     awaiting_progress_.erase(&to);

@@ -2,6 +2,7 @@
 // All watchers of a node: which of them gets which event, and when.
 #pragma once
 
+#include "runtime/edges/etcd/watch_backlog.hpp"
 #include "runtime/edges/etcd/watch_batcher.hpp"
 #include "runtime/edges/etcd/watch_cursor.hpp"
 #include "runtime/edges/etcd/watch_index.hpp"
@@ -74,7 +75,9 @@ public:
 
   /// Sends `created`, with a revision of at least `revision_min`. Call `resume` after the last of several.
   /// Returns false, and sends nothing, if the node has no state. The sink must live until `close`.
-  [[nodiscard]] bool add(watch_sink& sink, watch_spec spec, std::uint64_t revision_min);
+  /// `reservation` is kept for as long as the watcher exists.
+  [[nodiscard]] bool add(watch_sink& sink, watch_spec spec, std::uint64_t revision_min,
+                         std::shared_ptr<void> reservation = {});
   /// Ignores an unknown ID.
   void cancel(watch_sink& sink, std::int64_t id);
   /// Sends a progress notification once all watchers of the stream have reached `revision`.
@@ -100,15 +103,12 @@ public:
 
 private:
   struct stream;
-  struct watcher : index_entry {
+  struct watcher : watch_position {
     stream* owner = nullptr;
     watch_spec spec;  ///< without the range
-    std::uint64_t next = 0;
-    /// Earlier rows of the shared subscription may have been filtered before this watcher existed.
-    std::uint64_t shared_from = 0;
+    std::shared_ptr<void> reservation;
     std::uint64_t previous_from = 0;  ///< as in etcd, the compacted revision has no previous values
     std::uint64_t rules_version = 0;
-    bool behind = false;
     bool idle = true;
     bool matched = false;  ///< during `dispatch`, with the first and last change that it may want
     std::uint32_t first_match = 0;
@@ -125,7 +125,9 @@ private:
     watch_sink* sink = nullptr;
     std::map<std::int64_t, watcher> watchers;
     std::int64_t next_id = 0;
-    watch_index behind;
+    std::multiset<std::uint64_t> starts;  ///< the start revisions that its watchers have asked for
+    std::uint64_t announced = 0;  ///< no watcher has begun after, or got an event of, a later revision
+    watch_backlog behind;
     std::unique_ptr<subscription> own;  ///< only while `behind` is served
     bool queued = false;                ///< in `waiting_`
     /// The revisions of the oldest and the newest progress request that are not answered yet. The oldest is

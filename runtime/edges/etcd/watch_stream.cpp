@@ -11,8 +11,15 @@ namespace quorate::etcd {
 
 namespace {
 
-constexpr std::size_t waiting_watch_requests_max = 1'024;
+/// One catch-up serves all queued requests, so this trades memory for the speed of creating many watchers.
+constexpr std::size_t queued_watch_bytes_max = 32 * 1024;
 constexpr duration watch_catch_up_timeout = std::chrono::seconds{1};
+
+std::size_t queued_size_of(const watch_request& request) {
+  constexpr std::size_t list_node_bytes = 32;
+  return list_node_bytes + sizeof request + request.spec.range.from.capacity() +
+         request.spec.range.to.capacity();
+}
 
 /// The form in which etcd reports a gRPC error as a watcher's cancel_reason. Go's client compares it.
 std::string cancel_reason_of(const error& why) {
@@ -114,8 +121,10 @@ std::optional<watch_request> parse_watch_request(std::string_view message) {
   return request;
 }
 
-watch_stream::watch_stream(context& node, watch_set& watchers, grpc_call_ptr call, refresher refresh)
+watch_stream::watch_stream(context& node, watch_set& watchers, grpc_call_ptr call, refresher refresh,
+                           std::shared_ptr<watch_budget> budget)
     : node_(node), watchers_(watchers), call_(std::move(call)), refresh_(std::move(refresh)),
+      budget_(budget ? std::move(budget) : std::make_shared<watch_budget>(node.options().watchers_max)),
       writer_(*call_, [&node](std::string& out, std::uint64_t revision) {
         node.append_header(out, static_cast<std::int64_t>(revision));
       }) {}
@@ -127,6 +136,7 @@ void watch_stream::on_message(std::string_view message) {
   if (request->what == watch_request::kind::none)
     return;
   requests_.push_back(std::move(*request));
+  queued_bytes_ += queued_size_of(requests_.back());
   advance();
 }
 
@@ -145,6 +155,8 @@ void watch_stream::advance() {
       break;
     }
     caught_up_ -= caught_up_ > 0 ? 1 : 0;
+    executing_bytes_ = queued_size_of(requests_.front());
+    queued_bytes_ -= executing_bytes_;
     auto request = std::move(requests_.front());
     requests_.pop_front();
     execute(std::move(request));
@@ -152,7 +164,14 @@ void watch_stream::advance() {
   advancing_ = false;
   refresh_();
   watchers_.resume(*this);
-  const auto pause = requests_.size() >= waiting_watch_requests_max;
+  control_input();
+}
+
+void watch_stream::control_input() {
+  if (call_->ended())
+    return;
+  call_->hold_input(queued_bytes_ + (authorizing_ ? executing_bytes_ : 0));
+  const auto pause = queued_bytes_ >= queued_watch_bytes_max || congested();
   if (std::exchange(paused_, pause) == pause)
     return;
   if (pause)
@@ -197,11 +216,15 @@ void watch_stream::execute(watch_request request) {
 void watch_stream::create(watch_spec spec, const caller& client) {
   if (client.denied)
     return refuse_creation(cancel_reason_of(*client.denied));
-  if (const auto limit = node_.options().watchers_max; refresh_() >= limit)
-    return refuse_creation("quorate: this node has reached its limit of " + std::to_string(limit) +
-                           " watchers; cancel some, or use another node");
+  // Without access control a certificate may still name a user, but nobody has to be protected from it.
+  const auto rules = node_.access().rules();
+  auto reserved = budget_->reserve(rules && rules->judged() ? client.who.name : "", spec.range);
+  if (auto* reason = std::get_if<std::string>(&reserved))
+    return refuse_creation(std::move(*reason));
   who_ = client.who;
-  if (!watchers_.add(*this, std::move(spec), static_cast<std::uint64_t>(node_.answered_revision())))
+  refresh_();
+  if (!watchers_.add(*this, std::move(spec), static_cast<std::uint64_t>(node_.answered_revision()),
+                     std::get<watch_budget::reservation>(std::move(reserved))))
     fail(*call_, errors::not_executed);
 }
 
@@ -217,10 +240,10 @@ access_need watch_stream::need_for(const watched_range& range) const {
 }
 
 void watch_stream::check_identity(const access_rules& rules) {
-  if (!who_ || !rules.judged() || call_->ended())
+  if (!who_ || call_->ended())
     return;
   // After UNAVAILABLE, clients log in again and resume their watchers.
-  if (who_->name.empty() || !rules.still(*who_) || node_.access().has_expired(*who_))
+  if (node_.access().has_expired(*who_) || (rules.judged() && (who_->name.empty() || !rules.still(*who_))))
     call_->finish(grpc_code::unavailable, errors::invalid_token.text);
 }
 

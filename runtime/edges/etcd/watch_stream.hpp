@@ -3,10 +3,11 @@
 #pragma once
 
 #include "runtime/edges/etcd/context.hpp"
+#include "runtime/edges/etcd/watch_budget.hpp"
 #include "runtime/edges/etcd/watch_set.hpp"
 #include "runtime/edges/etcd/watch_writer.hpp"
 
-#include <deque>
+#include <list>
 
 namespace quorate::etcd {
 
@@ -22,13 +23,17 @@ struct watch_request {
 
 /// Executes a client's requests in order. Creations and progress requests first wait until the node has every
 /// acknowledged write; without a majority, they go on with its local state.
+/// Invariant: the input is paused while the stream is congested or its queue is full, and the call accounts
+/// for every queued byte.
 class watch_stream final : public watch_sink, public std::enable_shared_from_this<watch_stream> {
 public:
   /// Tells the set about the newest access rules, and returns the number of watchers that clients have.
   using refresher = std::function<std::size_t()>;
 
-  /// The references must outlive the object. Its owner passes it the call's events.
-  watch_stream(context& node, watch_set& watchers, grpc_call_ptr call, refresher refresh);
+  /// The references must outlive the object. Its owner passes it the call's events. Without a `budget` that it
+  /// shares with other streams, the stream has one of its own.
+  watch_stream(context& node, watch_set& watchers, grpc_call_ptr call, refresher refresh,
+               std::shared_ptr<watch_budget> budget = nullptr);
 
   void on_message(std::string_view message);
   void on_writable();
@@ -43,6 +48,7 @@ public:
 
 private:
   void advance();
+  void control_input();
   void catch_up();
   void execute(watch_request request);
   void create(watch_spec spec, const caller& client);
@@ -53,11 +59,14 @@ private:
   watch_set& watchers_;
   const grpc_call_ptr call_;
   refresher refresh_;
+  std::shared_ptr<watch_budget> budget_;
   watch_writer writer_;
   std::optional<principal> who_;  ///< as of the last watcher that was created
 
-  std::deque<watch_request> requests_;
-  std::size_t caught_up_ = 0;  ///< so many of the requests need no catch-up any more
+  std::list<watch_request> requests_;
+  std::size_t queued_bytes_ = 0;
+  std::size_t executing_bytes_ = 0;  ///< of the request that was taken from the queue last
+  std::size_t caught_up_ = 0;        ///< so many of the requests need no catch-up any more
   bool catching_up_ = false;
   bool authorizing_ = false;
   bool advancing_ = false;

@@ -5,8 +5,8 @@
 #include "runtime/edges/etcd/watch_response.hpp"
 #include "runtime/edges/grpc/grpc_call.hpp"
 
-#include <deque>
 #include <functional>
+#include <list>
 
 namespace quorate::etcd {
 
@@ -39,7 +39,7 @@ private:
 
   grpc_call& call_;
   header_writer append_header_;
-  std::deque<watch_response> waiting_;  ///< the first one is partly written
+  std::list<watch_response> waiting_;  ///< the first one is partly written
   std::size_t next_event_ = 0;
   std::size_t message_end_ = 0;  ///< the index after the last event of the message that was begun
 };

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 #include <list>
 
 namespace quorate::testing::watch_set_test {
@@ -336,6 +337,39 @@ TEST_CASE("current watchers share one subscription, and a stalled stream holds n
   node.deliver_all(set);
   CHECK(slow.responses == 10);
   CHECK(node.subscribers.size() == 1);
+}
+
+TEST_CASE("resuming and cancelling a watcher costs the same beside many others") {
+  struct silent_sink final : watch_sink {
+    void send(watch_response) override {}
+    bool congested() override { return false; }
+  };
+  // Processor time, unlike the time of day, does not depend on the machine's load.
+  const auto cost_beside = [](int others, bool are_behind) {
+    fake_node node;
+    watch_set set{node};
+    silent_sink sink;
+    node.put("a", "1");
+    node.put("a", "2");
+    for (int i = 0; i < others; ++i)
+      static_cast<void>(set.add(sink, watch_of(std::to_string(i), are_behind ? 3 : 0), 0));
+    const auto began = std::clock();
+    for (int i = 0; i < 1'000; ++i) {
+      auto resumed = watch_of("a", 2);
+      resumed.id = -2;
+      static_cast<void>(set.add(sink, resumed, 0));
+      set.resume(sink);
+      node.read(node.subscribers.rbegin()->first, are_behind ? 1 : 2);
+      node.deliver(set);
+      set.request_progress(sink, node.revision);
+      set.cancel(sink, -2);
+    }
+    const auto cost = std::clock() - began;
+    CHECK(set.size() == static_cast<std::size_t>(others));
+    return cost;
+  };
+  for (const auto are_behind : {false, true})
+    CHECK(cost_beside(20'000, are_behind) < 10 * cost_beside(20, are_behind) + CLOCKS_PER_SEC / 50);
 }
 
 TEST_CASE("a watcher gets the history in responses of whole revisions and bounded size") {
