@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lock and Campaign.
 #include "actors/ensure.hpp"
+#include "runtime/edges/etcd/election_access.hpp"
 #include "runtime/edges/etcd/election_withdrawal.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
@@ -33,6 +34,7 @@ public:
     node_.admit(call_, {.audited = audit_class::write, .bytes = request_bytes, .needs = needs()},
                 [self](principal who) {
                   self->who_ = std::move(who);
+                  self->monitor_access();
                   if (self->needs_lease_)
                     self->grant_lease();
                   else
@@ -47,13 +49,19 @@ private:
     return {own_key, need_of_contenders(node_, own_.name)};
   }
 
+  void monitor_access() {
+    access_.emplace(node_, who_, needs(), [this](const error& why) { give_up(why); });
+  }
+
   void submit(request_kind kind, const google::protobuf::MessageLite& message,
               void (contender::*next)(const client_reply&)) {
     ENSURE(!busy_, "a contender has two requests in flight");
     busy_ = true;
     auto request = node_.store_request(kind, message.SerializeAsString());
     request.who = who_;
-    node_.submit(std::move(request), [self = shared_from_this(), next](const client_reply& reply) {
+    // The first write stands for the call in traces and in reports of slow requests.
+    const auto traced = next == &contender::on_entered ? call_ : nullptr;
+    node_.submit(traced, std::move(request), [self = shared_from_this(), next](const client_reply& reply) {
       self->busy_ = false;
       (*self.*next)(reply);
     });
@@ -137,6 +145,8 @@ private:
   [[nodiscard]] bool proceeds(const client_reply& reply) {
     if (call_->ended() || node_.server().draining())
       advance();
+    else if (const auto denied = access_->denial())
+      give_up(*denied);
     else if (is_transient(reply.code))
       retry_ = node_.server().after(election_retry_interval, waker());
     else if (reply.code != errc::ok)
@@ -215,6 +225,7 @@ private:
   contender_key own_;
   std::string value_;  ///< until it is written
   principal who_;
+  std::optional<access_monitor> access_;
   std::optional<key_claim> claim_;  ///< from the first write until the grant or the withdrawal
   bool busy_ = false;
   bool is_first_ = false;  ///< no older key existed at the last read

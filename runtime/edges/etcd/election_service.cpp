@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // etcd's Lock and Election services, except the calls that wait for their turn.
+#include "runtime/edges/etcd/election_access.hpp"
 #include "runtime/edges/etcd/election_keys.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
@@ -14,14 +15,20 @@ constexpr known_error no_election_leader{grpc_code::unknown, "election: no leade
 constexpr known_error not_election_leader{grpc_code::unknown, "election: not leader"};
 constexpr known_error leader_key_missing{grpc_code::unknown, "\"leader\" field must be provided"};
 
-client_request leader_query(const context& node, const std::string& name, std::int64_t revision) {
+/// Reads the oldest contender, or the one with the key `leader` if that is not empty.
+client_request leader_query(const context& node, const std::string& name, std::int64_t revision,
+                            const std::string& leader = {}) {
   kvs::msg::Query query;
-  select_contender(*query.mutable_range(), name, kvs::msg::Range::ASCEND);
+  if (leader.empty())
+    select_contender(*query.mutable_range(), name, kvs::msg::Range::ASCEND);
+  else
+    query.mutable_range()->set_key(leader);
   query.mutable_range()->set_revision(revision);
   return node.store_request(request_kind::read, query.SerializeAsString());
 }
 
-/// A call to Observe: reads the leader at each revision that changes a contender, and sends it if it differs.
+/// A call to Observe: reads and sends the leader at each revision that changes it. Other contenders cost
+/// nothing while there is a leader.
 class election_observer : public std::enable_shared_from_this<election_observer> {
 public:
   election_observer(const rpc& in, std::string name)
@@ -37,20 +44,26 @@ public:
     node_.admit(call_, {.audited = audit_class::read, .needs = {need_of_contenders(node_, name_)}},
                 [self](principal who) {
                   self->who_ = std::move(who);
+                  self->monitor_access();
                   self->read();
                 });
   }
 
 private:
+  void monitor_access() {
+    access_.emplace(node_, who_, std::vector{need_of_contenders(node_, name_)},
+                    [this](const error& why) { fail(*call_, why); });
+  }
+
   void read() {
     if (call_->ended())
       return;
-    if (node_.access().has_expired(who_))
-      return fail(*call_, errors::invalid_token);
+    if (const auto denied = access_->denial())
+      return fail(*call_, *denied);
     stalled_ = !call_->writable();
     if (stalled_)
       return;
-    auto request = leader_query(node_, name_, revision_);
+    auto request = leader_query(node_, name_, revision_, proclaimed_);
     request.who = who_;
     node_.submit(std::move(request),
                  [self = shared_from_this()](const client_reply& reply) { self->on_leader(reply); });
@@ -60,16 +73,10 @@ private:
     using namespace kvs::msg;
     if (call_->ended())
       return;
-    const auto read_at = [weak = weak_from_this()](std::int64_t revision) {
-      if (const auto self = weak.lock()) {
-        self->revision_ = revision;
-        self->read();
-      }
-    };
     if (reply.code == errc::compacted)
-      return read_at(0);
+      return on_changes({});
     if (is_transient(reply.code)) {
-      retry_ = node_.server().after(election_retry_interval, [read_at, at = revision_] { read_at(at); });
+      retry_ = node_.server().after(election_retry_interval, [this] { read(); });
       return;
     }
     if (!succeeded(*call_, reply))
@@ -77,18 +84,30 @@ private:
     const auto answer = reply.body.view();
     const auto at = revision_ != 0 ? revision_ : number_in(answer, RangeAnswer::kRevisionFieldNumber);
     const auto leader = bytes_in(answer, RangeAnswer::kEntriesFieldNumber);
-    if (!leader.empty() && leader != sent_) {
-      sent_ = leader;
+    const auto written_at = number_in(leader, KeyValue::kModRevisionFieldNumber);
+    const std::string key{bytes_in(leader, KeyValue::kKeyFieldNumber)};
+    if (!leader.empty() && (key != leader_ || written_at != leader_written_at_)) {
       std::string response;
       node_.append_header(response, at);
       append_key_value(response, 2, leader);
       call_->send(response);
     }
-    wait_ = watches_.wait_for_change(
-        {.key = contenders_begin(name_), .range_end = contenders_end(name_), .start_revision = at + 1},
-        [read_at](const std::vector<key_change>& changes) {
-          read_at(changes.empty() ? 0 : changes[0].revision);
-        });
+    leader_ = key;
+    leader_written_at_ = written_at;
+    wait_ = watches_.wait_for_change({.key = key.empty() ? contenders_begin(name_) : key,
+                                      .range_end = key.empty() ? contenders_end(name_) : "",
+                                      .start_revision = at + 1},
+                                     [weak = weak_from_this()](const std::vector<key_change>& changes) {
+                                       if (const auto self = weak.lock())
+                                         self->on_changes(changes);
+                                     });
+  }
+
+  /// Without changes, it continues in the present.
+  void on_changes(const std::vector<key_change>& changes) {
+    revision_ = changes.empty() ? 0 : changes[0].revision;
+    proclaimed_ = changes.size() == 1 && !changes[0].deleted ? leader_ : "";
+    read();
   }
 
   context& node_;
@@ -97,7 +116,10 @@ private:
   std::string name_;
   principal who_;
   std::int64_t revision_ = 0;  ///< of the next read; 0: the present
-  std::string sent_;
+  std::string proclaimed_;     ///< the leader's key, if the next read is known to find it
+  std::string leader_;         ///< the key that the last read has found
+  std::int64_t leader_written_at_ = 0;
+  std::optional<access_monitor> access_;
   bool stalled_ = false;
   change_wait wait_;
   grpc_timer retry_;
