@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The framing that the etcd port adds to HTTP.
+// The framing that the etcd port adds to HTTP, and its checks of requests.
 
+#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/edges/etcd/request_check.hpp"
 #include "runtime/edges/grpc/grpc_framing.hpp"
+#include "runtime/edges/grpc/grpc_json.hpp"
+#include "runtime/edges/grpc/http2_request_check.hpp"
 #include "runtime/edges/http/http_target.hpp"
 #include "tests/fuzz/target.hpp"
 
@@ -84,12 +88,44 @@ void check_header_values(std::string_view bytes) {
   expect(percent_decoded(encoded, false) == bytes, "an error text arrives unchanged");
 }
 
+void check_header_field(std::string_view bytes) {
+  const auto name = bytes.substr(0, bytes.find('='));
+  const auto value = bytes.substr(std::min(name.size() + 1, bytes.size()));
+  http2_request_check check;
+  check.add(":method", "POST");
+  check.add(":scheme", "http");
+  check.add(":path", "/");
+  check.add(name, value);
+  const auto is_harmless = bytes.find_first_of(std::string_view{"\r\n\0", 3}) == std::string_view::npos &&
+                           std::ranges::none_of(name, [](char c) { return c >= 'A' && c <= 'Z'; }) &&
+                           (!name.starts_with(':') || name == ":authority");
+  expect(!check.is_valid() || is_harmless, "a malformed field makes its request malformed");
+  expect(!parse_content_length(bytes) || bytes.find_first_not_of("0123456789") == std::string_view::npos,
+         "a length has only digits");
+}
+
+void check_request_messages(std::string_view bytes) {
+  const auto& type = *etcd::pb::TxnRequest::descriptor();
+  if (std::string converted; !json_to_protobuf(type, bytes, converted))
+    expect(!etcd::check_request(type, converted), "converted JSON is a well-formed request");
+  etcd::pb::PutRequest put;
+  if (etcd::check_request(*put.GetDescriptor(), bytes) ||
+      !put.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return;
+  const auto& unknown = put.GetReflection()->GetUnknownFields(put);
+  for (int i = 0; i < unknown.field_count(); ++i)
+    expect(put.GetDescriptor()->FindFieldByNumber(unknown.field(i).number()) == nullptr,
+           "no known field of an accepted request is dropped");
+}
+
 }  // namespace
 
 void grpc_framing_bytes(std::string_view bytes) {
   check_splitting(bytes);
   check_detection(bytes);
   check_header_values(bytes);
+  check_header_field(bytes);
+  check_request_messages(bytes);
 }
 
 }  // namespace quorate::fuzz

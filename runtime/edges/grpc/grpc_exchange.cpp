@@ -154,9 +154,13 @@ bool grpc_exchange::check_terms(const grpc_admission& terms) {
   }
   if (!connection_->prove(terms.user))
     return refuse_at_limit("this user has too many connections to this node; close some");
-  if (terms.user.empty())
+  return take_share(terms.user);
+}
+
+bool grpc_exchange::take_share(std::string_view user) {
+  if (user.empty() || user_share_.amount() > 0)
     return true;
-  auto share = loop.call_shares().take(terms.user);
+  auto share = connection_->loop().call_shares().take(user);
   if (!share)
     return refuse_at_limit("this user has too many open calls at this node; end some");
   user_share_ = std::move(*share);
@@ -192,6 +196,9 @@ bool grpc_exchange::check_limits() {
   const auto all = peer_->all_calls->load(std::memory_order_relaxed);
   if (own > 4 * options.streams_max || all > (own <= few_calls ? 2 : 1) * options.calls_max)
     return refuse_at_limit("too many calls are open or still running; retry later");
+  // Also calls without credentials, and those that are refused, count for the connection's user.
+  if (!take_share(connection_->user()))
+    return false;
   if (has_too_many_headers())
     return refuse(
         grpc_code::resource_exhausted,

@@ -156,6 +156,7 @@ private:
   [[nodiscard]] bool check_http_request();
   [[nodiscard]] bool check_limits();
   [[nodiscard]] bool check_terms(const grpc_admission& terms);
+  [[nodiscard]] bool take_share(std::string_view user);
   bool refuse(grpc_code code, std::string_view message, unsigned http_status = 0);
   bool refuse_at_limit(std::string_view message);
   /// Returns false after cancelling the call.

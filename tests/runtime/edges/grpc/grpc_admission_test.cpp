@@ -94,7 +94,7 @@ TEST_CASE("grpc admission: anonymous connections give way, and a user's do not")
   CHECK_FALSE(stream_end);
 }
 
-TEST_CASE("grpc admission: an anonymous connection that holds much is no longer read") {
+TEST_CASE("grpc admission: an anonymous connection that goes on holding much is closed") {
   test_server s{{.body_timeout = 500ms}, by_user};
   const auto connection = s.connect();
   for (int i = 0; i < 40; ++i)
@@ -155,12 +155,11 @@ TEST_CASE("grpc admission: one user cannot take all connections or calls") {
   SUBCASE("calls") {
     const auto connection = s.connect({{"user", "greedy"}});
     for (int i = 0; i < 64; ++i)
-      s.client.call(connection, "/Hold", "", ignore_result);
+      s.client.call(connection, i < 32 ? "/Hold" : "/Hold?anonymous", "", ignore_result);
     s.run_until([&] { return s.held == s.client.in_flight(); });
     CHECK(s.held == 56);
   }
   CHECK(s.call(s.connect({{"user", "modest"}}), "/Echo", "m").response == "m");
-  s.client.disconnect(0);
 }
 
 TEST_CASE("grpc admission: large requests beyond the budget wait for their turn") {

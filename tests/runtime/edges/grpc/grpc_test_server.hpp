@@ -26,7 +26,7 @@ class test_server {
 public:
   static constexpr std::size_t piece_bytes = 10'000;
 
-  /// With `by_user`, a call is anonymous unless its metadata "user" names one. The user "later" is held instead.
+  /// With `by_user`, a call is anonymous unless its metadata "user" names one and its query is not "anonymous". The user "later" is held instead.
   enum class gate : std::uint8_t { none, by_user };
 
   explicit test_server(grpc_options options = {}, gate checks = gate::none) : server(std::move(options)) {
@@ -129,7 +129,7 @@ private:
   }
 
   void check_user(const grpc_call_ptr& call) {
-    const auto user = call->metadata("user");
+    const auto user = call->query() == "anonymous" ? "" : call->metadata("user");
     if (user == "later")
       return hold(call);
     call->admit({.trusted = !user.empty(), .user = user});
