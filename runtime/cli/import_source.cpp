@@ -87,7 +87,8 @@ std::vector<kvs::msg::Event> gateway_events(const json& result) {
 import_source::import_source(options settings)
     : options_(std::move(settings)), addresses_(http_client::parse_addresses(options_.urls)) {
   using http_client::url_scheme;
-  const auto has_tls_files = !options_.tls.ca.empty() || !options_.tls.certificate.empty();
+  const auto has_tls_files =
+      !options_.tls.ca.empty() || !options_.tls.certificate.empty() || !options_.tls.crl.empty();
   for (auto& address : addresses_) {
     if (address.scheme == url_scheme::unspecified)
       address.scheme = has_tls_files ? url_scheme::https : url_scheme::http;

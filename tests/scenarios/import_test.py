@@ -120,6 +120,8 @@ class Import(CommandLine, unittest.TestCase):
         self.fails(2, "--from must name", "import-etcd")
         self.fails(2, "only one of", *self.command, "--finish", "--follow")
         self.fails(1, "--from-cacert", "import-etcd", self.origin[0])
+        self.source.run_cert("revoke", "n1")
+        self.fails(1, "revoked", *self.command, f"--from-crl={self.source.path}/certs/crl.pem")
         self.fails(1, "client URL of etcd", "import-etcd", f"--from=https://{self.source_node.address}",
                    *self.command[2:])
         with scripted_server(response(200, b"<html>")) as (address, _):
