@@ -61,7 +61,7 @@ add_test(NAME tidy_clang COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lint/run.py" "${PR
 add_test(NAME lint_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lint/self_test.py")
 
 if(TARGET process_test AND TARGET node_runtime)
-  add_dependencies(process_test node_runtime own_node quorate_command)
+  add_dependencies(process_test node_runtime own_node actor_node quorate_command)
   target_compile_definitions(process_test PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>")
   target_compile_definitions(process_test PRIVATE QUORATE_OWN_NODE="$<TARGET_FILE:own_node>")
 endif()
