@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|admission|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans and faults; fails if a goal is missed.
@@ -23,6 +23,8 @@ Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
   typed      a typed handle compared with the byte API, at 256 outstanding commands
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
+  admission  a node's memory and a client's p99 beside a client without credentials that floods both ports; fails
+             above 64 MiB or twice the p99 of the quiet phases
   scale      a keyspace on 3, 6 and 12 nodes: cost per node, throughput under a CPU quota, idle shards, growth and
              failures under load; fails if a goal is missed. Select parts with -- --only=cost,quota,idle,faults
   micro      microbenchmarks of the actor shell, journal and batches (Google Benchmark)
@@ -57,7 +59,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | admission | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -163,7 +165,7 @@ case "$what" in
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
   typed) programs=(typed_load) ;;
-  growth) programs=(quorate_command) ;;
+  growth | admission) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;
   sync) programs=(sync_load sync_costs) ;;
   versus) programs=(compare client_load) ;;
@@ -188,7 +190,7 @@ elif [[ $what == wan ]]; then
   QUORATE_BUILD=$built tests/bench/wan.py $smoke --output="$output" "$@" | tee "$output/wan.md"
 elif [[ $what == typed ]]; then
   "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
-elif [[ $what == growth || $what == scale ]]; then
+elif [[ $what == growth || $what == admission || $what == scale ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
 else
   # What each strategy sends is simulated, and has options of its own.
