@@ -38,6 +38,7 @@ def live(seed, names):
     from deployment import Deployment
     from events import EVENTS, Life
     from reports import check_healthy, print_reports
+    from tenant import Tenant
     from workload import Workload
 
     earlier = earlier_build() if "upgrade" in names else None
@@ -48,6 +49,7 @@ def live(seed, names):
         cluster.bootstrap()
         life = Life(cluster, Workload(cluster), random.Random(seed))
         life.load.fill()
+        tenant = Tenant(cluster)
         for name in names:
             start = time.monotonic()
             print(f"  {name}: ", end="", flush=True)
@@ -56,6 +58,7 @@ def live(seed, names):
                 check_healthy(cluster)
                 life.load.check()
                 life.load.check_expiry()
+                tenant.check()
             except Exception:
                 print("FAILED")
                 print_reports(cluster)

@@ -20,8 +20,9 @@ REVISION_MAX = 10 ** 14
 class Client(contextlib.AbstractContextManager):
     """Keeps its connections open. It fails over among all nodes, unless it is given one."""
 
-    def __init__(self, cluster, node=None):
+    def __init__(self, cluster, node=None, token=None):
         self.cluster = cluster
+        self.token = token or cluster.token
         self.node = node
         self.connections = {}
         self.turn = 0
@@ -47,7 +48,7 @@ class Client(contextlib.AbstractContextManager):
         """Returns the successful response. `once` is an idempotency key."""
         headers = {"Idempotency-Key": once} if once else {}
         if as_user:
-            headers["Authorization"] = ("" if etcd else "Bearer ") + self.cluster.token
+            headers["Authorization"] = ("" if etcd else "Bearer ") + self.token
         content = encoded(body) if isinstance(body, dict) else body
         deadline = time.monotonic() + 2 * TIMEOUT_SECONDS
         while True:
