@@ -79,6 +79,7 @@ void request_channel::execute(client_request request, std::unique_ptr<request_or
   const auto proceed = [this, patience](held& passed, const request_guard& guard) {
     assign_user(passed.request, guard.who());
     submit_options how{guard.begun(), is_command(passed.request), !guard.enforced(), patience};
+    how.repeats_stale_check = guard.enforced();
     submit(std::move(passed.request), std::move(passed.origin), std::move(how));
   };
   const auto from = first.origin->source();
@@ -236,7 +237,8 @@ void request_channel::on_reply(entry_ptr answered, client_reply reply) {
   auto& origin = *answered->origin;
   if (origin.is_gone())
     return finish(std::move(answered), std::move(reply));
-  if (reply.code == errc::forbidden && answered->how.is_unchecked && !answered->is_rebuilding())
+  if (reply.code == errc::forbidden && (answered->how.is_unchecked || answered->how.repeats_stale_check) &&
+      !answered->is_rebuilding())
     return check_again(std::move(answered), std::move(reply));
   if (reply.code == errc::ok && reply.shown_before && !answered->reads()) {
     answered->result_query = origin.result_query(answered->request, reply.body);
@@ -254,17 +256,19 @@ void request_channel::on_reply(entry_ptr answered, client_reply reply) {
 }
 
 void request_channel::check_again(entry_ptr forbidden, client_reply reply) {
-  checks_.catch_up([this, held = std::make_shared<entry_ptr>(std::move(forbidden)),
-                    reply = std::move(reply)] {
-    auto again = std::move(*held);
-    if (const auto rules = backend_.access->rules(); !rules || !rules->judged() || again->origin->is_gone())
-      return finish(std::move(again), reply);
-    if (again->how.audited)
-      record(*again, reply);
-    again->request.timeout = std::clamp<duration>(again->deadline - thread_.now(),
-                                                  std::chrono::milliseconds{1}, again->request.timeout);
-    execute(std::move(again->request), std::move(again->origin), again->how.patience);
-  });
+  checks_.catch_up(
+      [this, held = std::make_shared<entry_ptr>(std::move(forbidden)), reply = std::move(reply)] {
+        auto again = std::move(*held);
+        const auto rules = backend_.access->rules();
+        if (!rules || !rules->judged() || again->origin->is_gone() ||
+            (!again->how.is_unchecked && rules->still(again->request.who)))
+          return finish(std::move(again), reply);
+        if (again->how.audited)
+          record(*again, reply);
+        again->request.timeout = std::clamp<duration>(again->deadline - thread_.now(),
+                                                      std::chrono::milliseconds{1}, again->request.timeout);
+        execute(std::move(again->request), std::move(again->origin), again->how.patience);
+      });
 }
 
 void request_channel::finish(entry_ptr answered, client_reply reply) {

@@ -44,6 +44,9 @@ struct submit_options {
   duration patience{};
   /// Passes the request to the node instead of the batch. The reply comes through `deliver`.
   std::function<void(const client_request&)> send = {};
+  /// If the replicas forbid the request because its user has changed since the check, such as by a new password,
+  /// the channel checks the credentials again. The client then learns that they are void, or succeeds.
+  bool repeats_stale_check = false;
 };
 
 /// One object per client port, on that port's thread. The port keeps parsing, credentials and response

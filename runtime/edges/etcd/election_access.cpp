@@ -11,13 +11,13 @@ constexpr std::chrono::seconds access_monitor_interval{1};
 
 }  // namespace
 
-access_monitor::access_monitor(context& node, principal who, std::vector<access_need> needs,
+access_monitor::access_monitor(context& node, principal& who, std::vector<access_need> needs,
                                std::function<void(const error&)> on_lost)
-    : node_(node), who_(std::move(who)), needs_(std::move(needs)), on_lost_(std::move(on_lost)) {
+    : node_(node), who_(who), needs_(std::move(needs)), on_lost_(std::move(on_lost)) {
   schedule();
 }
 
-std::optional<error> access_monitor::denial() const {
+std::optional<error> access_monitor::denial() {
   if (node_.access().has_expired(who_))
     return errors::invalid_token;
   const auto rules = node_.access().rules();
@@ -25,8 +25,12 @@ std::optional<error> access_monitor::denial() const {
     return std::nullopt;
   if (who_.name.empty())
     return errors::no_user;
-  if (who_.token != 0 && !rules->still(who_))
-    return errors::invalid_token;
+  if (!rules->still(who_)) {
+    const auto current = rules->recognize(who_.name, who_.token);
+    if (!current || !rules->still(*current))
+      return who_.token != 0 ? errors::invalid_token : errors::forbidden;
+    who_.generation = current->generation;
+  }
   if (rules->refuse(who_, needs_))
     return errors::forbidden;
   return std::nullopt;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/gateway/request_channel.hpp"
 
+#include "runtime/access/access.pb.h"
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 
@@ -271,12 +272,36 @@ TEST_CASE("a request that arrives while access control is being switched on is c
     CHECK(again.idempotency == "user/admin\nonce");
     CHECK(anonymous.denials == std::vector{denial_reason::no_credentials});
     p.answer(again, errc::forbidden);
+    p.answer(p.only_request());
   }
   SUBCASE("the replicas had another reason") {
     p.answer(barrier);
   }
   CHECK(admin.code() == errc::forbidden);
   CHECK(p.turn().empty());
+}
+
+TEST_CASE("a request whose user changes on its way is checked again") {
+  port p;
+  p.rules = std::make_shared<access_rules>(true);
+  const auto& admin = p.execute("user/admin");
+  const auto first = p.only_request();
+  p.answer(first, errc::forbidden);
+  const auto barrier = p.only_request();
+
+  access::Change change;
+  change.mutable_set_user()->set_name("admin");
+  change.mutable_set_user()->set_password("a new hash");
+  auto changed = std::make_shared<access_rules>(*p.rules);
+  store_batch writes;
+  REQUIRE(changed->change(first.who, change.SerializeAsString(), log_index{1}, 7, writes).code == errc::ok);
+  p.rules = changed;
+  p.answer(barrier);
+
+  const auto again = p.only_request();
+  CHECK(again.who.generation != first.who.generation);
+  p.answer(again);
+  CHECK(admin.code() == errc::ok);
 }
 
 TEST_CASE("checks that wait for current rules share few queries, each sent after its waiters arrived") {
