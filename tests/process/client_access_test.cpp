@@ -84,7 +84,7 @@ const names write_all{"admin", "writer"};
 const names read_all{"admin", "writer", "reader"};
 const names write_shop{"admin", "writer", "shop", "laptop"};
 const names read_shop{"admin", "writer", "reader", "shop", "laptop"};
-const names write_any{"admin", "writer", "shop", "laptop", "hr"};
+const names all_users{"admin", "observer", "reader", "writer", "shop", "laptop", "hr", "idle"};
 
 std::map<std::string, row<msg::Command>> command_rows() {
   return {
@@ -96,9 +96,9 @@ std::map<std::string, row<msg::Command>> command_rows() {
       {"compact", {write_all, [](auto& c) { c.mutable_compact()->set_revision(1); }}},
       {"keep_history", {write_all, [](auto& c) { c.mutable_keep_history(); }}},
       {"advance", {write_all, [](auto& c) { c.mutable_advance(); }}},
-      {"grant", {write_any, [](auto& c) { c.mutable_grant(); }}},
-      {"revoke", {write_any, [](auto& c) { c.mutable_revoke()->set_id(1); }}},
-      {"keep_alive", {write_any, [](auto& c) { c.mutable_keep_alive()->add_ids(1); }}},
+      {"grant", {all_users, [](auto& c) { c.mutable_grant(); }}},
+      {"revoke", {all_users, [](auto& c) { c.mutable_revoke()->set_id(1); }}},
+      {"keep_alive", {all_users, [](auto& c) { c.mutable_keep_alive()->add_ids(1); }}},
       {"import_step", {{"admin"}, [](auto& c) { c.mutable_import_step(); }}},
   };
 }
