@@ -4,8 +4,8 @@
 
 #include "runtime/access/rules.hpp"
 #include "runtime/auth/denial.hpp"
+#include "runtime/auth/guesses.hpp"
 #include "runtime/auth/login_limits.hpp"
-#include "runtime/edges/guesses.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <map>

@@ -2,7 +2,7 @@
 // Decides which passwords are worth hashing while clients send wrong ones.
 #pragma once
 
-#include "runtime/edges/guesses.hpp"
+#include "runtime/auth/guesses.hpp"
 
 namespace quorate {
 

@@ -2,9 +2,9 @@
 // The path of a client's request from a port to its node and back.
 #pragma once
 
-#include "runtime/edges/request_admission.hpp"
 #include "runtime/gateway/access_checker.hpp"
 #include "runtime/gateway/fair_queue.hpp"
+#include "runtime/gateway/request_admission.hpp"
 #include "runtime/gateway/request_reporter.hpp"
 #include "runtime/gateway/stream_table.hpp"
 #include "runtime/gateway/write_meter.hpp"

@@ -2,7 +2,7 @@
 // Counts a client port's writes for the node's metrics.
 #pragma once
 
-#include "runtime/edges/write_gaps.hpp"
+#include "runtime/gateway/write_gaps.hpp"
 
 #include <map>
 #include <mutex>

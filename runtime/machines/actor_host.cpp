@@ -5,7 +5,7 @@
 #include "actors/ensure.hpp"
 #include "actors/execution_scope.hpp"
 #include "actors/wording.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <map>
 

@@ -5,7 +5,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/format1_journal.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/rocks_store.hpp"
 
 #include <fcntl.h>

@@ -5,9 +5,9 @@
 #include "runtime/node/node.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/routing/shard_service.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 

@@ -13,8 +13,8 @@
 #include "runtime/recovery/snapshot_file.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/forced_start.hpp"
-#include "runtime/replica/machine_view.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 

@@ -4,8 +4,8 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/recovery/shard_uploads.hpp"
 #include "runtime/recovery/state_check.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/shard_map.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate {
 

@@ -8,8 +8,8 @@
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/replica/forced_start.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/durable_files.hpp"
 
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/state_check.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/disk_gauge.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // A store whose writes stay in memory, on top of one that is only read.
 #pragma once
 
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 namespace quorate {
 

@@ -3,7 +3,7 @@
 
 #include "runtime/recovery/snapshot_file.hpp"
 #include "runtime/replica/executor.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/disk_gauge.hpp"
 
 #include <fcntl.h>

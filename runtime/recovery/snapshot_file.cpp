@@ -3,7 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <array>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/access/rules.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <functional>
 #include <optional>

@@ -3,8 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
-#include "runtime/replica/machine_view.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -11,10 +11,10 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/machine_extensions.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
 #include <utility>

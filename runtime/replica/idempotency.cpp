@@ -3,7 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/hash.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate {
 

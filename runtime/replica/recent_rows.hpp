@@ -4,7 +4,7 @@
 
 #include "actors/memory_share.hpp"
 #include "actors/store.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <functional>
 

@@ -5,7 +5,7 @@
 #include "actors/ensure.hpp"
 #include "actors/machine_extensions.hpp"
 #include "runtime/replica/log_rows.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <utility>
 

@@ -3,8 +3,8 @@
 #include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
 #include "runtime/messages/opening_nonce.hpp"
-#include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
 

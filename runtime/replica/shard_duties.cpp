@@ -3,7 +3,7 @@
 
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include "runtime/access/rows.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/log_rows.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate::state_restore {
 

@@ -5,8 +5,8 @@
 #include "actors/messages.pb.h"
 #include "protocols/quorum.hpp"
 #include "runtime/messages/opening_nonce.hpp"
-#include "runtime/replica/machine_view.hpp"
 #include "runtime/replica/resting_clocks.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/role.hpp"
-#include "runtime/edges/edge_limits.hpp"
+#include "runtime/messages/edge_limits.hpp"
 #include "runtime/routing/external_admission.hpp"
 #include "runtime/routing/shard_router.hpp"
 #include "runtime/shards/keyspace_messages.hpp"

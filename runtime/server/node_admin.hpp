@@ -2,7 +2,7 @@
 // A node's administrative operations.
 #pragma once
 
-#include "runtime/edges/admin_backend.hpp"
+#include "runtime/gateway/admin_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/recovery/node_storage.hpp"

@@ -4,8 +4,8 @@
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/placement/admin_decision.hpp"
-#include "runtime/replica/machine_view.hpp"
 #include "runtime/server/route_support.hpp"
+#include "runtime/state/machine_view.hpp"
 
 namespace quorate {
 

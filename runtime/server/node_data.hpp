@@ -2,7 +2,7 @@
 // The path of commands, queries and streams from a node's client ports to its roles.
 #pragma once
 
-#include "runtime/edges/data_backend.hpp"
+#include "runtime/gateway/data_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/placement/planner_setup.hpp"
 #include "runtime/recovery/history_watch.hpp"

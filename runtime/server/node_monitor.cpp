@@ -8,7 +8,7 @@
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "runtime/version/version.hpp"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/edges/http/http_gateway.hpp"
-#include "runtime/edges/monitor_backend.hpp"
+#include "runtime/gateway/monitor_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/cluster_page.hpp"

@@ -2,7 +2,7 @@
 // A node's part in the backup and the restore of shards.
 #pragma once
 
-#include "runtime/edges/shard_backups.hpp"
+#include "runtime/gateway/shard_backups.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/recovery/shard_uploads.hpp"

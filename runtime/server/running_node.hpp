@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/edges/admin_backend.hpp"
-#include "runtime/edges/data_backend.hpp"
-#include "runtime/edges/reply_router.hpp"
+#include "runtime/gateway/admin_backend.hpp"
+#include "runtime/gateway/data_backend.hpp"
+#include "runtime/gateway/reply_router.hpp"
 #include "runtime/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 

@@ -5,7 +5,7 @@
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/plain_map.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "tests/bench/parts/scratch.hpp"
 

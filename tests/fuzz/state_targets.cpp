@@ -10,8 +10,8 @@
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/log_rows.hpp"
-#include "runtime/replica/machine_view.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/fuzz/target.hpp"
 
 namespace quorate::fuzz {

@@ -2,7 +2,7 @@
 // A node whose disk has brought back another state than the others have.
 
 #include "runtime/replica/executor.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 

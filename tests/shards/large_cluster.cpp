@@ -3,8 +3,8 @@
 
 #include "balancers/registry.hpp"
 #include "runtime/members/membership.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/watched_machine.hpp"
 #include "tests/harness/sim/keyspace_operator.hpp"
 #include "tests/shards/quiet_scenario.hpp"

@@ -4,7 +4,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/replica/forced_start.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate::testing {
 

@@ -4,10 +4,10 @@
 #include "protocols/messages.hpp"
 #include "runtime/placement/reconciler.pb.h"
 #include "runtime/replica/replica.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/shards/shard_view.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "sync/messages.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
 

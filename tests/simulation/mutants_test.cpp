@@ -5,7 +5,7 @@
 #include "protocols/registry.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/replica/replica.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/sim/mutants.hpp"
 #include "tests/simulation/replay_mutants.hpp"
 #include "tests/tier.hpp"

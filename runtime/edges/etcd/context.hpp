@@ -4,13 +4,13 @@
 
 #include "actors/event_window.hpp"
 #include "runtime/auth/request_guard.hpp"
-#include "runtime/edges/admin_backend.hpp"
-#include "runtime/edges/data_backend.hpp"
 #include "runtime/edges/etcd/errors.hpp"
 #include "runtime/edges/etcd/options.hpp"
 #include "runtime/edges/etcd/traffic.hpp"
 #include "runtime/edges/grpc/grpc_server.hpp"
-#include "runtime/edges/monitor_backend.hpp"
+#include "runtime/gateway/admin_backend.hpp"
+#include "runtime/gateway/data_backend.hpp"
+#include "runtime/gateway/monitor_backend.hpp"
 #include "runtime/gateway/request_channel.hpp"
 #include "runtime/machines/kv/rows.hpp"
 

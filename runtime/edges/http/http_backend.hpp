@@ -2,7 +2,7 @@
 // Presents a node's interfaces to HTTP handlers.
 #pragma once
 
-#include "runtime/edges/edge_backend.hpp"
+#include "runtime/gateway/edge_backend.hpp"
 
 namespace quorate {
 

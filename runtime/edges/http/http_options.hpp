@@ -2,8 +2,8 @@
 // What an HTTP gateway is given.
 #pragma once
 
-#include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/http_page.hpp"
+#include "runtime/gateway/edge_backend.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/sockets/byte_stream.hpp"
 

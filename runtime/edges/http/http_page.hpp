@@ -6,7 +6,7 @@
 #include "runtime/edges/http/http_answer.hpp"
 #include "runtime/edges/http/http_query.hpp"
 #include "runtime/edges/http/stream_progress.hpp"
-#include "runtime/edges/reconfiguration.hpp"
+#include "runtime/gateway/reconfiguration.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/secrets/secret_text.hpp"
 #include "runtime/shards/keyspace_messages.hpp"

@@ -2,8 +2,8 @@
 #include "runtime/edges/http/http_routes.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/gateway/edge_backend.hpp"
 
 #include <algorithm>
 #include <utility>

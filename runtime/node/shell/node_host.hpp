@@ -4,7 +4,7 @@
 
 #include "actors/shell/shell.hpp"
 #include "actors/shell/vital_parts.hpp"
-#include "runtime/edges/reply_router.hpp"
+#include "runtime/gateway/reply_router.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/node/node.hpp"

@@ -3,7 +3,7 @@
 
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 #include <utility>

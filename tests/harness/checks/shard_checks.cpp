@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/checks/shard_checks.hpp"
 
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/checks/checks.hpp"
 
 #include <algorithm>

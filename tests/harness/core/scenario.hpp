@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/role_limits.hpp"
-#include "runtime/edges/edge_limits.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/messages/edge_limits.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/replica_log.hpp"
 #include "runtime/replica/sessions.hpp"

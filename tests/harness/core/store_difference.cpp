@@ -2,7 +2,7 @@
 #include "tests/harness/core/store_difference.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 #include <map>

@@ -8,7 +8,7 @@
 #include "protocols/quorum.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/members/epoch_record.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/store_difference.hpp"
 #include "tests/harness/core/watched_machine.hpp"
 

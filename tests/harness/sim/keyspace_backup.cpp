@@ -2,8 +2,8 @@
 #include "tests/harness/sim/keyspace_backup.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/replica/store_keys.hpp"
 #include "runtime/shards/map_restore.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate::testing {
 

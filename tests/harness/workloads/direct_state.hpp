@@ -2,7 +2,7 @@
 // Drives a state machine on a store without a replica.
 #pragma once
 
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <span>
 #include <string>

@@ -2,7 +2,7 @@
 #include "runtime/messages/stored_texts.hpp"
 
 #include "runtime/edges/http/http_answer.hpp"
-#include "runtime/edges/reply_router.hpp"
+#include "runtime/gateway/reply_router.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>

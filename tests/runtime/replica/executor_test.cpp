@@ -4,7 +4,7 @@
 #include "actors/bytes.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 

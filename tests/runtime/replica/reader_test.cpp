@@ -4,7 +4,7 @@
 #include "actors/limits.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "runtime/messages/timings.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/lone_role.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 

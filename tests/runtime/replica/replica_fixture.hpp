@@ -6,7 +6,7 @@
 #include "actors/memory/memory_journal.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "runtime/replica/replica.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/lone_role.hpp"
 #include "tests/harness/core/slow_account.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"

@@ -3,7 +3,7 @@
 
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <doctest/doctest.h>
 

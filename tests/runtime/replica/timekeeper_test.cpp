@@ -6,7 +6,7 @@
 #include "actors/messages.pb.h"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/reading.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "tests/harness/core/lone_role.hpp"
 
 #include <doctest/doctest.h>

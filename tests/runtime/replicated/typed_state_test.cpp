@@ -3,7 +3,7 @@
 
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 #include "actors/spelling.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
-#include "runtime/edges/monitor_backend.hpp"
+#include "runtime/gateway/monitor_backend.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/edges/shard_backups.hpp"
+#include "runtime/gateway/shard_backups.hpp"
 #include "runtime/shards/shard_position.hpp"
 
 #include <charconv>

@@ -2,8 +2,8 @@
 // Finds the keyspace and the shard that a request names.
 #pragma once
 
-#include "runtime/edges/edge_backend.hpp"
 #include "runtime/edges/http/http_page.hpp"
+#include "runtime/gateway/edge_backend.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 

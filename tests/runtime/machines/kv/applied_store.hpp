@@ -5,7 +5,7 @@
 #include "actors/memory/memory_store.hpp"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/reading.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>
 

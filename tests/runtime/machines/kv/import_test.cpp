@@ -4,7 +4,7 @@
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/rows.hpp"
 #include "runtime/machines/kv/watching.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>
 

@@ -8,7 +8,7 @@
 #include "actors/prng.hpp"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/kv/rows.hpp"
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "tests/runtime/machines/kv/command_generator.hpp"
 #include "tests/runtime/machines/kv/dumb_store.hpp"
 #include "tests/tier.hpp"

@@ -13,8 +13,8 @@
 #include "runtime/machines/kv/values.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/event_log.hpp"
-#include "runtime/replica/machine_view.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/reconfiguration.hpp"
+#include "runtime/gateway/reconfiguration.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "balancers/contract.hpp"
-#include "runtime/edges/reconfiguration.hpp"
+#include "runtime/gateway/reconfiguration.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/guesses.hpp"
+#include "runtime/auth/guesses.hpp"
 
 #include <doctest/doctest.h>
 

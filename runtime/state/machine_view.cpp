@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/replica/machine_view.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include "actors/ensure.hpp"
 

@@ -2,7 +2,7 @@
 // The interface through which a gateway reports its traffic and reads a node's status.
 #pragma once
 
-#include "runtime/edges/cluster_status.hpp"
+#include "runtime/gateway/cluster_status.hpp"
 #include "runtime/messages/health_check.hpp"
 #include "runtime/messages/request_report.hpp"
 #include "runtime/messages/traffic_counts.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/replica/store_keys.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <map>
 
