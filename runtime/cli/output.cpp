@@ -2,6 +2,7 @@
 #include "runtime/cli/output.hpp"
 
 #include "runtime/encoding/hex.hpp"
+#include "runtime/encoding/utf8.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -19,30 +20,6 @@ namespace {
 
 std::string* active_capture = nullptr;
 
-struct character {
-  char32_t code = 0;
-  std::size_t bytes = 0;  ///< 0: not valid UTF-8
-};
-
-/// \pre !text.empty()
-character first_character(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80)
-    return {lead, 1};
-  const std::size_t bytes = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-  if (lead < 0xC2 || lead > 0xF4 || text.size() < bytes)
-    return {};
-  char32_t code = lead & (0x7FU >> bytes);
-  for (const auto c : text.substr(1, bytes - 1)) {
-    if ((static_cast<unsigned char>(c) & 0xC0U) != 0x80)
-      return {};
-    code = code << 6U | (static_cast<unsigned char>(c) & 0x3FU);
-  }
-  const auto overlong = (bytes == 3 && code < 0x800) || (bytes == 4 && code < 0x10000);
-  return overlong || (code >= 0xD800 && code <= 0xDFFF) || code > 0x10FFFF ? character{}
-                                                                           : character{code, bytes};
-}
-
 /// C0 and C1 controls, line separators, and the overrides that reorder the rest of a line.
 bool is_control(char32_t code) {
   return code < 0x20 || (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) ||
@@ -54,7 +31,7 @@ std::string escape(std::string_view bytes, std::string_view special) {
   std::string out;
   out.reserve(bytes.size());
   while (!bytes.empty()) {
-    const auto next = first_character(bytes);
+    const auto next = encoding::first_character(bytes);
     const auto taken = bytes.substr(0, std::max<std::size_t>(next.bytes, 1));
     if (const auto known = special.find(bytes.front()); known != std::string_view::npos)
       out.append(1, '\\').append(1, "tnr\\"[known]);
@@ -76,12 +53,7 @@ std::size_t columns_of(const std::string& text) {
 }  // namespace
 
 bool is_valid_utf8(std::string_view bytes) {
-  for (std::size_t size = 0; !bytes.empty(); bytes.remove_prefix(size)) {
-    size = first_character(bytes).bytes;
-    if (size == 0)
-      return false;
-  }
-  return true;
+  return encoding::is_well_formed_utf8(bytes);
 }
 
 std::string escaped(std::string_view bytes) {
@@ -92,7 +64,7 @@ std::string compact_json(std::string_view text) {
   std::string out;
   out.reserve(text.size());
   for (auto in_string = false; !text.empty();) {
-    const auto next = first_character(text);
+    const auto next = encoding::first_character(text);
     auto taken = std::max<std::size_t>(next.bytes, 1);
     if (next.code == '\\') {
       taken = std::min<std::size_t>(2, text.size());

@@ -3,6 +3,7 @@
 #include "runtime/routing/routing_codec.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/encoding/varint.hpp"
 
 #include <limits>
 #include <type_traits>
@@ -71,11 +72,7 @@ public:
   [[nodiscard]] std::string take() { return std::move(bytes_); }
 
 private:
-  void put_number(std::uint64_t n) {
-    for (; n >= 0x80; n >>= 7)
-      bytes_.push_back(static_cast<char>(n | 0x80));
-    bytes_.push_back(static_cast<char>(n));
-  }
+  void put_number(std::uint64_t n) { encoding::append_varint(bytes_, n); }
   void put_text(std::string_view x) {
     put_number(x.size());
     bytes_.append(x);
@@ -120,14 +117,11 @@ private:
   /// Returns 0 if it is malformed or above `most`.
   std::uint64_t get_number(std::uint64_t most) {
     std::uint64_t n = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      const std::uint64_t digit = in_.little<std::uint8_t>();
-      n |= (digit & 0x7f) << shift;
-      if (digit < 0x80 && n <= most)
-        return n;
-      if (digit < 0x80)
-        break;
-    }
+    auto rest = bytes_.view().substr(bytes_.size() - in_.left());
+    const auto is_number = encoding::take_varint(rest, n);
+    static_cast<void>(in_.take(in_.left() - rest.size()));
+    if (is_number && n <= most)
+      return n;
     valid_ = false;
     return 0;
   }

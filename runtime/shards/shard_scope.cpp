@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
+#include "runtime/encoding/varint.hpp"
 
 namespace quorate {
 
@@ -100,25 +101,17 @@ payload with_scope(const shard_scope& scope, std::string_view body) {
   const auto key = routing_key(scope.key.value_or(""));
   std::string bytes;
   bytes.reserve(2 + key.size() + body.size());
-  auto number = scope.key ? key.size() + 1 : 0;
-  for (; number >= 0x80; number >>= 7)
-    bytes.push_back(static_cast<char>(number | 0x80));
-  bytes.push_back(static_cast<char>(number));
+  encoding::append_varint(bytes, scope.key ? key.size() + 1 : 0);
   bytes.append(key).append(body);
   return payload{std::move(bytes)};
 }
 
 std::optional<scoped_body> split_scope(std::string_view bytes) {
+  constexpr unsigned length_bytes_max = 5;
+  std::uint64_t number = 0;
+  if (!encoding::take_varint(bytes, number, length_bytes_max))
+    return std::nullopt;
   byte_reader in{bytes};
-  std::size_t number = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    const std::size_t digit = in.little<std::uint8_t>();
-    if (shift > 28)
-      return std::nullopt;
-    number |= (digit & 0x7f) << shift;
-    if (digit < 0x80)
-      break;
-  }
   scoped_body parts;
   if (number > 0)
     parts.scope.key = in.take(number - 1);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/json_text.hpp"
 
+#include "runtime/encoding/utf8.hpp"
+
 #include <array>
 #include <charconv>
 #include <cstring>
@@ -13,36 +15,6 @@ constexpr std::size_t shown_bytes_max = 64;
 
 std::uint8_t byte_at(std::string_view text, std::size_t at) {
   return static_cast<std::uint8_t>(text[at]);
-}
-
-/// Bytes of the character that begins at `at`; 0 where none that is well-formed does.
-/// Source: The Unicode Standard 15.0, table 3-7.
-std::size_t character_bytes(std::string_view text, std::size_t at) {
-  const auto first = byte_at(text, at);
-  if (first < 0x80)
-    return 1;
-  std::size_t length = 0;
-  std::uint8_t low = 0x80;
-  std::uint8_t high = 0xbf;
-  if (first >= 0xc2 && first <= 0xdf) {
-    length = 2;
-  } else if (first >= 0xe0 && first <= 0xef) {
-    length = 3;
-    low = first == 0xe0 ? 0xa0 : 0x80;
-    high = first == 0xed ? 0x9f : 0xbf;
-  } else if (first >= 0xf0 && first <= 0xf4) {
-    length = 4;
-    low = first == 0xf0 ? 0x90 : 0x80;
-    high = first == 0xf4 ? 0x8f : 0xbf;
-  } else {
-    return 0;
-  }
-  if (text.size() - at < length || byte_at(text, at + 1) < low || byte_at(text, at + 1) > high)
-    return 0;
-  for (std::size_t i = 2; i < length; ++i)
-    if ((byte_at(text, at + i) & 0xc0) != 0x80)
-      return 0;
-  return length;
 }
 
 void append_escaped(std::string& out, char c) {
@@ -73,13 +45,7 @@ void append_escaped(std::string& out, char c) {
 }  // namespace
 
 bool is_utf8(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
-    const auto length = character_bytes(text, at);
-    if (length == 0)
-      return false;
-    at += length;
-  }
-  return true;
+  return encoding::is_well_formed_utf8(text);
 }
 
 void append_json_string(std::string& out, std::string_view text) {
@@ -93,7 +59,7 @@ void append_json_string(std::string& out, std::string_view text) {
       ++at;
       continue;
     }
-    const auto length = character_bytes(text, at);
+    const auto length = encoding::first_character(text.substr(at)).bytes;
     if (length > 1) {
       at += length;
       continue;

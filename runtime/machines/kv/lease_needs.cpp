@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The permissions that depend on a lease's owner and keys. Declared in needs.hpp.
+#include "runtime/encoding/protobuf_wire.hpp"
 #include "runtime/machines/kv/any_key.hpp"
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
-
-#include <google/protobuf/io/coded_stream.h>
 
 #include <set>
 
@@ -21,18 +20,12 @@ constexpr std::size_t audited_items_max = 100;
 
 /// Looks at the top-level tags only, which spares most commands a second parse. It never returns false for a
 /// command that has the field `wanted`.
-bool may_have_field(std::string_view body, int wanted) {
-  constexpr std::uint32_t length_delimited = 2;
-  google::protobuf::io::CodedInputStream in{reinterpret_cast<const std::uint8_t*>(body.data()),
-                                            static_cast<int>(body.size())};
-  while (const auto tag = in.ReadTag()) {
-    const auto field = static_cast<int>(tag >> 3);
-    int bytes = 0;
-    if (field == wanted || (tag & 7) != length_delimited || !in.ReadVarintSizeAsInt(&bytes) ||
-        !in.Skip(bytes))
+bool may_have_field(std::string_view body, std::uint32_t wanted) {
+  encoding::field_reader in{body};
+  while (in.next())
+    if (in.field() == wanted || !in.is_bytes())
       return true;
-  }
-  return static_cast<std::size_t>(in.CurrentPosition()) != body.size() || !in.ConsumedEntireMessage();
+  return in.malformed();
 }
 
 std::optional<std::string> owner_of_lease(std::uint64_t id, const store_view& rows) {

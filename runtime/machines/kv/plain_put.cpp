@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/plain_put.hpp"
 
+#include "runtime/encoding/varint.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/limits.hpp"
 
@@ -22,22 +23,15 @@ constexpr std::uint8_t short_tag(int field, int wire_type) {
 
 /// Removes a length-delimited field with this number from the front of `rest`, and returns its contents.
 std::optional<std::string_view> take_bytes_field(std::string_view& rest, int field) {
-  constexpr std::size_t length_bytes_max = 3;  // 2 MiB, which is more than any command
+  constexpr unsigned length_bytes_max = 3;  // 2 MiB, which is more than any command
   if (rest.empty() || static_cast<std::uint8_t>(rest.front()) != short_tag(field, bytes_wire_type))
     return std::nullopt;
-  std::size_t length = 0;
-  for (std::size_t i = 1; i <= length_bytes_max && i < rest.size(); ++i) {
-    const auto byte = static_cast<std::uint8_t>(rest[i]);
-    length |= std::size_t{byte & 0x7fU} << (7 * (i - 1));
-    if (byte >= 0x80)
-      continue;
-    if (length > rest.size() - i - 1)
-      break;
-    const auto contents = rest.substr(i + 1, length);
-    rest.remove_prefix(i + 1 + length);
-    return contents;
-  }
-  return std::nullopt;
+  auto contents = rest.substr(1);
+  std::uint64_t length = 0;
+  if (!encoding::take_varint(contents, length, length_bytes_max) || length > contents.size())
+    return std::nullopt;
+  rest = contents.substr(length);
+  return contents.substr(0, length);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the format of struct_format.hpp from untrusted bytes.
+#include "runtime/encoding/varint.hpp"
 #include "runtime/replicated/codec/struct_format.hpp"
 #include "runtime/replicated/codec/value_codec.hpp"
 
@@ -12,16 +13,11 @@ namespace quorate::detail {
 
 namespace {
 
+/// Refuses a number of more than 64 bits.
 bool read_varint(std::string_view& in, std::uint64_t& number) {
-  number = 0;
-  for (auto shift = 0; shift < 64 && !in.empty(); shift += 7) {
-    const std::uint64_t byte = static_cast<std::uint8_t>(in.front());
-    in.remove_prefix(1);
-    number |= (byte & 0x7f) << shift;
-    if (byte < 0x80)
-      return shift < 63 || byte <= 1;
-  }
-  return false;
+  const auto bytes = in;
+  constexpr auto longest = encoding::varint_bytes_max;
+  return encoding::take_varint(in, number) && (bytes.size() - in.size() < longest || bytes[longest - 1] <= 1);
 }
 
 /// Every element takes at least one byte, so a size above the rest of the input is malformed.

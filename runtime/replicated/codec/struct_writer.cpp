@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes the format of struct_format.hpp.
+#include "runtime/encoding/varint.hpp"
 #include "runtime/replicated/codec/struct_format.hpp"
 #include "runtime/replicated/codec/value_codec.hpp"
 
@@ -119,14 +120,12 @@ private:
 
   static std::string varint(std::uint64_t number) {
     std::string bytes;
-    for (; number >= 0x80; number >>= 7)
-      bytes.push_back(static_cast<char>(number | 0x80));
-    bytes.push_back(static_cast<char>(number));
+    encoding::append_varint(bytes, number);
     return bytes;
   }
 
   bool put_size(std::uint64_t size) {
-    out_ += varint(size);
+    encoding::append_varint(out_, size);
     return true;
   }
   bool put_integer(std::int64_t number) {
