@@ -61,6 +61,17 @@ enum class errc : std::uint8_t {
 
 [[nodiscard]] std::string_view to_string(errc code);
 
+/// Whether a node has refused a query or a stream because of its own state, so that another node may answer.
+[[nodiscard]] constexpr bool may_query_elsewhere(errc code) {
+  return code == errc::no_quorum || code == errc::overloaded || code == errc::not_founded ||
+         code == errc::moved || code == errc::shutting_down || code == errc::state_differs;
+}
+
+/// The same for a command, which this node will never order. Only commands need disk space.
+[[nodiscard]] constexpr bool may_submit_elsewhere(errc code) {
+  return may_query_elsewhere(code) || code == errc::disk_full;
+}
+
 /// What went wrong: a code, and one sentence for a person.
 struct [[nodiscard]] failure {
   errc code = errc::ok;

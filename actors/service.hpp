@@ -17,6 +17,11 @@ inline constexpr service_id append_log_service = 0;
 inline constexpr service_id key_value_service = 1;
 inline constexpr service_id own_services_from = 64;  ///< below: those that come with Quorate
 
+/// Whether the state machine of this name consists of services, so that each request begins with a service's ID.
+[[nodiscard]] constexpr bool is_services_machine(std::string_view machine) {
+  return machine.starts_with("services");
+}
+
 /// The body of a command, or the request of a query, for this service: its number stands in front.
 [[nodiscard]] inline payload to_service(service_id id, std::string_view body) {
   std::string bytes;

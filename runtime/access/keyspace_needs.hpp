@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/access.hpp"
+#include "actors/service.hpp"
 
 #include <span>
 #include <string_view>
@@ -17,7 +18,7 @@ inline constexpr std::string_view any_keyspace = "*";
 /// logs of all keyspaces would cover their key-value stores too.
 [[nodiscard]] inline service_id granted_service(std::string_view machine, service_id service) {
   constexpr service_id custom_machine = own_services_from - 1;
-  if (service != 0 || machine == "append_log" || machine.starts_with("services"))
+  if (service != 0 || machine == "append_log" || is_services_machine(machine))
     return service;
   return machine == "key_value" ? key_value_service : custom_machine;
 }

@@ -12,7 +12,7 @@ bool allows_route(std::string_view path) {
 
 bool allows_command(std::string_view machine, std::string_view body) {
   // A log command without a value is a trim.
-  if (machine.starts_with("services"))
+  if (is_services_machine(machine))
     return body.size() > 1 && static_cast<service_id>(body.front()) == append_log_service;
   return machine != "append_log" || !body.empty();
 }

@@ -31,18 +31,7 @@ constexpr std::uint64_t bit_of(std::size_t node) {
 }  // namespace
 
 bool never_ordered(errc code) {
-  switch (code) {
-  case errc::no_quorum:
-  case errc::overloaded:
-  case errc::not_founded:
-  case errc::moved:
-  case errc::shutting_down:
-  case errc::state_differs:
-  case errc::disk_full:
-    return true;
-  default:
-    return false;
-  }
+  return may_submit_elsewhere(code);
 }
 
 client_core::client_core(std::size_t nodes, client_limits limits, std::uint64_t seed)

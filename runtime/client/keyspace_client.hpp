@@ -2,6 +2,7 @@
 // A client's requests to one keyspace.
 #pragma once
 
+#include "actors/service.hpp"
 #include "runtime/client/client.hpp"
 
 namespace quorate {
@@ -18,7 +19,7 @@ struct keyspace_description {
   }
   /// The number under which the machine offers the service's events.
   [[nodiscard]] service_id events_of(service_id service) const { return has_services() ? service : 0; }
-  [[nodiscard]] bool has_services() const { return machine.starts_with("services"); }
+  [[nodiscard]] bool has_services() const { return is_services_machine(machine); }
 };
 
 /// Sends each request straight to a member of the shard of its key, and follows shards when they move. It is

@@ -2,6 +2,7 @@
 #include "runtime/recovery/backup.hpp"
 
 #include "actors/limits.hpp"
+#include "actors/service.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/auth/authenticator.hpp"
@@ -55,7 +56,7 @@ void describe_state(const std::shared_ptr<const store_view>& now, std::string_vi
                     const node_storage& storage, wire::SnapshotHead& head) {
   head.set_node(storage.disk->node());
   head.set_taken_ms(wall_clock_ms());
-  if (machine.starts_with("services"))
+  if (is_services_machine(machine))
     head.set_revision(
         kvs::head_of(*view_of_service(std::make_shared<machine_view>(now), key_value_service)).revision);
   else if (machine == "key_value")

@@ -68,8 +68,8 @@ void shard_reads::on(node_id from, const query_result& answer, time_point now) {
   if (from == e.running_at)
     e.running_until = resend_at_ = distant_past;
   const auto code = answer.code;
-  if (code == errc::moved || code == errc::no_quorum || code == errc::not_founded ||
-      code == errc::shutting_down || (code == errc::overloaded && e.routed.request.wait)) {
+  // A caller that does not wait is told about overload at once.
+  if (may_query_elsewhere(code) && (code != errc::overloaded || e.routed.request.wait)) {
     if (!e.attempts.is_at(from))
       return;
     if (code != errc::moved) {

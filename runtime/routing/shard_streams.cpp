@@ -18,12 +18,6 @@ constexpr duration stream_stalled_after = std::chrono::seconds{5};
 constexpr std::size_t early_parts_max = 1'024;
 constexpr std::size_t stream_credits_max = std::size_t{1} << 40;
 
-/// Whether a member ends a stream with this code because of its own state, so that another one may continue.
-bool is_member_failure(errc code) {
-  return code == errc::moved || code == errc::no_quorum || code == errc::overloaded ||
-         code == errc::not_founded || code == errc::shutting_down || code == errc::state_differs;
-}
-
 std::int64_t signed_credits(std::size_t bytes) {
   return static_cast<std::int64_t>(std::min(bytes, stream_credits_max));
 }
@@ -147,7 +141,7 @@ void shard_streams::on(node_id from, const stream_part& part, time_point now) {
 }
 
 bool shard_streams::take(stream& s, feed_part part, time_point now) {
-  if (is_member_failure(part.code)) {
+  if (may_query_elsewhere(part.code)) {
     if (part.code != errc::moved)
       s.refusal = part.why;
     leave(s, now);

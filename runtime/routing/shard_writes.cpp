@@ -19,13 +19,6 @@ payload write_in_doubt() {
   return why;
 }
 
-/// Whether a refusal with this code is about the node, so that another node or a later attempt may succeed.
-bool is_refusal_of_node(errc code) {
-  return code == errc::moved || code == errc::no_quorum || code == errc::disk_full ||
-         code == errc::overloaded || code == errc::not_founded || code == errc::shutting_down ||
-         code == errc::state_differs;
-}
-
 /// Removes the elements for which `f`, which may change them, returns true.
 template <class Queue, class F>
 void drop_queued_if(Queue& queue, F f) {
@@ -186,7 +179,7 @@ void shard_writes::on_opening(node_id from, const outcome& result, bool refused,
     opening_.answered(context_, from, now);
     holders_.progress();
   } else if (result.code == errc::ok || result.code == errc::unknown_outcome ||
-             is_refusal_of_node(result.code)) {
+             may_submit_elsewhere(result.code)) {
     if (opening_.is_at(from))
       opening_.refused(now);
     return;
@@ -260,7 +253,7 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
   const auto code = refusal.code;
   if (code == errc::no_such_keyspace && e->copies == 0) {
     context_.reroute(std::move(e->routed), holders_.route().group);
-  } else if (!is_refusal_of_node(code) || (code == errc::overloaded && e->copies == 0 && !request.wait)) {
+  } else if (!may_submit_elsewhere(code) || (code == errc::overloaded && e->copies == 0 && !request.wait)) {
     give_up(*e, code, refusal.body);
   } else {
     if (code == errc::disk_full && request.frees_space) {

@@ -2,6 +2,7 @@
 // The path of commands, queries and streams from a node's client ports to its roles.
 #pragma once
 
+#include "actors/service.hpp"
 #include "runtime/gateway/data_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/placement/planner_setup.hpp"
@@ -35,7 +36,7 @@ public:
   [[nodiscard]] std::vector<waiting_keyspace> waiting_keyspaces(const shard_view& view) const override;
   [[nodiscard]] health_state health() const override;
   [[nodiscard]] std::uint32_t level() const override;
-  [[nodiscard]] bool has_services() const override { return parts_.machine.starts_with("services"); }
+  [[nodiscard]] bool has_services() const override { return is_services_machine(parts_.machine); }
   [[nodiscard]] const state_machine* hosted_machine() const override { return parts_.instance.get(); }
   [[nodiscard]] status check_route(std::string_view path) const override;
   [[nodiscard]] std::shared_ptr<access_control> access() const override { return parts_.access; }

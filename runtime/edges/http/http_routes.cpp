@@ -2,6 +2,7 @@
 #include "runtime/edges/http/http_routes.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/service.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/gateway/edge_backend.hpp"
 
@@ -277,7 +278,7 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
 const edge_backend& backend_of_keyspace(std::string_view machine) {
   static const edge_backend single{};
   static const edge_backend several{.submit = {}, .health = {}, .cluster = {}, .warn = {}, .services = true};
-  return machine.starts_with("services") ? several : single;
+  return is_services_machine(machine) ? several : single;
 }
 
 http_answer answer_of(const http_page& page, const client_reply& reply, std::string_view node) {
