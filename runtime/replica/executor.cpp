@@ -240,6 +240,34 @@ void executor::replay(std::string_view body, epoch_id epoch, cursor at,
   expected_.reset();
 }
 
+/// A batch while it is executed. The machine's commands are collected in `fresh`, and run together at the end.
+struct executor::open_batch {
+  open_batch(executor& owner, std::span<const command_view> all)
+      : commands(all), index(owner.point_.next), results(all.size()), remembered(owner.store_, owner.recent_),
+        below(remembered), runner(owner.machine_, index, &below) {
+    fresh.reserve(all.size());
+    places.reserve(all.size());
+  }
+
+  void add_fresh(std::size_t position) {
+    fresh.push_back(commands[position]);
+    places.push_back(position);
+  }
+
+  std::span<const command_view> commands;
+  log_index index;
+  store_batch writes;
+  std::vector<outcome> results;
+  std::vector<command_view> fresh;
+  std::vector<std::size_t> places;   ///< of the fresh ones
+  std::vector<std::size_t> running;  ///< with the ID of an earlier command of this batch
+  std::vector<std::size_t> again;    ///< under an idempotency key of this batch
+  std::set<std::string_view> keys;   ///< of the fresh ones
+  const remembered_view remembered;
+  const machine_view below;
+  batch_runner runner;
+};
+
 std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at, bool awaited) {
   const auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
@@ -247,7 +275,8 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   const auto record_version_before = record_version_;
   const execution_scope scope{execution_scope::kind::command, machine_.name(), {group_, index, shard_name_}};
 
-  store_batch writes;
+  open_batch batch{*this, *commands};
+  auto& writes = batch.writes;
   // From the first batch on it is in every snapshot.
   if (index == log_index{0} && record_.members_size() > 0)
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
@@ -255,183 +284,17 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   const auto unhashed = record_.level() == 1 ? writes.ops().size() : 0;
   if (index == log_index{0} && record_.users())
     access_->begin(writes);
-  std::vector<outcome> results(commands->size());
-  std::vector<command_view> fresh;
-  std::vector<std::size_t> places;  // of the fresh ones
-  fresh.reserve(commands->size());
-  places.reserve(commands->size());
-  std::vector<std::size_t> running;
-  std::vector<std::size_t> again;   // under an idempotency key of this batch
-  std::set<std::string_view> keys;  // of the fresh ones
-  const auto remember = [&](const outcome& o) {
-    sessions_.record(o.id, index, {o.code, std::string{o.body.view()}, o.shown_before});
-  };
-  const remembered_view remembered{store_, recent_};
-  const machine_view below{remembered};
-  batch_runner runner{machine_, index, &below};
-  const auto strict = [&] { return record_.level() >= strict_access_level; };
-  const std::function<const store_view*()> state_so_far = [&] { return &runner.run(fresh, record_.level()); };
-  for (std::size_t i = 0; i < commands->size(); ++i) {
-    const auto& c = (*commands)[i];
-    auto is_admin = false;
-    results[i].id = c.id;
-    if (c.kind == command_kind::open_session) {
-      if (record_.ended()) {
-        results[i] = keyspace_dropped(c.id);
-        continue;
-      }
-      if (auto why = refuse(c)) {
-        results[i].code = errc::forbidden;
-        results[i].body = payload{std::move(*why)};
-        continue;
-      }
-      std::string id;
-      put_little(id, sessions_.open(index, i, record_.sessions_from(), sessions::owner_of(c.who)).value);
-      results[i].body = payload{std::move(id)};
-      continue;
-    }
-    if (c.kind == command_kind::change_cluster) {
-      results[i] = change_cluster(c, index, writes);
-      continue;
-    }
-    if (c.kind == command_kind::node) {
-      if (record_.ended()) {
-        results[i] = keyspace_dropped(c.id);
-        continue;
-      }
-      fresh.push_back(c);
-      places.push_back(i);
-      continue;
-    }
-    if (is_shard_ && c.kind != command_kind::machine) {
-      results[i] = {c.id, errc::invalid_command, payload{"a shard has no users and no shard map"}};
-      continue;
-    }
-    // Not even the session's window moves for somebody else.
-    if (checks_owners() && sessions_.is_others(c.id.session, c.who)) {
-      results[i].code = errc::session_expired;
-      continue;
-    }
-    switch (sessions_.check(c, index)) {
-    case sessions::verdict::execute:
-      if (c.kind == command_kind::shard_map) {
-        results[i] = change_map(c, index, writes);
-        remember(results[i]);
-        break;
-      }
-      if (c.kind == command_kind::access) {
-        const auto once = strict() && !c.idempotency.empty();
-        if (once && keys.contains(c.idempotency)) {
-          again.push_back(i);
-          break;
-        }
-        results[i] = once ? change_access_once(c, index, i, writes) : change_access(c, index, i, writes);
-        remember(results[i]);
-        break;
-      }
-      // Remembered like any other outcome: a repeat is told the same, whatever has changed since.
-      is_admin = access_->judged() && access_->is_admin(c.who);
-      if (auto why = is_admin ? std::nullopt : refuse(c)) {
-        results[i].code = errc::forbidden;
-        results[i].body = payload{std::move(*why)};
-        remember(results[i]);
-        break;
-      }
-      if (!c.idempotency.empty()) {
-        if (const auto known = once_.find(store_, c.idempotency)) {
-          results[i] = known->again(c);
-          remember(results[i]);
-          break;
-        }
-        if (keys.contains(c.idempotency)) {
-          again.push_back(i);
-          break;
-        }
-      }
-      if (record_.ended()) {
-        results[i] = keyspace_dropped(c.id);
-        remember(results[i]);
-        break;
-      }
-      if (access_->judged() && !is_admin && strict())
-        if (auto why =
-                access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far, record_.level()))) {
-          results[i].code = errc::forbidden;
-          results[i].body = payload{std::move(*why)};
-          remember(results[i]);
-          break;
-        }
-      if (!c.idempotency.empty())
-        keys.insert(c.idempotency);
-      fresh.push_back(c);
-      fresh.back().who.is_admin = is_admin;
-      if (!checks_owners())
-        fresh.back().who = {};
-      places.push_back(i);
-      break;
-    case sessions::verdict::running:
-      running.push_back(i);
-      break;
-    case sessions::verdict::repeat:
-      results[i] = sessions_.find(c.id)->again(c.id);
-      break;
-    case sessions::verdict::refuse:
-      results[i].code = errc::session_expired;
-      break;
-    }
-  }
-
-  if (!fresh.empty()) {
-    auto& state = runner.run(fresh, std::max(record_.level(), 1U));
-    auto& run = runner.results();
-    thrown_ += run.thrown;
-    std::size_t shown_bytes = 0;
-    for (std::size_t i = 0; i < fresh.size(); ++i) {
-      auto& [answer, thrown] = run.results[i];
-      auto& result = results[places[i]];
-      result.code = answer.code;
-      if (awaited || thrown)
-        result.body = payload{answer.body};
-      const auto shown = answer.more || !answer.shown.empty();
-      shown_bytes += answer.shown.size();
-      if (awaited && shown && !answer.more && shown_bytes <= limits::shown_of_batch_max)
-        result.shown = payload{std::move(answer.shown)};
-      else
-        result.shown_before = shown;
-      if (fresh[i].kind == command_kind::node)
-        continue;
-      // An exception's text may be the standard library's, which differs between builds: the state must not.
-      if (thrown)
-        answer.body = thrown_earlier;
-      // What there was no room for may be tried again.
-      if (!fresh[i].idempotency.empty() && answer.code != errc::overloaded)
-        once_.add(fresh[i].idempotency,
-                  {idempotency_table::hash_of(fresh[i]), {answer.code, answer.body, shown}}, store_, writes);
-      sessions_.record(result.id, index, {answer.code, std::move(answer.body), shown});
-    }
-    state.keep(writes, store_keys::machine);
-  }
-  for (const auto i : again) {
-    const auto& c = (*commands)[i];
-    if (const auto known = once_.find(store_, c.idempotency))
-      results[i] = known->again(c);
-    else
-      results[i].code = errc::overloaded;
-    remember(results[i]);
-  }
-  for (const auto i : running) {
-    // Twice in one batch: both get the one outcome.
-    if (const auto* known = sessions_.find(results[i].id))
-      results[i] = known->again(results[i].id);
-    else
-      results[i].code = errc::session_expired;
-  }
-  for (std::size_t i = 0; i < results.size(); ++i)
-    if ((*commands)[i].who.direct && !(*commands)[i].who.name.empty())
-      results[i].only_for = (*commands)[i].who.name;
+  for (std::size_t i = 0; i < commands->size(); ++i)
+    take_command(batch, i);
+  if (!batch.fresh.empty())
+    run_machine(batch, awaited);
+  answer_duplicates(batch);
+  for (std::size_t i = 0; i < commands->size(); ++i)
+    if (const auto& who = (*commands)[i].who; who.direct && !who.name.empty())
+      batch.results[i].only_for = who.name;
   sessions_.save(index, writes);
   if (index == log_index{0} || record_version_ != record_version_before)
-    enable_common_features(machine_, record_, below, writes);
+    enable_common_features(machine_, record_, batch.below, writes);
 
   const auto input = hash_bytes(point_.state_hash, body);
   auto hash = input;
@@ -446,7 +309,161 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     fatal_storage_error("the state cannot be written: " + failed->message);
   recent_.write(writes);
   once_.end_batch();
-  return results;
+  return std::move(batch.results);
+}
+
+void executor::take_command(open_batch& batch, std::size_t position) {
+  const auto& c = batch.commands[position];
+  auto& result = batch.results[position];
+  result.id = c.id;
+  if (c.kind == command_kind::open_session)
+    result = open_session(c, batch.index, position);
+  else if (c.kind == command_kind::change_cluster)
+    result = change_cluster(c, batch.index, batch.writes);
+  else if (c.kind == command_kind::node && record_.ended())
+    result = keyspace_dropped(c.id);
+  else if (c.kind == command_kind::node)
+    batch.add_fresh(position);
+  else if (is_shard_ && c.kind != command_kind::machine)
+    result = {c.id, errc::invalid_command, payload{"a shard has no users and no shard map"}};
+  // Not even the session's window moves for somebody else.
+  else if (checks_owners() && sessions_.is_others(c.id.session, c.who))
+    result.code = errc::session_expired;
+  else
+    take_session_command(batch, position);
+}
+
+outcome executor::open_session(const command_view& c, log_index index, std::size_t position) {
+  if (record_.ended())
+    return keyspace_dropped(c.id);
+  if (auto why = refuse(c))
+    return {c.id, errc::forbidden, payload{std::move(*why)}};
+  std::string id;
+  put_little(id, sessions_.open(index, position, record_.sessions_from(), sessions::owner_of(c.who)).value);
+  return {c.id, errc::ok, payload{std::move(id)}};
+}
+
+void executor::take_session_command(open_batch& batch, std::size_t position) {
+  const auto& c = batch.commands[position];
+  auto& result = batch.results[position];
+  switch (sessions_.check(c, batch.index)) {
+  case sessions::verdict::execute:
+    if (auto decided = c.kind == command_kind::shard_map ? change_map(c, batch.index, batch.writes)
+                       : c.kind == command_kind::access  ? take_access_command(batch, position)
+                                                         : take_machine_command(batch, position)) {
+      result = std::move(*decided);
+      remember(result, batch.index);
+    }
+    break;
+  case sessions::verdict::running:
+    batch.running.push_back(position);
+    break;
+  case sessions::verdict::repeat:
+    result = sessions_.find(c.id)->again(c.id);
+    break;
+  case sessions::verdict::refuse:
+    result.code = errc::session_expired;
+    break;
+  }
+}
+
+std::optional<outcome> executor::take_access_command(open_batch& batch, std::size_t position) {
+  const auto& c = batch.commands[position];
+  if (record_.level() < strict_access_level || c.idempotency.empty())
+    return change_access(c, batch.index, position, batch.writes);
+  if (!batch.keys.contains(c.idempotency))
+    return change_access_once(c, batch.index, position, batch.writes);
+  batch.again.push_back(position);
+  return std::nullopt;
+}
+
+std::optional<outcome> executor::take_machine_command(open_batch& batch, std::size_t position) {
+  const auto& c = batch.commands[position];
+  // Remembered like any other outcome: a repeat is told the same, whatever has changed since.
+  const auto is_admin = access_->judged() && access_->is_admin(c.who);
+  if (auto why = is_admin ? std::nullopt : refuse(c))
+    return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
+  if (!c.idempotency.empty()) {
+    if (const auto known = once_.find(store_, c.idempotency))
+      return known->again(c);
+    if (batch.keys.contains(c.idempotency)) {
+      batch.again.push_back(position);
+      return std::nullopt;
+    }
+  }
+  if (record_.ended())
+    return keyspace_dropped(c.id);
+  if (access_->judged() && !is_admin && record_.level() >= strict_access_level) {
+    const std::function<const store_view*()> state_so_far = [&] {
+      return &batch.runner.run(batch.fresh, record_.level());
+    };
+    if (auto why =
+            access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far, record_.level())))
+      return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
+  }
+  if (!c.idempotency.empty())
+    batch.keys.insert(c.idempotency);
+  batch.add_fresh(position);
+  batch.fresh.back().who.is_admin = is_admin;
+  if (!checks_owners())
+    batch.fresh.back().who = {};
+  return std::nullopt;
+}
+
+void executor::run_machine(open_batch& batch, bool awaited) {
+  const auto& fresh = batch.fresh;
+  auto& state = batch.runner.run(fresh, std::max(record_.level(), 1U));
+  auto& run = batch.runner.results();
+  thrown_ += run.thrown;
+  std::size_t shown_bytes = 0;
+  for (std::size_t i = 0; i < fresh.size(); ++i) {
+    auto& [answer, thrown] = run.results[i];
+    auto& result = batch.results[batch.places[i]];
+    result.code = answer.code;
+    if (awaited || thrown)
+      result.body = payload{answer.body};
+    const auto shown = answer.more || !answer.shown.empty();
+    shown_bytes += answer.shown.size();
+    if (awaited && shown && !answer.more && shown_bytes <= limits::shown_of_batch_max)
+      result.shown = payload{std::move(answer.shown)};
+    else
+      result.shown_before = shown;
+    if (fresh[i].kind == command_kind::node)
+      continue;
+    // An exception's text may be the standard library's, which differs between builds: the state must not.
+    if (thrown)
+      answer.body = thrown_earlier;
+    // What there was no room for may be tried again.
+    if (!fresh[i].idempotency.empty() && answer.code != errc::overloaded)
+      once_.add(fresh[i].idempotency,
+                {idempotency_table::hash_of(fresh[i]), {answer.code, answer.body, shown}}, store_,
+                batch.writes);
+    sessions_.record(result.id, batch.index, {answer.code, std::move(answer.body), shown});
+  }
+  state.keep(batch.writes, store_keys::machine);
+}
+
+void executor::answer_duplicates(open_batch& batch) {
+  for (const auto i : batch.again) {
+    const auto& c = batch.commands[i];
+    if (const auto known = once_.find(store_, c.idempotency))
+      batch.results[i] = known->again(c);
+    else
+      batch.results[i].code = errc::overloaded;
+    remember(batch.results[i], batch.index);
+  }
+  for (const auto i : batch.running) {
+    auto& result = batch.results[i];
+    // Twice in one batch: both get the one outcome.
+    if (const auto* known = sessions_.find(result.id))
+      result = known->again(result.id);
+    else
+      result.code = errc::session_expired;
+  }
+}
+
+void executor::remember(const outcome& result, log_index index) {
+  sessions_.record(result.id, index, {result.code, std::string{result.body.view()}, result.shown_before});
 }
 
 }  // namespace quorate

@@ -81,6 +81,19 @@ public:
   [[nodiscard]] std::uint64_t thrown() const { return thrown_; }
 
 private:
+  struct open_batch;
+
+  // The steps of `apply`. `position` is the command's place in the batch.
+  void take_command(open_batch& batch, std::size_t position);
+  [[nodiscard]] outcome open_session(const command_view& c, log_index index, std::size_t position);
+  void take_session_command(open_batch& batch, std::size_t position);
+  /// These two return nothing if the outcome is known only after the machine has run.
+  [[nodiscard]] std::optional<outcome> take_access_command(open_batch& batch, std::size_t position);
+  [[nodiscard]] std::optional<outcome> take_machine_command(open_batch& batch, std::size_t position);
+  void run_machine(open_batch& batch, bool awaited);
+  void answer_duplicates(open_batch& batch);
+  void remember(const outcome& result, log_index index);
+
   /// Moves a new shard of a re-created keyspace past its predecessor's numbers, before anything can be read from it.
   [[nodiscard]] status begin_numbers();
   [[nodiscard]] outcome change_cluster(const command_view& c, log_index index, store_batch& writes);
