@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// compare: durable writes of clusters of three nodes, or of --members, ours and etcd's, one after the other on this machine,
+// compare: durable writes of clusters of three nodes, or of --members, one protocol after the other on this machine,
 // beside what the machine can do at best.
 //
-//   compare --systems=paxos,etcd --clients=1,16,64,256 --seconds=8 --bytes=100 --rounds=1 --output=DIR
+//   compare --systems=paxos,raft --clients=1,16,64,256 --seconds=8 --bytes=100 --rounds=1 --output=DIR
 //   --members=3 [--at=leader] [--smoke]
 //
 // "paxos+tls" is the same with TLS between its nodes, "paxos+https" with clients, too.
@@ -93,8 +93,7 @@ const result& middle(std::vector<result>& rounds) {
 
 std::string written(const plan& p, results& all, const std::vector<speed>& floor) {
   std::vector<std::vector<std::string>> rows{{"system", "clients", "writes/s", "p50 ms", "p99 ms",
-                                              "CPU s per 10,000", "RSS MiB", "vs etcd", "baseline speedup",
-                                              "errors"}};
+                                              "CPU s per 10,000", "RSS MiB", "baseline speedup", "errors"}};
   // What encryption costs: the same protocol with and without it.
   std::vector<std::vector<std::string>> encrypted{
       {"system", "clients", "writes/s vs plaintext", "p50 vs plaintext"}};
@@ -103,10 +102,9 @@ std::string written(const plan& p, results& all, const std::vector<speed>& floor
       const auto clients = p.clients[i];
       const auto& r = middle(all[system][clients]);
       const auto ratio = [&](double a, double b) { return b > 0 ? number(a / b, 2) : ""; };
-      const auto etcd = all.contains("etcd") ? middle(all["etcd"][clients]).writes.per_second : 0;
       rows.push_back({system, std::to_string(clients), number(r.writes.per_second),
                       number(in_ms(r.writes.p50), 2), number(in_ms(r.writes.p99), 2),
-                      number(r.cpu_seconds, 4), number(r.rss_mib), ratio(r.writes.per_second, etcd),
+                      number(r.cpu_seconds, 4), number(r.rss_mib),
                       ratio(floor[i].per_second, r.writes.per_second), std::to_string(r.errors)});
       const auto plain = system.substr(0, system.find('+'));
       if (plain != system && all.contains(plain)) {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// failover: what the clients of two nodes notice when something happens to the third one, of ours and of
-// etcd.
+// failover: what the clients of two nodes notice when something happens to the third one.
 //
-//   failover --systems=paxos,etcd --disturbances=kill,freeze,cut,slow_cpu,slow_disk,leave,join,replace,protocol --runs=10 --clients=8
+//   failover --systems=paxos,raft --disturbances=kill,freeze,cut,slow_cpu,slow_disk,leave,join,replace,protocol --runs=10 --clients=8
 //   --bytes=100 --freeze-seconds=10 --memory-minutes=10 --output=DIR [--metrics] [--apart] [--smoke]
 //
-// Three processes in network namespaces of their own, `clients` clients on each. Ours: each node is the
-// victim in turn. etcd: its leader is. Each run is compared with an undisturbed one of the same length before
+// Three processes in network namespaces of their own, `clients` clients on each. The victim is the leader, or
+// else each node in turn. Each run is compared with an undisturbed one of the same length before
 // it. With --metrics the gaps are compared with what the nodes say of them, a minute longer each run. With --memory-minutes only this: full load while one node is frozen. Writes failover.md and failover.svg.
 // With --apart the victim has a core to itself, and all else shares another: what it computes is not taken from the others.
 
@@ -281,8 +280,9 @@ std::string written(const plan& p, const std::vector<series>& all) {
   return "Three processes, " + std::to_string(p.clients) + " clients on each, writes of " +
          std::to_string(p.bytes) +
          " bytes over HTTP. Gap: the longest time in which one of the two other nodes acknowledged no write. "
-         "Joint gap: the longest time in which neither did. The victim is each node in turn for Quorate, and "
-         "the leader for etcd. The two-node reference cluster has run long enough to truncate its log, and "
+         "Joint gap: the longest time in which neither did. The victim is the leader, or each node in turn "
+         "if "
+         "there is none. The two-node reference cluster has run long enough to truncate its log, and "
          "is measured before and after each run.\n\n" +
          table(summary) + "\nAll runs:\n\n" + table(runs);
 }
@@ -346,10 +346,6 @@ int measure(const context& around, const std::string& output) {
       return 1;
     }
     for (const auto what : p.what) {
-      // Its syncs cannot be reached; and its pauses are long for a smoke run.
-      if (system == "etcd" &&
-          (what == disturbance::slow_disk || changes_cluster(what) || (p.smoke && what != p.what.front())))
-        continue;
       all.push_back({system, what, {}});
       if (!measure(around, *two, all.back()))
         return 1;

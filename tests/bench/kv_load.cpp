@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// kv: the key-value store of three-node clusters, ours and etcd's through its own JSON interface, one after the other on this
+// kv: the key-value store of three-node clusters, one protocol after the other on this
 // machine.
 //
-//   kv_load --systems=mencius,etcd --seconds=4 --keys=20000 --bytes=100 --watchers=1000 --output=DIR [--smoke]
+//   kv_load --systems=mencius,raft --seconds=4 --keys=20000 --bytes=100 --watchers=1000 --output=DIR [--smoke]
 //
 // Clients are spread over all nodes, each with one request in flight over HTTP; "client" is the C++ client, with so many in flight.
 // Writes kv.md.
@@ -53,38 +53,26 @@ std::string value_of(const plan& p) {
 
 using question = std::function<std::string(std::size_t, std::uint64_t)>;
 
-question put(const plan& p, bool etcd, bool in_order = false) {
+question put(const plan& p, bool in_order = false) {
   return [=](std::size_t client, std::uint64_t number) {
     const auto key =
         in_order ? "k" + std::to_string((client + 64 * (number - 1)) % p.keys) : key_at(p, client, number);
-    if (etcd)
-      return http_request("POST", "/v3/kv/put",
-                          R"({"key":")" + base64(key) + R"(","value":")" + base64(value_of(p)) + "\"}");
     return http_request("PUT", "/kv/" + key, value_of(p));
   };
 }
 
-question get(const plan& p, bool etcd, bool local) {
+question get(const plan& p, bool local) {
   return [=](std::size_t client, std::uint64_t number) {
     const auto key = key_at(p, client, number);
-    if (etcd)
-      return http_request("POST", "/v3/kv/range",
-                          R"({"key":")" + base64(key) + "\"" + (local ? R"(,"serializable":true})" : "}"));
     return http_request("GET", "/kv/" + key + (local ? "?consistency=local" : ""));
   };
 }
 
 /// Puts where the key is there, and reads it.
-question txn(const plan& p, bool etcd) {
+question txn(const plan& p) {
   return [=](std::size_t client, std::uint64_t number) {
-    const auto key = etcd ? base64(key_at(p, client, number)) : key_at(p, client, number);
-    const auto value = etcd ? base64(value_of(p)) : value_of(p);
-    if (etcd)
-      return http_request("POST", "/v3/kv/txn",
-                          R"({"compare":[{"key":")" + key +
-                              R"(","target":"VERSION","result":"GREATER","version":"0"}],"success":[)" +
-                              R"({"requestPut":{"key":")" + key + R"(","value":")" + value +
-                              R"("}},{"requestRange":{"key":")" + key + "\"}}]}");
+    const auto key = key_at(p, client, number);
+    const auto value = value_of(p);
     return http_request("POST", "/txn",
                         R"({"compare":[{"key":")" + key + R"(","is":">","version":0}],"success":[)" +
                             R"({"put":{"key":")" + key + R"(","value":")" + value + R"("}},{"get":{"key":")" +
@@ -92,31 +80,23 @@ question txn(const plan& p, bool etcd) {
   };
 }
 
-question scan(const plan& p, bool etcd) {
+question scan(const plan& p) {
   return [=](std::size_t client, std::uint64_t number) {
     const auto from = key_at(p, client, number);
-    if (etcd)
-      return http_request("POST", "/v3/kv/range",
-                          R"({"key":")" + base64(from) + R"(","range_end":")" + base64("l") +
-                              R"(","limit":"100"})");
     return http_request("GET", "/kv?from=" + from + "&to=l&limit=100");
   };
 }
 
-question grant(const plan& p, bool etcd) {
+question grant(const plan& p) {
   return [=](std::size_t client, std::uint64_t number) {
     const auto id = std::to_string(1'000'000 + (client + 64 * (number - 1)) % p.leases);
-    if (etcd)
-      return http_request("POST", "/v3/lease/grant", R"({"TTL":"600","ID":")" + id + "\"}");
     return http_request("POST", "/leases", R"({"ttl_ms":600000,"id":)" + id + "}");
   };
 }
 
-question renew(const plan& p, bool etcd) {
+question renew(const plan& p) {
   return [=](std::size_t client, std::uint64_t number) {
     const auto id = std::to_string(1'000'000 + (client * 7'919 + number * 104'729) % p.leases);
-    if (etcd)
-      return http_request("POST", "/v3/lease/keepalive", R"({"ID":")" + id + "\"}");
     return http_request("PUT", "/leases/" + id);
   };
 }
@@ -215,7 +195,6 @@ bool measure(const std::string& system, const plan& p, figures& all, std::vector
     std::fprintf(stderr, "%s failed to start\n%s\n", system.c_str(), cluster->report().c_str());
     return false;
   }
-  const auto etcd = cluster->kind() == service::etcd;
   const auto note = [&](const std::string& what, const figure& f) {
     std::printf("%s, %s: %s, CPU %.2f s per 10,000, errors %llu\n", system.c_str(), what.c_str(),
                 text(f.operations).c_str(), f.cpu_seconds, static_cast<unsigned long long>(f.errors));
@@ -225,17 +204,16 @@ bool measure(const std::string& system, const plan& p, figures& all, std::vector
     all[what][system] = f;
   };
   // Clients are not equally fast, and each has keys of its own.
-  fill(*cluster, put(p, etcd, true), 2 * p.keys);
+  fill(*cluster, put(p, true), 2 * p.keys);
   for (const std::size_t clients : {1, 64, 256})
-    note("put, " + std::to_string(clients), measure(*cluster, clients, put(p, etcd), p.length));
-  note("get, 64", measure(*cluster, 64, get(p, etcd, false), p.length));
-  note("get local, 64", measure(*cluster, 64, get(p, etcd, true), p.length));
-  note("txn, 64", measure(*cluster, 64, txn(p, etcd), p.length));
-  note("scan of 100, 64", measure(*cluster, 64, scan(p, etcd), p.length));
-  fill(*cluster, grant(p, etcd), p.leases);
-  note("renewal of " + std::to_string(p.leases) + " leases, 64",
-       measure(*cluster, 64, renew(p, etcd), p.length));
-  watch_plan watched{.nodes = cluster->load(1, 0).nodes, .what = cluster->kind(), .watchers = p.watchers};
+    note("put, " + std::to_string(clients), measure(*cluster, clients, put(p), p.length));
+  note("get, 64", measure(*cluster, 64, get(p, false), p.length));
+  note("get local, 64", measure(*cluster, 64, get(p, true), p.length));
+  note("txn, 64", measure(*cluster, 64, txn(p), p.length));
+  note("scan of 100, 64", measure(*cluster, 64, scan(p), p.length));
+  fill(*cluster, grant(p), p.leases);
+  note("renewal of " + std::to_string(p.leases) + " leases, 64", measure(*cluster, 64, renew(p), p.length));
+  watch_plan watched{.nodes = cluster->load(1, 0).nodes, .watchers = p.watchers};
   if (p.smoke)
     watched.changes = 10;
   const auto before = cluster->used();
@@ -256,32 +234,21 @@ bool measure(const std::string& system, const plan& p, figures& all, std::vector
 }
 
 std::string written(const plan& p, const figures& all, const std::vector<std::string>& order) {
-  std::vector<std::vector<std::string>> rows{{"operation, clients", "system", "per second", "p50 ms",
-                                              "p99 ms", "CPU s per 10,000", "vs etcd", "errors"}};
+  std::vector<std::vector<std::string>> rows{
+      {"operation, clients", "system", "per second", "p50 ms", "p99 ms", "CPU s per 10,000", "errors"}};
   for (const auto& what : order)
     for (const auto& system : p.systems) {
       const auto found = all.at(what).find(system);
       if (found == all.at(what).end())
         continue;
       const auto& f = found->second;
-      // What goes through the client is held against the same requests over HTTP.
-      auto same = what;
-      if (const auto at = same.find(" through the client"); at != std::string::npos)
-        same.erase(at, 19);
-      const auto line = all.find(same);
-      const auto etcd = line == all.end()               ? nullptr
-                        : line->second.contains("etcd") ? &line->second.at("etcd")
-                                                        : nullptr;
       rows.push_back({what, system, number(f.operations.per_second), number(in_ms(f.operations.p50), 2),
                       number(in_ms(f.operations.p99), 2), number(f.cpu_seconds, 3),
-                      etcd == nullptr || etcd->operations.per_second == 0
-                          ? ""
-                          : number(f.operations.per_second / etcd->operations.per_second, 2),
                       std::to_string(f.errors)});
     }
   return "Three nodes on one machine, " + std::to_string(p.keys) + " keys with values of " +
          std::to_string(p.bytes) + " bytes, " + number(in_ms(p.length) / 1'000, 1) +
-         " s each. etcd is measured through its JSON gateway. For watches, \"per second\" counts delivered "
+         " s each. For watches, \"per second\" counts delivered "
          "events, latency runs from the write request to delivery, and errors are undelivered events.\n\n" +
          table(rows);
 }

@@ -14,10 +14,10 @@ Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady
              -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
-  compare    durable writes over HTTP: each protocol and etcd, compared with the hardware baseline
-  failover   kill, freeze, partition and slow down one of three processes: each protocol and etcd
+  compare    durable writes over HTTP: each protocol, compared with the hardware baseline
+  failover   kill, freeze, partition and slow down one of three processes, for each protocol
   client     durable commands through the C++ client, compared with the hardware baseline
-  kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers, compared with etcd
+  kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers
   sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
@@ -161,7 +161,7 @@ case "$what" in
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
   wan) programs=(quorate_command); find_etcd ;;
   client) programs=(client_load) ;;
-  kv) programs=(kv_load); find_etcd ;;
+  kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
   typed) programs=(typed_load) ;;
@@ -169,7 +169,7 @@ case "$what" in
   scale) programs=(quorate_command http_load) ;;
   sync) programs=(sync_load sync_costs) ;;
   versus) programs=(compare client_load) ;;
-  *) programs=("$what"); find_etcd ;;
+  *) programs=("$what") ;;
 esac
 
 if [[ -z $built ]]; then

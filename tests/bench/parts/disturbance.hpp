@@ -21,7 +21,7 @@ enum class disturbance : std::uint8_t {
 };
 
 [[nodiscard]] std::string_view to_string(disturbance d);
-/// Whether it changes the cluster itself: etcd's is not asked to.
+/// Whether it changes the cluster itself.
 [[nodiscard]] bool changes_cluster(disturbance d);
 /// Nothing where there is no such one.
 [[nodiscard]] std::optional<disturbance> disturbance_named(std::string_view name);
@@ -56,7 +56,7 @@ private:
 };
 
 /// Makes the disk of a node that will run there one that can be slowed down; only where the program uses the
-/// C library, which etcd does not. `control` is a file that it makes.
+/// C library. `control` is a file that it makes.
 void make_slowable(testing::node_place& place, const std::string& control);
 
 }  // namespace quorate::bench

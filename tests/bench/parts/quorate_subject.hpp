@@ -17,7 +17,6 @@ class quorate_subject : public subject {
 public:
   explicit quorate_subject(const subject_plan& plan);
 
-  [[nodiscard]] service kind() const override { return service::quorate; }
   [[nodiscard]] std::size_t size() const override { return cluster_.size(); }
   [[nodiscard]] testing::endpoint at(std::size_t n) const override { return cluster_.at(n); }
   [[nodiscard]] pid_t id(std::size_t n) const override { return cluster_.id(n); }

@@ -2,7 +2,6 @@
 #include "tests/bench/parts/subject.hpp"
 
 #include "protocols/registry.hpp"
-#include "tests/bench/parts/etcd_subject.hpp"
 #include "tests/bench/parts/quorate_subject.hpp"
 
 #include <unistd.h>
@@ -51,7 +50,6 @@ load_plan subject::load(std::size_t clients, std::size_t bytes, std::size_t only
   for (std::size_t n = 1; n <= size(); ++n)
     if (only == 0 || only == n)
       plan.nodes.push_back(at(n));
-  plan.what = kind();
   plan.clients = clients;
   plan.bytes = bytes;
   plan.streams = streams();
@@ -68,20 +66,7 @@ usage subject::used() const {
   return sum;
 }
 
-std::string etcd_path() {
-  if (const auto* path = std::getenv("QUORATE_ETCD"))
-    return path;
-  const auto* path = std::getenv("PATH");
-  std::istringstream folders{path == nullptr ? "" : path};
-  for (std::string folder; std::getline(folders, folder, ':');)
-    if (const auto program = folder + "/etcd"; ::access(program.c_str(), X_OK) == 0)
-      return program;
-  return {};
-}
-
 std::unique_ptr<subject> make_subject(const subject_plan& plan) {
-  if (plan.system == "etcd")
-    return std::make_unique<etcd_subject>(plan);
   return std::make_unique<quorate_subject>(plan);
 }
 
@@ -89,10 +74,6 @@ std::vector<std::string> all_systems() {
   std::vector<std::string> out;
   for (const auto& p : all_protocols())
     out.push_back(p.name);
-  if (etcd_path().empty())
-    std::printf("skipping etcd: program not found (install the Debian package etcd-server)\n");
-  else
-    out.emplace_back("etcd");
   return out;
 }
 
@@ -102,8 +83,9 @@ bool known_systems(const std::vector<std::string>& systems) {
     return find_protocol(plain) != nullptr && (s == plain || s == plain + "+tls" || s == plain + "+https");
   };
   for (const auto& s : systems)
-    if (s == "etcd" ? etcd_path().empty() : !known(s)) {
-      std::fprintf(stderr, "unknown or unavailable system \"%s\"\n", s.c_str());
+    if (!known(s)) {
+      std::fprintf(stderr, "unknown system \"%s\"; to compare with etcd, use tests/bench/run.sh etcd\n",
+                   s.c_str());
       return false;
     }
   return !systems.empty();

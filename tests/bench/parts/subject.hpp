@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A cluster of three processes under measurement: ours or etcd's.
+// A cluster of three processes under measurement.
 #pragma once
 
 #include "tests/bench/parts/http_load.hpp"
@@ -22,7 +22,6 @@ public:
   using milliseconds = std::chrono::milliseconds;
 
   virtual ~subject() = default;
-  [[nodiscard]] virtual service kind() const = 0;
   [[nodiscard]] virtual std::size_t size() const = 0;
   [[nodiscard]] virtual testing::endpoint at(std::size_t n) const = 0;
   [[nodiscard]] virtual pid_t id(std::size_t n) const = 0;
@@ -50,19 +49,16 @@ public:
 };
 
 struct subject_plan {
-  /// "etcd" or one of our protocols; behind that "+tls": its nodes speak TLS to one another, "+https": to clients, too.
+  /// One of our protocols; behind that "+tls": its nodes speak TLS to one another, "+https": to clients, too.
   std::string system;
   std::size_t nodes = 3;
   std::vector<testing::node_place> places = {};  ///< where the nodes run; default: loopback
 };
 
-/// The path of etcd's program: QUORATE_ETCD, else "etcd" from PATH; empty where there is none.
-[[nodiscard]] std::string etcd_path();
-
 /// Not started yet.
 [[nodiscard]] std::unique_ptr<subject> make_subject(const subject_plan& plan);
 
-/// All of our protocols, and etcd where there is one.
+/// All of our protocols.
 [[nodiscard]] std::vector<std::string> all_systems();
 
 /// Whether all of them can be measured here; the first that cannot be is printed.

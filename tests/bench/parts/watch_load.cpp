@@ -33,18 +33,8 @@ std::string key_of(std::size_t number) {
   return std::string{prefix} + text.data();
 }
 
-std::string subscription(service what) {
-  if (what == service::quorate)
-    return http_request("GET", "/watch?prefix=watched/");
-  return http_request("POST", "/v3/watch",
-                      R"({"create_request":{"key":")" + base64("watched/") + R"(","range_end":")" +
-                          base64("watched0") + "\"}}");
-}
-
-bool write_key(testing::http_client& to, service what, const std::string& key) {
-  const auto reply = what == service::quorate
-                         ? to.request("PUT", "/kv/" + std::string{"watched%2F"} + key.substr(8), "x")
-                         : to.post("/v3/kv/put", R"({"key":")" + base64(key) + R"(","value":"eA=="})");
+bool write_key(testing::http_client& to, const std::string& key) {
+  const auto reply = to.request("PUT", "/kv/" + std::string{"watched%2F"} + key.substr(8), "x");
   return reply && reply->status == 200;
 }
 
@@ -68,7 +58,7 @@ watch_results run_watchers(const watch_plan& plan) {
     ::inet_pton(AF_INET, node.host.c_str(), &address.sin_addr);
     auto& w = all[i];
     w.fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const auto question = subscription(plan.what);
+    const auto question = http_request("GET", "/watch?prefix=watched/");
     if (::connect(w.fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
         ::send(w.fd, question.data(), question.size(), MSG_NOSIGNAL) < 0)
       continue;
@@ -81,13 +71,12 @@ watch_results run_watchers(const watch_plan& plan) {
   std::mutex mutex;
   std::vector<steady::time_point> asked(plan.changes);
   std::vector<nanoseconds> delays;
-  const auto mark = plan.what == service::quorate ? std::string{prefix} : base64(prefix);
-  const auto length = plan.what == service::quorate ? digits : digits / 3 * 4;
+  const auto mark = std::string{prefix};
+  const auto length = digits;
   std::map<std::string, std::size_t> numbers;
   for (std::size_t i = 0; i < plan.changes; ++i) {
     const auto key = key_of(i);
-    numbers[plan.what == service::quorate ? key.substr(prefix.size()) : base64(key.substr(prefix.size()))] =
-        i;
+    numbers[key.substr(prefix.size())] = i;
   }
 
   std::atomic<std::size_t> subscribed{0};
@@ -103,7 +92,7 @@ watch_results run_watchers(const watch_plan& plan) {
         const std::lock_guard lock{mutex};
         asked[i] = steady::now();
       }
-      if (!write_key(to, plan.what, key_of(i)))
+      if (!write_key(to, key_of(i)))
         std::fprintf(stderr, "a write was rejected\n");
     }
   }};

@@ -11,7 +11,6 @@ namespace quorate::bench {
 struct watch_plan {
   std::vector<testing::endpoint>
       nodes;  ///< watcher i is at node i modulo their number; changes are written at the first
-  service what = service::quorate;
   std::size_t watchers = 1'000;
   std::size_t changes = 200;
   std::chrono::milliseconds every{20};  ///< a change
