@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/gateway/connection_roster.hpp"
 
+#include <algorithm>
+
 namespace quorate {
 
 connection_roster::seat::seat(connection_roster& roster, std::function<void()> evict, time_point now)
@@ -31,6 +33,8 @@ bool connection_roster::seat::prove(std::string_view user) {
   leave();
   share_ = std::move(*share);
   state_ = state::proven;
+  roster_.waiting_since_.reset();
+  roster_.excess_evictions_ -= roster_.excess_evictions_ > 0 ? 1 : 0;
   return true;
 }
 
@@ -43,7 +47,14 @@ void connection_roster::seat::leave() {
 }
 
 connection_roster::room connection_roster::make_room(time_point now) {
-  while (is_over_budget() || shares_.used() + unproven() >= shares_.capacity())
+  const auto is_full = [this] {
+    return is_over_budget() || shares_.used() + unproven() >= shares_.capacity();
+  };
+  if (!is_full() || unproven() == 0)
+    waiting_since_.reset();
+  else if (!waiting_since_)
+    waiting_since_ = now;
+  while (is_full())
     if (!evict_one(now))
       return unproven() > 0 ? room::later : room::none;
   return room::free;
@@ -52,16 +63,30 @@ connection_roster::room connection_roster::make_room(time_point now) {
 void connection_roster::trim(time_point now) {
   while (is_over_budget()) {
     const auto is_urgent = unproven_bytes_ - unproven_bytes_max_ > unproven_bytes_max_ / 4;
-    if (!evict_one(is_urgent ? time_point::max() : now))
+    if (!evict_one(now, is_urgent))
       return;
   }
 }
 
-bool connection_roster::evict_one(time_point now) {
+connection_roster::seat* connection_roster::next_victim(time_point now, bool is_urgent) const {
   const auto& from = anonymous_.empty() ? newcomers_ : anonymous_;
-  if (from.empty() || (anonymous_.empty() && now < from.front()->opened_ + grace))
+  if (from.empty())
+    return nullptr;
+  const auto age = now - from.front()->opened_;
+  const auto is_flood = excess_evictions_ >= flood_evictions && now - evicted_at_ < flood_memory;
+  const auto is_pressed = is_flood || (waiting_since_ && now - *waiting_since_ >= stall);
+  const auto is_due = anonymous_.empty() ? is_pressed && age >= grace : is_pressed || age >= old_age;
+  return is_urgent || is_due ? from.front() : nullptr;
+}
+
+bool connection_roster::evict_one(time_point now, bool is_urgent) {
+  auto* const chosen = next_victim(now, is_urgent);
+  if (chosen == nullptr)
     return false;
-  auto& victim = *from.front();
+  auto& victim = *chosen;
+  if (now - std::exchange(evicted_at_, now) >= flood_memory)
+    excess_evictions_ = 0;
+  excess_evictions_ = std::min(excess_evictions_ + 1, 4 * flood_evictions);
   const auto close = std::move(victim.evict_);  // closing may destroy the seat
   victim.leave();
   ++evicted_;

@@ -8,11 +8,14 @@
 #include <chrono>
 #include <functional>
 #include <list>
+#include <optional>
 
 namespace quorate {
 
 /// Connections that have not authenticated share a small memory budget, and give way to newcomers: first
 /// those that have shown no valid credentials, then the oldest. The others count against their user's share.
+/// A burst of real clients also fills the budget, but they authenticate one after the other. So new connections wait
+/// in the listen queue while that happens, and young ones are evicted only after a stall or during a flood.
 /// For the port's thread. It must outlive its seats, or at least their `leave`.
 /// Invariant: a seat is in exactly one state; unproven_bytes() is the sum over the unproven seats.
 class connection_roster {
@@ -20,6 +23,13 @@ public:
   static constexpr std::size_t unproven_bytes_max_default = 20 << 20;
   /// The time that a new connection has for its handshake and its first request before it can be evicted.
   static constexpr duration grace = std::chrono::seconds{1};
+  /// A stall: a new connection has waited this long, and no other has authenticated meanwhile.
+  static constexpr duration stall = std::chrono::milliseconds{1500};
+  /// An anonymous connection of this age is no part of a burst.
+  static constexpr duration old_age = std::chrono::seconds{10};
+  /// A flood: evictions outnumber authentications by this much, and the last one is recent.
+  static constexpr std::size_t flood_evictions = 16;
+  static constexpr duration flood_memory = std::chrono::seconds{60};
 
   /// One connection's entry.
   class seat {
@@ -75,8 +85,9 @@ public:
   [[nodiscard]] std::uint64_t evicted() const { return evicted_; }
 
 private:
-  /// Returns false if only connections in their grace are left.
-  bool evict_one(time_point now);
+  /// Returns null if none may be evicted yet.
+  [[nodiscard]] seat* next_victim(time_point now, bool is_urgent) const;
+  bool evict_one(time_point now, bool is_urgent = false);
 
   fair_share shares_;
   std::size_t unproven_bytes_max_;
@@ -84,6 +95,9 @@ private:
   std::list<seat*> anonymous_;
   std::size_t unproven_bytes_ = 0;
   std::uint64_t evicted_ = 0;
+  std::optional<time_point> waiting_since_;  ///< of a new connection, since the last authentication
+  std::size_t excess_evictions_ = 0;
+  time_point evicted_at_{};
 };
 
 }  // namespace quorate

@@ -61,6 +61,16 @@ class Admission(unittest.TestCase):
         self.assertEqual(channel.open(PUT, token).status(),
                          (RESOURCE_EXHAUSTED, "etcdserver: too many requests"))
 
+    def test_connections_that_have_logged_in_are_not_evicted(self):
+        self.node.ok("PUT", "/access/users/early", {"roles": ["writer"], "password": "correct horse"})
+        first = self.channel()
+        login = first.call("/etcdserverpb.Auth/Authenticate", {1: b"early", 2: b"correct horse"})
+        for _ in range(300):
+            self.enterContext(socket.create_connection(("127.0.0.1", self.node.etcd_port)))
+        # It is accepted after the others, so room has been made for all of them.
+        self.channel("admin").call(PUT, {1: b"key"})
+        first.call(PUT, {1: b"key"}, {"token": login.bytes(2).decode()})
+
     def test_anonymous_connections_share_one_small_budget(self):
         user = self.channel("admin")
         watch = user.open(WATCH).send({1: {1: b"kept"}})

@@ -274,6 +274,7 @@ std::string name_list(std::vector<std::string_view> names) {
 }
 
 void log_in(context& node, const grpc_call_ptr& call, const std::string& user, principal who) {
+  call->credit_connection_to(who.name);
   access::Token wanted;
   wanted.set_user(user);
   wanted.set_login(true);

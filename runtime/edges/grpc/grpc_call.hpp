@@ -111,6 +111,8 @@ public:
   virtual void hold_input(std::size_t /*bytes*/) {}
   /// Lets the call reach its service, unless a limit refuses it. \pre called once, after `on_call_begin`
   virtual void admit(const grpc_admission& /*terms*/) {}
+  /// The call's message has proven this user, so its connection counts as the user's if the user's share allows.
+  virtual void credit_connection_to(std::string_view /*user*/) {}
 };
 
 using grpc_call_ptr = std::shared_ptr<grpc_call>;

@@ -145,6 +145,11 @@ void grpc_exchange::admit(const grpc_admission& terms) {
   route_.method->on_open(shared_from_this());
 }
 
+void grpc_exchange::credit_connection_to(std::string_view user) {
+  if (!ended_)
+    static_cast<void>(connection_->prove(user));
+}
+
 bool grpc_exchange::check_terms(const grpc_admission& terms) {
   auto& loop = connection_->loop();
   if (!terms.trusted) {

@@ -71,6 +71,7 @@ public:
   void when_room(std::size_t bytes, std::function<void()> ready) override;
   void hold_input(std::size_t bytes) override;
   void admit(const grpc_admission& terms) override;
+  void credit_connection_to(std::string_view user) override;
 
   // The request, from the session.
 

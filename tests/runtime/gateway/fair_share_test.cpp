@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <deque>
+
 #include <vector>
 
 namespace quorate::testing::fair_share_test {
@@ -72,14 +74,46 @@ TEST_CASE("a full port evicts anonymous connections first, then newcomers whose 
   full.connect(0s);
   full.connect(0s).mark_anonymous();
   REQUIRE(full.connect(0s).prove("user/a"));
-  CHECK(full.roster.make_room(0s) == connection_roster::room::free);
+  CHECK(full.roster.make_room(0s) == connection_roster::room::later);
+  CHECK(full.roster.make_room(2s) == connection_roster::room::free);
   CHECK(full.evicted == std::vector<std::size_t>{1});
-  REQUIRE(full.connect(0s).prove("user/b"));
-  CHECK(full.roster.make_room(500ms) == connection_roster::room::later);
-  CHECK(full.roster.make_room(1s) == connection_roster::room::free);
+  REQUIRE(full.connect(2s).prove("user/b"));
+  CHECK(full.roster.make_room(2s) == connection_roster::room::later);
+  CHECK(full.roster.make_room(4s) == connection_roster::room::free);
   CHECK(full.evicted == std::vector<std::size_t>{1, 0});
-  REQUIRE(full.connect(1s).prove("user/b"));
+  REQUIRE(full.connect(4s).prove("user/b"));
   CHECK(full.roster.make_room(1h) == connection_roster::room::none);
+}
+
+TEST_CASE("a burst of slow clients waits, and nobody is evicted while they authenticate") {
+  port busy{1000, 1000};
+  std::deque<connection_roster::seat*> logging_in;
+  for (time_point now = 0s; busy.seats.size() < 400; now += 1s) {
+    while (busy.roster.make_room(now) == connection_roster::room::free) {
+      logging_in.push_back(&busy.connect(now, 200));
+      logging_in.back()->mark_anonymous();
+    }
+    REQUIRE(logging_in.front()->prove(""));
+    logging_in.pop_front();
+  }
+  CHECK(busy.evicted.empty());
+}
+
+TEST_CASE("during a flood new connections do not wait, and afterwards they do again") {
+  port flooded{1000, 1000};
+  const auto accepts = [&](time_point now) {
+    std::size_t count = 0;
+    for (; count < 100 && flooded.roster.make_room(now) == connection_roster::room::free; ++count)
+      flooded.connect(now, 200).mark_anonymous();
+    return count;
+  };
+  CHECK(accepts(0s) == 6);
+  CHECK(accepts(2s) == 100);
+  REQUIRE(flooded.seats.back().prove("user/a"));
+  CHECK(accepts(2s) == 100);
+  for (auto& seat : flooded.seats)
+    seat.leave();
+  CHECK(accepts(2min) == 6);
 }
 
 TEST_CASE(
@@ -91,7 +125,7 @@ TEST_CASE(
   busy.roster.trim(0s);
   CHECK(busy.roster.unproven_bytes() == 1200);
   CHECK(busy.roster.make_room(0s) == connection_roster::room::later);
-  busy.roster.trim(1s);
+  busy.roster.trim(2s);
   CHECK(busy.roster.unproven_bytes() == 1000);
   CHECK(busy.evicted == std::vector<std::size_t>{1, 2, 3, 4, 5});
 }
