@@ -145,6 +145,14 @@ bool access_rules::still(const principal_view& who) const {
   return who.token == 0 || (token != nullptr && token->user() == who.name.substr(user_prefix.size()));
 }
 
+bool access_rules::renew(principal& who) const {
+  const auto current = recognize(who.name, who.token);
+  if (!current || !still(*current))
+    return false;
+  who.generation = current->generation;
+  return true;
+}
+
 bool access_rules::is_admin(const principal_view& who) const {
   if (!who.name.starts_with(user_prefix) || !still(who))
     return false;

@@ -84,6 +84,9 @@ public:
   [[nodiscard]] bool is_crowded_out_soon(std::uint64_t number) const;
   /// Whether he still is who he was recognized as.
   [[nodiscard]] bool still(const principal_view& who) const;
+  /// Brings the principal of a certificate or token up to date after a change of its user, such as a new password.
+  /// Returns false if the user or the token is gone.
+  [[nodiscard]] bool renew(principal& who) const;
   /// Whether he may do everything: then nobody needs to find out what it is.
   [[nodiscard]] bool is_admin(const principal_view& who) const;
   /// Why he may not do all of this, in one sentence; nothing: he may, or nobody is judged.

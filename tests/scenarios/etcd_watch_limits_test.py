@@ -54,16 +54,19 @@ class LimitsTest(unittest.TestCase):
         self.assertEqual([call.status()[0] for call, _ in calls], [code for _, code in calls])
         wait_until("the withdrawal of the contenders", lambda: self.count(b"renewed") == 1)
 
-    def test_a_waiting_call_with_an_api_token_outlasts_a_new_password(self):
+    def test_calls_with_an_api_token_outlast_a_new_password(self):
         channel, token = self.add_user("patient", "patient")
         held = self.etcd("lock/lock", name=b"patient", lease=self.etcd("lease/grant", TTL=600)["ID"])
         lease = channel.call("/etcdserverpb.Lease/LeaseGrant", {1: 600}, token).number(2)
         waiting = channel.open(LOCK, token).send({1: b"patient", 2: lease}, last=True)
         wait_until("the contender", lambda: self.count(b"patient") == 2)
+        watch = Watch(channel, token)
+        watch.create({KEY: decoded(held["key"])})
         self.node.ok("PUT", "/access/users/patient", {"password": "another password"})
         self.etcd("lock/unlock", key=decoded(held["key"]))
         waiting.receive()
         self.assertEqual(waiting.status()[0], 0)
+        self.assertEqual(len(watch.events(1)), 1)
 
     def test_an_election_takes_values_that_fill_a_request(self):
         values = [bytes([number]) * (1536 * 1024 - 100) for number in range(3)]

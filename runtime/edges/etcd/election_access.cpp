@@ -25,12 +25,8 @@ std::optional<error> access_monitor::denial() {
     return std::nullopt;
   if (who_.name.empty())
     return errors::no_user;
-  if (!rules->still(who_)) {
-    const auto current = rules->recognize(who_.name, who_.token);
-    if (!current || !rules->still(*current))
-      return who_.token != 0 ? errors::invalid_token : errors::forbidden;
-    who_.generation = current->generation;
-  }
+  if (!rules->renew(who_))
+    return who_.token != 0 ? errors::invalid_token : errors::forbidden;
   if (rules->refuse(who_, needs_))
     return errors::forbidden;
   return std::nullopt;

@@ -243,7 +243,7 @@ void watch_stream::check_identity(const access_rules& rules) {
   if (!who_ || call_->ended())
     return;
   // After UNAVAILABLE, clients log in again and resume their watchers.
-  if (node_.access().has_expired(*who_) || (rules.judged() && (who_->name.empty() || !rules.still(*who_))))
+  if (node_.access().has_expired(*who_) || (rules.judged() && !rules.renew(*who_)))
     call_->finish(grpc_code::unavailable, errors::invalid_token.text);
 }
 
