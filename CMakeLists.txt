@@ -36,6 +36,11 @@ endif()
 find_package(Protobuf REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
+# runtime/storage/checked_iterator.hpp detects failed reads by counters whose meaning RocksDB does not promise.
+if(NOT RocksDB_VERSION MATCHES "^7[.]8[.]")
+  message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh, "
+    "which includes the tests of damaged files and power losses.")
+endif()
 find_package(nlohmann_json REQUIRED)
 find_package(Boost 1.74 REQUIRED)
 find_package(OpenSSL REQUIRED)

@@ -10,7 +10,7 @@ namespace quorate {
 namespace {
 
 template <class List>
-std::string listed(const List& list) {
+std::string joined_texts(const List& list) {
   std::string out;
   for (const auto& x : list)
     out += (out.empty() ? "" : ", ") + x;
@@ -32,8 +32,8 @@ std::vector<std::string> texts(const std::vector<T>& list) {
 }  // namespace
 
 std::string text(const route& m) {
-  return "route{" + listed(texts(m.commands)) + (m.avoid.empty() ? "" : " not " + listed(texts(m.avoid))) +
-         "}";
+  return "route{" + joined_texts(texts(m.commands)) +
+         (m.avoid.empty() ? "" : " not " + joined_texts(texts(m.avoid))) + "}";
 }
 std::size_t wire_size(const route&) {
   return 64;
@@ -42,9 +42,9 @@ std::size_t wire_size(const route&) {
 std::string text(const routed& m) {
   std::vector<std::string> parts;
   for (const auto& g : m.list)
-    parts.push_back(text(g.node) + ": " + listed(texts(g.ids)));
+    parts.push_back(text(g.node) + ": " + joined_texts(texts(g.ids)));
   if (!m.nowhere.empty())
-    parts.push_back("nowhere: " + listed(texts(m.nowhere)));
+    parts.push_back("nowhere: " + joined_texts(texts(m.nowhere)));
   std::string out = "routed{";
   for (std::size_t i = 0; i < parts.size(); ++i)
     out += (i > 0 ? "; " : "") + parts[i];
@@ -55,7 +55,7 @@ std::size_t wire_size(const routed&) {
 }
 
 std::string text(const handover& m) {
-  return "handover{" + listed(texts(m.commands)) + "}";
+  return "handover{" + joined_texts(texts(m.commands)) + "}";
 }
 std::size_t wire_size(const handover& m) {
   // What the submission that it becomes is counted as: the replica acknowledges that.
@@ -73,19 +73,19 @@ std::string text(const feedback& m) {
       part += n > 0 ? word + std::to_string(n) : "";
     parts.push_back(std::move(part));
   }
-  return "feedback{" + listed(parts) + "}";
+  return "feedback{" + joined_texts(parts) + "}";
 }
 
 std::string text(const nodes_seen& m) {
   std::vector<std::string> parts;
   for (const auto& [node, s] : m.of)
     parts.push_back(text(node) + (s.reachable ? " " + std::to_string(s.fill_percent) + "%" : " silent"));
-  return "nodes_seen{" + listed(parts) + "}";
+  return "nodes_seen{" + joined_texts(parts) + "}";
 }
 
 QUORATE_TEXT_OF(route_mode, std::string{m.direct ? "direct" : "ask"})
 QUORATE_TEXT_OF(route_again, "")
-QUORATE_TEXT_OF(nodes_lost, listed(texts(m.list)))
+QUORATE_TEXT_OF(nodes_lost, joined_texts(texts(m.list)))
 QUORATE_TEXT_OF(policy_change, m.chosen.name)
 QUORATE_TEXT_OF(balancer_stats, m.policy)
 

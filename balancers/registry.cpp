@@ -44,7 +44,7 @@ balancer_policy with_options(std::string_view name, std::string_view summary) {
           }};
 }
 
-std::vector<balancer_policy>& all() {
+std::vector<balancer_policy>& balancer_rows() {
   static std::vector<balancer_policy> table{
       plain<local>("local", "the node that the client is connected to (clients spread the load)"),
       plain<random_choice>("random", "a random node"),
@@ -62,11 +62,11 @@ std::vector<balancer_policy>& all() {
 }  // namespace
 
 std::span<const balancer_policy> all_balancers() {
-  return all();
+  return balancer_rows();
 }
 
 status add_balancer(balancer_policy own) {
-  return add_row(all(), std::move(own), "a balancing policy");
+  return add_row(balancer_rows(), std::move(own), "a balancing policy");
 }
 
 const balancer_policy* find_balancer(std::string_view name) {

@@ -18,3 +18,10 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/quorate-config-version.c
   COMPATIBILITY SameMajorVersion)
 install(FILES "${PROJECT_BINARY_DIR}/quorate-config.cmake" "${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
   DESTINATION lib/cmake/quorate)
+
+# Builds what is installed, and no test or sample.
+if(PROJECT_IS_TOP_LEVEL)
+  get_property(installed_libraries GLOBAL PROPERTY QUORATE_INSTALLED_LIBRARIES)
+  add_custom_target(sdk)
+  add_dependencies(sdk ${installed_libraries} node_runtime quorate_command)
+endif()

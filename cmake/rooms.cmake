@@ -27,18 +27,16 @@ set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
 set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto)
 
-# quorate_library(<name> SOURCES <file>... [LINK <target>...]): a library of ours, installed with the others.
-# Some files of a room in one compilation: what it includes is read once for all of them, so a build from nothing takes less
-# than half the time. After a small change it takes longer: the preset dev does without. Names of a file's own must differ
-# within a room.
-option(QUORATE_UNITY "Compile several files of a room together" ON)
-set(quorate_unity_files 32)
+# Compiling many files together (cmake/units) takes less than half the time from nothing, but longer after a small change.
+option(QUORATE_UNITY "Compile many files together" ON)
 
 # For users, quorate::actors and these others link the folder with all its subfolders. The folder alone is quorate::<name>_core.
 set(quorate_umbrellas actors protocols balancers sync)
 
+# quorate_library(<name> [STATIC] [SOURCES <file>...] [LINK <target>...]): a library of ours, installed with the others.
+# STATIC: its sources are added later.
 function(quorate_library name)
-  cmake_parse_arguments(arg "" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
+  cmake_parse_arguments(arg "STATIC" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
   if(arg_PUBLIC_NAME)
     set(public_name ${arg_PUBLIC_NAME})
   elseif(name IN_LIST quorate_umbrellas)
@@ -47,7 +45,7 @@ function(quorate_library name)
     set(public_name ${name})
   endif()
   set(target "quorate_${name}")
-  if(arg_SOURCES)
+  if(arg_SOURCES OR arg_STATIC)
     add_library(${target} STATIC ${arg_SOURCES})
     set(scope PUBLIC)
   else()
@@ -57,8 +55,8 @@ function(quorate_library name)
   endif()
   add_library(quorate::${public_name} ALIAS ${target})
   target_compile_features(${target} ${scope} cxx_std_20)
-  if(QUORATE_UNITY AND arg_SOURCES)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${quorate_unity_files})
+  if(QUORATE_UNITY AND scope STREQUAL PUBLIC)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     # A type of a .cpp file may well have members whose types are that file's own.
     target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   endif()
@@ -71,8 +69,13 @@ function(quorate_library name)
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${public_name})
   if(QUORATE_INSTALL)
     install(TARGETS ${target} EXPORT quorate ARCHIVE DESTINATION lib)
+    if(scope STREQUAL PUBLIC)
+      set_property(GLOBAL APPEND PROPERTY QUORATE_INSTALLED_LIBRARIES ${target})
+    endif()
   endif()
 endfunction()
+
+include(cmake/units.cmake)
 
 set_property(DIRECTORY "${PROJECT_SOURCE_DIR}" APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/cmake/arrows")
 file(STRINGS "${PROJECT_SOURCE_DIR}/cmake/arrows" rows REGEX "^[a-z].*:")
@@ -108,12 +111,20 @@ foreach(row IN LISTS rows)
   list(APPEND all_generated ${generated})
   # The umbrella of all that runs a node has the short name.
   if(room STREQUAL runtime)
-    set(name program)
+    set(name program_core)
   endif()
 
   list(TRANSFORM below REPLACE "/" "_")
   list(TRANSFORM below PREPEND "quorate_")
-  quorate_library(${name} SOURCES ${sources} ${generated} LINK ${below} ${external_${name}})
+  list(APPEND below ${external_${name}})
+  if(DEFINED "quorate_unit_of_${room}")
+    set(unit "${quorate_unit_of_${room}}")
+    target_sources(${unit} PRIVATE ${sources} ${generated})
+    target_link_libraries(${unit} PUBLIC ${below})
+    quorate_library(${name} LINK ${unit} ${below})
+  else()
+    quorate_library(${name} SOURCES ${sources} ${generated} LINK ${below})
+  endif()
   string(REGEX REPLACE "/.*" "" top "${room}")
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
@@ -122,6 +133,12 @@ quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
+# These messages are not on the request path.
+foreach(source IN LISTS all_generated)
+  if(source MATCHES "/runtime/(access|members|placement|shards)/[^/]*[.]cc$")
+    set_property(SOURCE "${source}" APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
+  endif()
+endforeach()
 # A program without an embedded node does not link the storage engine and the HTTP server.
 set_source_files_properties(quorate/node.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -144,7 +161,8 @@ add_custom_command(OUTPUT "${console_source}"
     "-DLIBRARIES=${console_libraries}" -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
   DEPENDS ${console_files} "${console_list}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake")
 set_source_files_properties("${console_source}" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_sources(quorate_runtime_server PRIVATE "${console_source}")
+quorate_compiled_in(server_library runtime/server)
+target_sources(${server_library} PRIVATE "${console_source}")
 
 # A role and the actor that it becomes need each other, where the program is linked: the object behind `any_role` names
 # its spawner (actors/role_host.hpp), and the spawner makes the role's actor. Of two libraries that need each other CMake
@@ -154,17 +172,27 @@ foreach(row IN LISTS rows)
   string(REGEX REPLACE ":.*" "" room "${row}")
   file(GLOB role_actors "${PROJECT_SOURCE_DIR}/${room}/shell/*_actor.cpp")
   if(role_actors)
-    string(REPLACE "/" "_" name "${room}")
-    target_link_libraries(quorate_${name} PUBLIC quorate::${name}_shell)
-    add_dependencies(quorate_${name}_shell quorate_generated)
+    quorate_compiled_in(roles "${room}")
+    quorate_compiled_in(actors "${room}/shell")
+    if(NOT roles STREQUAL actors)
+      target_link_libraries(${roles} PUBLIC ${actors})
+    endif()
+    add_dependencies(${actors} quorate_generated)
   endif()
+endforeach()
+
+foreach(unit IN LISTS quorate_units)
+  add_dependencies(${unit} quorate_generated)
 endforeach()
 
 # The name that this library had in earlier releases.
 quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
 
 # The second release had its running_node in this library.
-target_link_libraries(quorate_program PUBLIC quorate_runtime_legacy)
+quorate_library(program LINK quorate_program_core quorate_runtime_legacy)
+
+# The third release had parts of these libraries in runtime/edges.
+target_link_libraries(quorate_runtime_edges INTERFACE quorate_runtime_auth quorate_runtime_gateway)
 
 # Everything that a node is run with.
 quorate_library(runtime LINK ${quorate_parts_of_runtime})

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The program; the libraries are made of cmake/arrows (cmake/rooms.cmake).
 add_executable(node_runtime main.cpp)
-target_link_libraries(node_runtime PRIVATE quorate::program)
+target_link_libraries(node_runtime PRIVATE quorate::program_core)
 quorate_fast_allocation(node_runtime)
 install(TARGETS node_runtime RUNTIME DESTINATION bin COMPONENT node)
 add_executable(quorate_command cli/main.cpp)

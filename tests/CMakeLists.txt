@@ -25,7 +25,7 @@ function(quorate_test folder)
   quorate_compile_quickly(${folder}_test)
   target_compile_definitions(${folder}_test PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
   if(QUORATE_UNITY)
-    set_target_properties(${folder}_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 14)
+    set_target_properties(${folder}_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
     target_compile_options(${folder}_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
     # What they specialise stands in others' namespaces; the system has some headers twice.
     foreach(source IN LISTS sources)

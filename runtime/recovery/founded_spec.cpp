@@ -15,14 +15,14 @@ namespace {
 
 using option_map = std::map<std::string, std::string>;
 
-option_map options_of(const wire::Founding& list) {
+option_map founding_options(const wire::Founding& list) {
   option_map out;
   for (const auto& option : list.options())
     out[option.name()] = option.value();
   return out;
 }
 
-void add(std::string& line, const std::string& part) {
+void add_clause(std::string& line, const std::string& part) {
   if (part.empty())
     return;
   line += (line.empty() ? "" : "; ") + part;
@@ -43,8 +43,8 @@ std::string protocol_differences(const cluster_spec& spec, const wire::Epoch& re
   for (const auto& [name, value] : spec.protocol_options) {
     const auto found = founded.find(name);
     if (found == founded.end() || found->second != value)
-      add(out, differing("cluster." + spec.protocol + "." + name,
-                         found == founded.end() ? "the default" : found->second, value));
+      add_clause(out, differing("cluster." + spec.protocol + "." + name,
+                                found == founded.end() ? "the default" : found->second, value));
   }
   return out;
 }
@@ -64,11 +64,11 @@ std::string node_differences(const cluster_spec& spec, const wire::Founding& lis
       silent.push_back(m.name());
   std::string out;
   if (!unfounded.empty())
-    add(out, "cluster.nodes lists " + listed(unfounded) + ", not among the " +
-                 (record.number() == 0 ? "bootstrapped" : "current") + " members");
+    add_clause(out, "cluster.nodes lists " + listed(unfounded) + ", not among the " +
+                        (record.number() == 0 ? "bootstrapped" : "current") + " members");
   if (!silent.empty())
-    add(out, "cluster.nodes omits " + listed(silent) +
-                 ", still a member, so this node cannot initiate a connection to it");
+    add_clause(out, "cluster.nodes omits " + listed(silent) +
+                        ", still a member, so this node cannot initiate a connection to it");
   return out;
 }
 
@@ -76,14 +76,15 @@ std::string node_differences(const cluster_spec& spec, const wire::Founding& lis
 std::string config_warning(const cluster_spec& spec, const wire::Founding& list, const wire::Epoch& record,
                            bool joined) {
   std::string line;
-  add(line, protocol_differences(spec, record));
+  add_clause(line, protocol_differences(spec, record));
   if (spec.named.contains("machine") && spec.machine != list.machine())
-    add(line, differing("cluster.machine", quoted(list.machine()), quoted(spec.machine)));
+    add_clause(line, differing("cluster.machine", quoted(list.machine()), quoted(spec.machine)));
   if (spec.named.contains("access") && spec.users != list.users())
-    add(line, differing("cluster.access", list.users() ? "users" : "open", spec.users ? "users" : "open"));
+    add_clause(line,
+               differing("cluster.access", list.users() ? "users" : "open", spec.users ? "users" : "open"));
   // Who has joined later need not be in anybody's spec, and spec and founding differ from then on.
   if (!joined)
-    add(line, node_differences(spec, list, record));
+    add_clause(line, node_differences(spec, list, record));
   if (line.empty())
     return line;
   return std::string{"the config file differs from the "} +
@@ -139,7 +140,7 @@ status check_known(const wire::Founding& list, const known_names& known) {
   if (auto problem = check("machine", list.machine(), known.machines))
     return problem;
   if (known.check_options)
-    if (const auto problem = known.check_options(list.protocol(), options_of(list)))
+    if (const auto problem = known.check_options(list.protocol(), founding_options(list)))
       return failure{errc::bad_config,
                      "the cluster was bootstrapped with options for cluster." + list.protocol() +
                          " that this program does not accept: " + printable(problem->message)};
@@ -163,7 +164,7 @@ founded_spec_result spec_as_founded(cluster_spec spec, const std::string& node, 
   result.warning = result.warning_in(first_record_of(list));
   spec.nodes = nodes_of(spec, list);
   spec.protocol = list.protocol();
-  spec.protocol_options = options_of(list);
+  spec.protocol_options = founding_options(list);
   spec.machine = list.machine();
   spec.users = list.users();
   result.spec = std::move(spec);

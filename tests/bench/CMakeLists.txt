@@ -3,6 +3,7 @@
 find_package(benchmark REQUIRED)
 file(GLOB parts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/parts/*.cpp")
 add_library(bench_parts STATIC ${parts})
+set_target_properties(bench_parts PROPERTIES UNITY_BUILD ${QUORATE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(bench_parts PUBLIC quorate::testing quorate::runtime)
 target_compile_definitions(bench_parts PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>"
   QUORATE_SLOW_SYNC_LIBRARY="$<TARGET_FILE:slow_sync>")

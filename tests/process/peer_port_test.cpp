@@ -100,7 +100,7 @@ struct bothered {
 
   quorate::stream_factory streams = quorate::plain_streams;
   process_cluster cluster;
-  http_client client = cluster.client(2);
+  testing::http_client client = cluster.client(2);
   std::size_t resident = 0;
   std::uint64_t appends = 0;
 

@@ -25,7 +25,7 @@ constexpr std::size_t anonymous_connection_bytes_max = 512 * 1024;
 /// A connection that sends nothing for this long is among the first to be evicted.
 constexpr std::chrono::milliseconds first_bytes_grace{100};
 // Estimates of memory. OpenSSL allocates up to 128 KiB for a handshake message as soon as it is announced.
-constexpr std::size_t plain_connection_bytes = 2 * 1024;
+constexpr std::size_t plaintext_bytes = 2 * 1024;
 constexpr std::size_t tls_connection_bytes = 48 * 1024;
 constexpr std::size_t tls_handshake_bytes = 160 * 1024;
 
@@ -94,7 +94,7 @@ void grpc_connection::count_memory() {
   const auto held = (session_ ? session_->memory_bytes() : 0) + input_account_.bytes() +
                     output_account_.bytes() + calls_.size() * grpc_exchange::overhead_bytes;
   const auto tls_bytes = stream_->ready() ? tls_connection_bytes : tls_handshake_bytes;
-  seat_.set_bytes(held + (encrypted_ ? tls_bytes : plain_connection_bytes));
+  seat_.set_bytes(held + (encrypted_ ? tls_bytes : plaintext_bytes));
   full_ = held > anonymous_connection_bytes_max;
   if (!full_)
     return;

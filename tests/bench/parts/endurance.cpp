@@ -12,7 +12,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds look_every{500};
+constexpr milliseconds sample_every{500};
 constexpr auto say_every = std::chrono::seconds{60};
 constexpr milliseconds catch_up_within{120'000};
 
@@ -38,7 +38,7 @@ endurance endure(subject& cluster, const endurance_plan& plan) {
   auto said = start;
   cluster.signal(plan.victim, SIGSTOP);
   while (steady::now() < start + plan.frozen) {
-    std::this_thread::sleep_for(look_every);
+    std::this_thread::sleep_for(sample_every);
     for (const auto n : others)
       highest[n] = std::max(highest[n], usage_of(cluster.id(n)).rss_mib);
     if (steady::now() - said < say_every)

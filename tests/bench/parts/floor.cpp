@@ -31,7 +31,7 @@ struct batch_head {
 };
 
 /// Two ends of one loopback connection; -1 where there is none.
-std::array<int, 2> connection() {
+std::array<int, 2> loopback_pair() {
   const auto listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -190,7 +190,7 @@ std::vector<speed> measure_floor(const floor_plan& plan) {
   // Client to one, one to two, one to three.
   std::array<std::array<int, 2>, 3> links;
   for (auto& link : links)
-    link = connection();
+    link = loopback_pair();
   const auto parent = ::getpid();
   std::array<pid_t, 3> processes{};
   std::array<std::filesystem::path, 3> files;

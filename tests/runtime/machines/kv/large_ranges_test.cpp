@@ -70,7 +70,7 @@ bool agrees_with_level_5(std::uint64_t seed, const std::function<void(applied_st
         range().name(none_left);
         none_left.set_version(0);
       } else if (what < 72) {
-        command.mutable_compact()->set_revision(static_cast<std::int64_t>(head_of(plain).revision));
+        command.mutable_compact()->set_revision(static_cast<std::int64_t>(kvs::head_of(plain).revision));
       }
       batch.push_back(command.SerializeAsString());
     }
@@ -170,10 +170,10 @@ TEST_CASE("a range of more than 100,000 keys can be read from, deleted in parts,
   lease.mutable_revoke()->set_id(7);
   auto part = store.answer_to(lease).delete_range();
   CHECK(part.deleted() == keys);
-  CHECK(head_of(store).keys == 1 + keys - part_keys_max);
+  CHECK(kvs::head_of(store).keys == 1 + keys - part_keys_max);
   REQUIRE(part.more());
   CHECK(store.answer_to(lease).delete_range().deleted() == 0);
-  CHECK(head_of(store).keys == 1 + keys - 2 * part_keys_max);
+  CHECK(kvs::head_of(store).keys == 1 + keys - 2 * part_keys_max);
 
   std::int64_t deleted = 0;
   while (part.more()) {
@@ -183,8 +183,8 @@ TEST_CASE("a range of more than 100,000 keys can be read from, deleted in parts,
   }
   CHECK(deleted == keys - 2 * part_keys_max);
   CHECK(!store.answer_to(lease).delete_range().more());
-  CHECK(head_of(store).keys == 1);
-  CHECK(head_of(store).due == 0);
+  CHECK(kvs::head_of(store).keys == 1);
+  CHECK(kvs::head_of(store).due == 0);
   CHECK(store.execute(lease).code == errc::no_such_lease);
 }
 

@@ -66,7 +66,7 @@ TEST_CASE("the last leases are kept for users who hold few") {
   store.who.name = "user/alice";
   for (std::int64_t id = 1; id <= static_cast<std::int64_t>(reserved_leases_of_user); ++id)
     store.answer_to(grant_of(id));
-  auto crowded = head_of(store);
+  auto crowded = kvs::head_of(store);
   crowded.leases = leases_max - reserved_leases - 1;
   store_batch others;
   others.put(std::string{head_key}, encode(crowded));

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Creates a library for each line of cmake/units. cmake/rooms.cmake adds the sources.
+set(quorate_units "")
+# The fuzz targets need only a few folders, and Clang compiles only those.
+if(QUORATE_UNITY AND NOT QUORATE_FUZZ)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/cmake/units")
+  file(STRINGS "${PROJECT_SOURCE_DIR}/cmake/units" lines REGEX "^[a-z]")
+  foreach(line IN LISTS lines)
+    string(REGEX REPLACE ":? +" ";" folders "${line}")
+    list(POP_FRONT folders name optimization)
+    quorate_library(unit_${name} STATIC)
+    target_compile_options(quorate_unit_${name} PRIVATE $<$<CONFIG:Release>:${optimization}>)
+    list(APPEND quorate_units quorate_unit_${name})
+    foreach(folder IN LISTS folders)
+      set("quorate_unit_of_${folder}" quorate_unit_${name})
+    endforeach()
+  endforeach()
+endif()
+
+# quorate_compiled_in(<variable> <folder>): the library that compiles the folder's files.
+function(quorate_compiled_in variable folder)
+  string(REPLACE "/" "_" library "quorate_${folder}")
+  if(DEFINED "quorate_unit_of_${folder}")
+    set(library "${quorate_unit_of_${folder}}")
+  endif()
+  set(${variable} ${library} PARENT_SCOPE)
+endfunction()
