@@ -38,13 +38,19 @@ using strategy_handles = messages<catch_up, peer_lags, wire::Pull, wire::Credit,
                                   with_payload<wire::SnapshotPart>, wire::NothingNewer, log_part, log_gone,
                                   came_to, other_begun, stop_serving, serve_again, hash_state>;
 
+[[nodiscard]] inline status accepts_no_options(const strategy_options& options) {
+  if (options.empty())
+    return std::nullopt;
+  return failure{errc::bad_config, "This sync strategy has no option " + options.begin()->first + "."};
+}
+
 /// A strategy makes the role behind role_kind::sync. Whatever its habits, a replica that others are ahead of must catch up,
 /// whoever asks must be served, and nodes with different strategies must get along.
 struct strategy {
   std::string name;
   std::unique_ptr<any_role> (*make)(const sync_setup& setup);
   /// Nothing, or bad_config with one sentence that says which option is wrong.
-  status (*check_options)(const strategy_options& options);
+  status (*check_options)(const strategy_options& options) = &accepts_no_options;
 };
 
 }  // namespace quorate::sync

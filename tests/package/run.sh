@@ -37,6 +37,7 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 
 "$work/first_release/parts"
 "$work/first_release/cluster"
+"$work/first_release/own_sync"
 "$work/released_paths/own_process"
 "$work/outside/outside_test"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
