@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Extends the login tokens that a node's clients use.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of `quorate doctor` for nodes that receive a snapshot.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/diagnosis.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The remedies that a fenced node names.
+// Internal header: it may change in any release.
 #pragma once
 
 #include <string>

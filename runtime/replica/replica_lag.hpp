@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether a shard's replica has caught up with the other members.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

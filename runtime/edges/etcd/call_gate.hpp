@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides from a call's header whether its body is worth reading.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/etcd/context.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Removes the key of a Lock or Campaign call that has ended without the lock, unless another call needs it.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/etcd/election_keys.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The watchers of one stream that have to read the history.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/etcd/watch_index.hpp"

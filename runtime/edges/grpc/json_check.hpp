@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the mistakes in a JSON request that libprotobuf would silently drop.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/grpc/grpc_json.hpp"

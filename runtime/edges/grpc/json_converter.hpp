@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts large messages from and to JSON on a thread of its own.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/grpc/grpc_json.hpp"

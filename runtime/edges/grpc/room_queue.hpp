@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets calls wait for their part of a memory budget.
+// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/grpc/buffer_account.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The threads for queries that run user code.
+// Internal header: it may change in any release.
 #pragma once
 
 #include <chrono>

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps cmake/public_headers, the headers, the samples and the manual in agreement.
+#include "tests/source_dir.hpp"
+#include "tests/tidy/source.hpp"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <cctype>
+#include <fstream>
+#include <iterator>
+#include <set>
+
+namespace quorate::tidy::public_headers_test {
+
+namespace {
+
+using path_set = std::set<std::string>;
+
+constexpr std::string_view internal_notice = "\n// Internal header: it may change in any release.\n";
+
+source read_source(const std::string& path) {
+  std::ifstream in{testing::source_dir() + ("/" + path)};
+  REQUIRE_MESSAGE(in.is_open(), path);
+  return {path, {std::istreambuf_iterator<char>{in}, {}}};
+}
+
+path_set entries_of(const std::string& list) {
+  path_set entries;
+  for (const auto& line : lines_of(read_source(list).text))
+    if (!line.empty() && std::islower(static_cast<unsigned char>(line.front())) != 0)
+      entries.insert(line);
+  return entries;
+}
+
+bool is_installed(std::string_view path) {
+  const auto folders = {"quorate/", "actors/",  "protocols/",    "balancers/",
+                        "sync/",    "runtime/", "tests/harness/"};
+  return path.ends_with(".hpp") &&
+         std::ranges::any_of(folders, [path](const char* folder) { return path.starts_with(folder); });
+}
+
+/// The paths that releases have installed, and where those that have moved are now.
+path_set released_headers() {
+  auto paths = entries_of("tests/package/released_paths/paths.txt");
+  paths.merge(entries_of("tests/package/released_paths/later_paths.txt"));
+  for (const auto& row : entries_of("cmake/compat_headers")) {
+    const auto colon = row.find(": ");
+    if (!std::filesystem::exists(testing::source_dir() + ("/" + row.substr(0, colon))))
+      paths.insert(row.substr(colon + 2, row.find(' ', colon + 2) - colon - 2));
+  }
+  return paths;
+}
+
+strings unsupported_includes(const source& file, const path_set& supported) {
+  strings found;
+  for (const auto& line : lines_of(file.text))
+    for (const auto& included : includes_of({"line.cpp", line}))
+      if (is_installed(included.target) && !supported.contains(included.target))
+        found.push_back(file.path + " includes " + included.target);
+  return found;
+}
+
+bool has_wrong_notice(const source& header, const path_set& supported, const path_set& released) {
+  const auto is_promised = supported.contains(header.path) || released.contains(header.path);
+  return is_promised == (header.text.find(internal_notice) != std::string::npos);
+}
+
+}  // namespace
+
+TEST_CASE("exactly the headers that are neither supported nor released say that they are internal") {
+  const auto supported = entries_of("cmake/public_headers");
+  const auto released = released_headers();
+  auto missing = supported;
+  for (const auto& file : sources_below(testing::source_dir())) {
+    missing.erase(file.path);
+    if (is_installed(file.path) && has_wrong_notice(file, supported, released))
+      FAIL_CHECK(file.path << ": add or remove the line" << internal_notice);
+  }
+  CHECK(missing.empty());
+  CHECK(has_wrong_notice({"sync/new.hpp", "#pragma once\n"}, supported, released));
+  CHECK(has_wrong_notice({"quorate/quorate.hpp", std::string{internal_notice}}, supported, released));
+}
+
+TEST_CASE("the samples and the manual include only supported headers") {
+  const auto supported = entries_of("cmake/public_headers");
+  auto files = sources_below(testing::source_dir());
+  std::erase_if(files, [](const source& file) { return !file.path.starts_with("samples/"); });
+  REQUIRE(!files.empty());
+  files.push_back(read_source("README.md"));
+  for (const auto& page : std::filesystem::directory_iterator{testing::source_dir() + std::string{"/docs"}})
+    if (page.path().extension() == ".md")
+      files.push_back(read_source("docs/" + page.path().filename().string()));
+  for (const auto& file : files)
+    for (const auto& fault : unsupported_includes(file, supported))
+      FAIL_CHECK(fault);
+  CHECK(
+      unsupported_includes({"page.md", "It's\n#include <runtime/replica/replica.hpp>\n"}, supported).size() ==
+      1);
+}
+
+TEST_CASE("the manual lists every supported header") {
+  const auto rows = lines_of(read_source("docs/embedding.md").text);
+  for (const std::filesystem::path header : entries_of("cmake/public_headers")) {
+    const auto is_its_row = [&](const std::string& row) {
+      return row.starts_with("| `" + header.parent_path().string() + "/` |") &&
+             row.find('`' + header.stem().string() + '`') != std::string::npos;
+    };
+    CHECK_MESSAGE(std::ranges::any_of(rows, is_its_row), header.string());
+  }
+}
+
+}  // namespace quorate::tidy::public_headers_test
