@@ -110,6 +110,7 @@ add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py
 add_test(NAME upgrade_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" 4716c50)
 set_tests_properties(upgrade_test PROPERTIES LABELS full RUN_SERIAL TRUE)
 add_test(NAME report_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/report_test.py")
+add_test(NAME full_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/full_test.py")
 add_subdirectory(scenarios/actor_node)
 add_library(slow_reads MODULE preload/slow_reads.cpp)
 add_test(NAME scenarios_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}")
@@ -141,8 +142,9 @@ add_subdirectory(fuzz)
 add_subdirectory(bench EXCLUDE_FROM_ALL)
 
 # These check sources and packaging, which do not depend on a sanitizer.
-set_tests_properties(tidy_format tidy_clang lint_test report_test observe_test package_test cloud_test setup_test
+set_tests_properties(tidy_format report_test full_test observe_test package_test cloud_test setup_test
   PROPERTIES LABELS tooling)
+set_tests_properties(tidy_clang lint_test PROPERTIES LABELS "tooling;lint")
 
 # Suites start in the order of their times in tests/budget, the longest first.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/budget")

@@ -7,15 +7,17 @@ cd "$(dirname "$0")/.."
 
 usage() {
   cat <<'END'
-Usage: tests/run.sh [--full] [--asan | --tsan] [--only SUITE [-- ARGUMENT...]] [--seeds N]
+Usage: tests/run.sh [--full] [--lint] [--asan | --tsan] [--only SUITE [-- ARGUMENT...]] [--seeds N]
        tests/run.sh (--seed S | --script FILE) [--local | --changes] [--trace] [--svg FILE] [--shrink]
        tests/run.sh --fire MINUTES | --fire-matrix | --power N
 
-Install missing tools, build, and run the static checks and the tests with fixed seeds. The run ends with a list of
+Install missing tools, build, and run the tests with fixed seeds. The run ends with a list of
 everything skipped. If CI is set, a skip is a failure.
 
+  --lint         Also run the linters and type checkers, and compile the benchmarks. Implied by --full, and if CI is set
   --full         Also explore all seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
-                 smoke-test the benchmarks, and repeat the default tests under sanitizers (QUORATE_FULL=1)
+                 smoke-test the benchmarks, and repeat the default tests under sanitizers (QUORATE_FULL=1).
+                 After an interruption or a failure it skips the stages that have passed for the same sources
   --asan         Build and test with AddressSanitizer and UBSan
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
   --only SUITE   Run one suite of tests/budget. Arguments after -- go to its program:
@@ -59,6 +61,7 @@ fire=
 power=
 fire_matrix=
 local_run=
+lint=${CI:-}
 only=
 only_words=()
 while (($#)); do
@@ -67,6 +70,7 @@ while (($#)); do
     --tsan) preset=tsan; export QUORATE_TSAN=1 ;;
     --seeds) number "$@"; export QUORATE_SEEDS=$2; shift ;;
     --seeds=*) number --seeds "${1#*=}"; export QUORATE_SEEDS=${1#*=} ;;
+    --lint) lint=1 ;;
     --full) export QUORATE_FULL=1 ;;
     --only) only=${2:-}; [[ -n $only ]] || refuse "--only needs the name of a suite"; shift ;;
     --only=*) only=${1#*=}; [[ -n $only ]] || refuse "--only needs the name of a suite" ;;
@@ -104,6 +108,16 @@ if [[ -n $only ]]; then
   grep -qxF -- "$only" <<<"$suites" || refuse "unknown suite $only; the suites are: $(paste -sd' ' <<<"$suites")"
 fi
 
+full=${QUORATE_FULL:-}
+[[ $full != 0 ]] || full=
+[[ -z $full ]] || lint=1
+# Set by tests/full.sh. The suites that this run starts must not inherit it.
+stage=${QUORATE_STAGE:-}
+unset QUORATE_STAGE
+if [[ -n $full && $preset == release && -z $stage$only$fire$power$fire_matrix${QUORATE_SEED:-}${QUORATE_SCRIPT:-} ]]; then
+  exec tests/full.sh
+fi
+
 # timed KIND NAME COMMAND...: notes how long the command has taken.
 notes=()
 timed() {
@@ -129,8 +143,6 @@ fi
 cmake --preset "$preset"
 build=$PWD/build/$preset
 junit=$build/tests.xml
-full=${QUORATE_FULL:-}
-[[ $full != 0 ]] || full=
 failed=0
 
 # run_suites CTEST_OPTION...: keeps each suite's whole output, in which tests/report.py finds the skips.
@@ -150,7 +162,12 @@ fuzz() {
   fi
 }
 
-if [[ $only == fuzzing ]]; then
+if [[ $stage == fuzzing && ${QUORATE_FUZZ_SECONDS:-} == 0 ]]; then
+  echo "Skipped: fuzzing: QUORATE_FUZZ_SECONDS is 0"
+  [[ -z ${CI:-} ]]
+  exit
+fi
+if [[ $only == fuzzing || $stage == fuzzing ]]; then
   fuzz
   exit
 fi
@@ -160,7 +177,7 @@ if [[ -n $only ]]; then
   case "$only" in
     bench_*) targets=(benchmarks) ;;
     tidy_clang) targets=(quorate_generated) ;;
-    tidy_format | tidy_budget | lint_test | report_test | observe_test | upgrade_test) targets=() ;;
+    tidy_format | tidy_budget | lint_test | report_test | full_test | observe_test | upgrade_test) targets=() ;;
     *) targets=("${program:-all}") ;;
   esac
   if ((${#targets[@]})); then cmake --build --preset "$preset" --target "${targets[@]}"; fi
@@ -202,43 +219,39 @@ case "$preset" in
   asan) selection=(--parallel 2 --label-exclude 'full|tooling') ;;
   *)
     selection=(--parallel 4)
-    [[ -n $full ]] || selection+=(--label-exclude full)
-    [[ -z $full${CI:-} ]] || targets+=(benchmarks)
+    if [[ $stage == benchmarks-and-upgrade ]]; then
+      selection+=(--label-regex full)
+    elif [[ -n $lint ]]; then
+      selection+=(--label-exclude full)
+    else
+      selection+=(--label-exclude 'full|lint')
+    fi
+    [[ -z $lint ]] || targets+=(benchmarks)
     ;;
 esac
 timed build all cmake --build --preset "$preset" --target "${targets[@]}"
-if [[ $preset == release ]]; then
+if [[ $preset == release && $stage != benchmarks-and-upgrade ]]; then
   # These fill the caches of package_test, tidy_clang and tidy_format.
   timed build package tests/package/run.sh "$build" Release --build || failed=1
   timed build release tests/released/build.sh 9d0d5fa >/dev/null || true # lifecycle_test reports a failure.
-  timed build lint tests/lint/run.py "$build" || failed=1
+  [[ -z $lint ]] || timed build lint tests/lint/run.py "$build" || failed=1
   timed build format tests/tidy/format.sh >/dev/null || true # tidy_format reports the findings.
 fi
 
 began=$SECONDS
 run_suites "${selection[@]}" || failed=1
-skips=()
-failed_stages=()
 if [[ $preset != release ]]; then
   echo "Mutants, simulated latencies, resource limits, static checks and packaging are tested only without sanitizers."
-elif [[ -n $full && ${QUORATE_FUZZ_SECONDS:-} == 0 ]]; then
-  skips+=("fuzzing: QUORATE_FUZZ_SECONDS is 0")
-elif [[ -n $full || ${QUORATE_FUZZ_SECONDS:-0} != 0 ]]; then
-  fuzz || failed_stages+=("--only fuzzing")
-fi
-if [[ $preset == release && -n $full ]]; then
-  for sanitizer in --asan --tsan; do
-    env -u QUORATE_FULL tests/run.sh "$sanitizer" || failed_stages+=("$sanitizer")
-  done
-elif [[ $preset == release ]]; then
+elif [[ -z $full ]]; then
+  if [[ ${QUORATE_FUZZ_SECONDS:-0} != 0 ]] && ! fuzz; then
+    echo "Failed: tests/run.sh --only fuzzing"
+    failed=1
+  fi
   printf '%s\n' "${notes[@]}" >"$build/used"
   tests/tidy/budget.py table "$build/used" "$junit" || failed=1
+  [[ -n $lint ]] || echo "The linters did not run and the benchmarks were not compiled; --lint adds them."
 fi
 
 echo "The tests took $((SECONDS - began)) s after the build."
-for stage in "${failed_stages[@]}"; do
-  echo "Failed: tests/run.sh $stage"
-  failed=1
-done
-tests/report.py "$junit" "${skips[@]}" || failed=1
+tests/report.py "$junit" || failed=1
 exit "$failed"

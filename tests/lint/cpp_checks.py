@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Plans and runs clang-tidy."""
+import os
 import re
 import tempfile
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ CONFIG_FILE = ROOT / ".clang-tidy"
 DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\S+)\]$"
 # A template, or a function with an `auto` parameter.
 TEMPLATE = re.compile(r"\btemplate\s*<|\w\([^()]*\bauto\b")
+DEEP_ANALYSIS = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
 
 
 def clang_tidy(sources: list[Path], files: list[Path], flags: list[str]) -> str:
@@ -37,7 +39,8 @@ def check_unit(unit: Path, files: list[Path], flags: list[str]) -> str:
         return (ROOT / diagnostic["file"]).resolve() in files
 
     # Each assertion multiplies the paths through a test, so a deep analysis would always exhaust its budget.
-    analysis = "mode=shallow,max-nodes=10000" if is_test(files[0]) else "mode=deep,max-nodes=50000"
+    is_deep = DEEP_ANALYSIS and not is_test(files[0])
+    analysis = "mode=deep,max-nodes=50000" if is_deep else "mode=shallow,max-nodes=10000"
     # A header is compiled as a source file: with `-x c++-header`, clang-tidy discards all the flags.
     command = [debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
                str(unit), "--", "-x", "c++", "-w", *flags,
@@ -62,9 +65,10 @@ def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
         includes = set().union(*map(database.includes, sources))
         if sources[0].suffix not in HEADER_SUFFIXES:
             covered |= includes
-        elif sources[0] in covered:
+        elif covered.issuperset(sources):
             continue
         files = [*sources, *sorted(includes & new)]
         flags = database.flags(sources[0])
         yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)],
-                    [version(PROGRAM), *flags], partial(clang_tidy, sources, files, flags))
+                    [version(PROGRAM), str(DEEP_ANALYSIS), *flags],
+                    partial(clang_tidy, sources, files, flags))

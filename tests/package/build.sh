@@ -83,15 +83,17 @@ install_and_move
 project first_release "$here/first_release"
 project released_paths "$here/released_paths"
 project outside "$here/outside"
-for sample in testing_kit afternoon map_reduce; do
-  project "$sample" "$root/samples/$sample"
-done
+if [[ ${QUORATE_FULL:-} == 1 ]]; then
+  for sample in testing_kit afternoon map_reduce; do
+    project "$sample" "$root/samples/$sample"
+  done
+fi
 build_tutorial
 configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
 quietly cmake --build "$work/subproject" --target build.ninja
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
-  for release in 22c6551 4716c50; do
+  for release in 22c6551 4716c50 9d0d5fa; do
     if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
       build_release "$release"
     fi

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Usage: run.sh BUILD TYPE [--build]
 # Tests the installed package with projects that know nothing of this tree. --build only builds them (see build.sh).
-# QUORATE_FULL=1 adds the samples of earlier releases and a FetchContent project.
+# QUORATE_FULL=1 adds three samples, the samples of earlier releases and a FetchContent project.
 set -euo pipefail
 if (($# < 2 || $# > 3)) || [[ ${3:---build} != --build ]]; then
   echo "usage: $0 BUILD TYPE [--build]" >&2
@@ -43,12 +43,8 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   "$work/testing_kit/testing_kit"
   "$work/afternoon/afternoon_test"
-else
-  # The long explorations are slow at -O0, and both samples also run whole as suites of their own.
-  "$work/testing_kit/testing_kit" --test-case='a poll is the same*,a clock is found'
-  QUORATE_SEEDS=3 "$work/afternoon/afternoon_test" --test-case='the protocol conforms*'
+  "$work/map_reduce/map_reduce" --help
 fi
-"$work/map_reduce/map_reduce" --help
 
 # The tutorial, on free ports.
 "$work/tutorial/hall_test"
@@ -134,7 +130,7 @@ require fetched "FetchContent and the samples of earlier releases"
 "$work/fetched/compose" | grep "n1 is back and counts 31"
 "$work/fetched/cluster"
 
-for release in 4716c50 22c6551; do
+for release in 9d0d5fa 4716c50 22c6551; do
   require "$release" "the samples of release $release"
   "$work/$release/samples/compose" | grep "n1 is back and counts 31"
   "$work/$release/samples/balancing"
