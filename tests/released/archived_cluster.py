@@ -6,15 +6,17 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
-import tempfile
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "scenarios"))
+from cluster import Cluster  # noqa: E402
+
 MEMORY = "/dev/shm"
 PATIENCE_SECONDS = 90
 
@@ -23,7 +25,7 @@ def archive_names() -> list[str]:
     return sorted(str(path.relative_to(HERE)).removesuffix(".tar.xz") for path in HERE.glob("*/*.tar.xz"))
 
 
-class ArchivedCluster:
+class ArchivedCluster(Cluster):
     """A copy of an archive in a temporary directory, with free ports in place of the archive's."""
 
     def __init__(self, build: Path, name: str, in_memory: bool = False) -> None:
@@ -34,44 +36,28 @@ class ArchivedCluster:
         self.token: str | None = None
         self.members: list[str] = self.expected["members"]
         has_room = in_memory and os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > 1 << 30
-        parent = MEMORY if has_room else None
-        self.path = Path(tempfile.mkdtemp(prefix="quorate-released-", dir=parent)).resolve()
+        super().__init__(size=0, tls=False, parent=MEMORY if has_room else None)
+        self.path = self.path.resolve()
         self.running: dict[str, subprocess.Popen[bytes]] = {}
-        self.reserved: dict[int, socket.socket] = {}
+        self.reserved: dict[int, int] = {}
         subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner"], cwd=self.path, check=True)
         self.config = self.path / "cluster.conf"
         text = self.config.read_text()
         self.config.write_text(re.sub(r"\b22\d{3}\b", lambda old: str(self.port(int(old[0]))), text))
 
-    def __enter__(self) -> "ArchivedCluster":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.kill()
-        for reservation in self.reserved.values():
-            reservation.close()
-        shutil.rmtree(self.path)
-
     def port(self, archived: int) -> int:
-        """A bound socket that never listens reserves the port across restarts of its node."""
         if archived not in self.reserved:
-            reservation = self.reserved[archived] = socket.socket()
-            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            reservation.bind(("127.0.0.1", 0))
-        return self.reserved[archived].getsockname()[1]
+            self.reserved[archived] = self.reserve_port()
+        return self.reserved[archived]
 
     def http_address(self, node: str) -> str:
         return f"127.0.0.1:{self.port(22100 + int(node[1:]))}"
 
-    def log(self, node: str) -> str:
-        return (self.path / f"{node}.log").read_text()
-
     def launch(self, node: str, *options: str, **environment: str) -> subprocess.Popen[bytes]:
         command = [self.program, "--config-file", self.config, "--node", node, "--data-dir", self.path / node]
-        with open(self.path / f"{node}.log", "w") as log:
-            self.running[node] = subprocess.Popen(
-                [*command, *options], cwd=self.path, stderr=log,
-                env=os.environ | self.expected.get("environment", {}) | environment)
+        (self.path / f"{node}.log").write_text("")
+        self.running[node] = self.spawn(node, *command, *options,
+                                        **self.expected.get("environment", {}) | environment)
         return self.running[node]
 
     def start(self, *options: str) -> None:

@@ -12,17 +12,40 @@ import sys
 import threading
 from pathlib import Path
 
-from tls_cluster import TlsCluster, wait_until
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "scenarios"))
+from cluster import Cluster, wait_until  # noqa: E402
 
-MEMBERS = ("n1", "n2", "n3")
+
+@contextlib.contextmanager
+def connect(node):
+    """Yields a function that sends a request, checks the class of its status, and returns the body."""
+    def request(method, path, body=None, rejected=False):
+        connection.request(method, path, body)
+        response = connection.getresponse()
+        text = response.read().decode()
+        assert response.status // 100 == (4 if rejected else 2), f"{path}: {response.status} {text}"
+        return text
+
+    with contextlib.closing(node.connect()) as connection:
+        yield request
+
+
+def cli(build, node, *arguments):
+    result = node.cluster.cli(*arguments, build=build, QUORATE_ENDPOINTS=node.address)
+    assert result.returncode == 0, result.stderr
+    return result.stdout.decode()
+
+
+def run_sample(program, name, node, *arguments):
+    return node.cluster.spawn(name, program, *arguments, f"127.0.0.1:{node.peer_port}",
+                              QUORATE_IDENTITY="certs/admin")
 
 
 class Writer(threading.Thread):
     """Writes and reads new keys at one node, without retries."""
 
-    def __init__(self, cluster, node, prefix):
+    def __init__(self, node, prefix):
         super().__init__(daemon=True)
-        self.cluster = cluster
         self.node = node
         self.prefix = prefix
         self.keys = []
@@ -31,7 +54,7 @@ class Writer(threading.Thread):
 
     def run(self):
         try:
-            with self.cluster.connect(self.node) as request:
+            with connect(self.node) as request:
                 while not self.stopping:
                     key = f"{self.prefix}-{len(self.keys)}"
                     request("PUT", f"/kv/{key}", key)
@@ -48,8 +71,8 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def load(cluster, nodes, acknowledged):
-    writers = [Writer(cluster, node, f"load-{len(acknowledged)}-{i}") for i, node in enumerate(nodes * 2)]
+def load(nodes, acknowledged):
+    writers = [Writer(node, f"load-{len(acknowledged)}-{i}") for i, node in enumerate(nodes * 2)]
     for writer in writers:
         writer.start()
         writer.wait_for_progress()
@@ -58,68 +81,64 @@ def load(cluster, nodes, acknowledged):
         writer.wait_for_progress()
         writer.stopping = True
         writer.join()
-        assert writer.failure is None, f"a request failed at {writer.node}: {writer.failure!r}"
+        assert writer.failure is None, f"a request failed at {writer.node.name}: {writer.failure!r}"
         acknowledged += writer.keys
 
 
 def states_agree(cluster):
     states = set()
     for node in cluster.nodes:
-        with cluster.connect(node) as request:
+        with connect(node) as request:
             replica = json.loads(request("GET", "/cluster"))["log"]
         states.add((replica["applied"], replica["state_hash"]))
     return len(states) == 1
 
 
 def add_keyspace(cluster):
-    with cluster.connect("n1") as request:
+    with connect(cluster.nodes[0]) as request:
         assert "level 5" in request("PUT", "/keyspaces/users", "{}", rejected=True)
         request("PUT", "/cluster/level?timeout_ms=60000", '{"level":5}')
         request("PUT", "/keyspaces/users?timeout_ms=60000", '{"shards":4}')
     for node in cluster.nodes:
-        with cluster.connect(node) as request:
-            request("PUT", f"/keyspaces/users/kv/{node}?timeout_ms=60000", node)
-    with cluster.connect("n2") as request:
+        with connect(node) as request:
+            request("PUT", f"/keyspaces/users/kv/{node.name}?timeout_ms=60000", node.name)
+    with connect(cluster.nodes[1]) as request:
         entries = json.loads(request("GET", "/keyspaces/users/kv?timeout_ms=60000"))["entries"]
-        assert [entry["value"] for entry in entries] == sorted(cluster.nodes)
+        assert [entry["value"] for entry in entries] == [node.name for node in cluster.nodes]
         request("GET", "/kv/n1", rejected=True)
 
 
 def check(cluster, old, new):
-    for node in MEMBERS:
-        cluster.start(node, old)
-    cluster.wait_until_ready()
+    members = cluster.start(build=old)
+    n1, n2, _ = members
     watchers = {"old-watch": old, "new-watch": new}
     for name, build in watchers.items():
-        cluster.spawn(name, build / "samples/tail", "load-", cluster.peer_address("n1"))
+        run_sample(build / "samples/tail", name, n1, "load-")
         wait_until("the watch to start",
-                   lambda: cluster.cli(old, "n1", "put", "load-probe", "x") and "probe" in cluster.log(name))
+                   lambda: cli(old, n1, "put", "load-probe", "x") and "probe" in cluster.log(name))
 
     acknowledged = []
     for build in (new, old, new):
-        for node in MEMBERS:
-            with load(cluster, [other for other in MEMBERS if other != node], acknowledged):
-                cluster.stop(node)
-                cluster.start(node, build)
-                cluster.wait_until_ready()
-            cluster.cli(old, node, "put", "cli", acknowledged[-1])
-            assert cluster.cli(old, node, "get", "cli").strip() == acknowledged[-1]
+        for node in members:
+            with load([other for other in members if other != node], acknowledged):
+                node.stop().start(build=build).wait_until_ready()
+            cli(old, node, "put", "cli", acknowledged[-1])
+            assert cli(old, node, "get", "cli").strip() == acknowledged[-1]
             wait_until("equal states", lambda: states_agree(cluster))
 
-    assert cluster.spawn("lock", old / "samples/lock", cluster.peer_address("n2")).wait(60) == 0
+    assert run_sample(old / "samples/lock", "lock", n2).wait(60) == 0
     assert "step 9" in cluster.log("lock")
-    cluster.start("n4", new, join="n1")
-    cluster.wait_until_ready()
+    n4 = cluster.add_node().start(f"--join={n1.address}", build=new).wait_until_ready()
     wait_until("equal states with the joiner", lambda: states_agree(cluster))
-    with load(cluster, MEMBERS, acknowledged), cluster.connect("n2") as request:
+    with load(members, acknowledged), connect(n2) as request:
         assert json.loads(request("GET", "/cluster"))["level"] == 3
         request("PUT", "/cluster/level?timeout_ms=60000", '{"level":4}')
         assert json.loads(request("GET", "/cluster"))["level"] == 4
     wait_until("equal states at the new level", lambda: states_agree(cluster))
-    with load(cluster, MEMBERS, acknowledged):
+    with load(members, acknowledged):
         add_keyspace(cluster)
     wait_until("equal states with a keyspace", lambda: states_agree(cluster))
-    assert set(acknowledged) <= set(cluster.cli(old, "n4", "scan", "load-").split())
+    assert set(acknowledged) <= set(cli(old, n4, "scan", "load-").split())
     for name in watchers:
         wait_until("all events", lambda: set(acknowledged) <= set(cluster.log(name).split()))
         keys = [line.split()[1] for line in cluster.log(name).splitlines() if "probe" not in line]
@@ -132,7 +151,7 @@ def main():
         sys.exit(__doc__)
     old, new = (Path(argument).resolve() for argument in sys.argv[1:])
     for protocol in ("mencius", "paxos", "raft"):
-        with TlsCluster(old, protocol) as cluster:
+        with Cluster(protocol=protocol) as cluster:
             print(f"{protocol}: {check(cluster, old, new)} writes, no failed request", flush=True)
 
 

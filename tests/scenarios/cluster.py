@@ -138,15 +138,15 @@ class Node:
 class Cluster(contextlib.ExitStack):
     """Use in a `with` block: it ends all processes, and prints their logs if the block fails."""
 
-    def __init__(self, size=3, protocol="mencius", settings="", tls=True, etcd=False):
-        """With `etcd`, each node serves the etcd API at its `etcd_address`."""
+    def __init__(self, size=3, protocol="mencius", settings="", tls=True, etcd=False, parent=None):
+        """With `etcd`, each node serves the etcd API at its `etcd_address`. `parent` holds the directory."""
         super().__init__()
         self.etcd = etcd
         self.protocol = protocol
         self.settings = settings
         self.tls = tls
         self.tls_contexts = {}
-        self.path = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-")))
+        self.path = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-", dir=parent)))
         self.push(self.print_logs_on_failure)
         self.nodes = [Node(self, f"n{number}") for number in range(1, size + 1)]
         if tls:
