@@ -32,6 +32,8 @@ class Report:
         lines.insert(1, "|---" + "|--:" * (len(columns) - 1) + "|")
         text = "\n".join(lines)
         print(f"\n{name}\n\n{text}", flush=True)
+        # The manual states results without their goals.
+        text = re.sub(r"\*\*([^|*]*) \(missed: [^)]*\)\*\*| \([≥≤] [^)]*\)", r"\1", text)
         region = re.compile(rf"(<!-- table {re.escape(name)} -->\n).*?(<!-- end of table -->)", re.DOTALL)
         for page in PAGES if self.update_docs else []:
             page.write_text(region.sub(lambda found: f"{found[1]}{text}\n{found[2]}", page.read_text()))
