@@ -22,7 +22,7 @@ constexpr std::array names{
     metric_name{"epoch", gauge, "", "Latest epoch (cluster configuration) applied by the node."},
     metric_name{"level", gauge, "", "Feature level of the cluster."},
     metric_name{"members", gauge, "", "Number of voting members."},
-    metric_name{"observers", gauge, "", "Number of non-voting observers."},
+    metric_name{"observers", gauge, "", "Number of non-voting nodes."},
     metric_name{"epochs_begun_total", counter, "", "Membership or protocol changes that took effect."},
 
     metric_name{"http_requests_total", counter, "page,code",
@@ -50,7 +50,7 @@ constexpr std::array names{
     metric_name{"etcd_sent_bytes_total", counter, "", "Bytes sent on the etcd port, excluding TLS overhead."},
 
     metric_name{"commands_total", counter, "edge,outcome",
-                "Client writes received by this node, by edge (http, client, etcd) and outcome."},
+                "Client writes received by this node, by client port (http, client, etcd) and outcome."},
     metric_name{"commands_waiting", gauge, "", "Commands awaiting an outcome on this node."},
     metric_name{
         "write_gap_seconds", histogram, "",
@@ -65,7 +65,7 @@ constexpr std::array names{
                 "Number of log batches whose effects are durable on this node."},
     metric_name{"log_first_index", gauge, "", "Index of the oldest batch retained for lagging nodes."},
     metric_name{"log_member_applied_index", gauge, "peer", "Applied log index last reported by the peer."},
-    metric_name{"sessions", gauge, "", "Open sessions of clients and of the nodes' client edges."},
+    metric_name{"sessions", gauge, "", "Open sessions of clients and of the nodes' edge roles."},
     metric_name{"state_divergences_total", counter, "",
                 "Detected state divergences between this node and other members."},
     metric_name{"quarantines_total", counter, "",
@@ -161,7 +161,7 @@ constexpr std::array names{
     metric_name{"kv_compacted_revision", gauge, "", "Oldest readable revision of the key-value store."},
     metric_name{"kv_keys", gauge, "", "Keys."},
     metric_name{"kv_leases", gauge, "", "Leases."},
-    metric_name{"kv_live_bytes", gauge, "", "Size of the current keys and values; 0 below level 5."},
+    metric_name{"kv_live_bytes", gauge, "", "Size of the current keys and values."},
     metric_name{"kv_history_bytes", gauge, "", "Size of the retained key-value history."},
 
     metric_name{"tls_certificate_expiry_timestamp_seconds", gauge, "certificate",

@@ -28,7 +28,7 @@ struct reconciler_setup {
 /// not started again while it is being erased; at most `copies_max` replicas copy.
 /// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
 /// boot starts from these rows alone, so shards run while group 0 is down.
-/// Source: docs/sharding.md.
+/// Source: docs/reconfiguration.md.
 class reconciler {
 public:
   using out = outbox<start_shard, erase_shard, shard_assignment, shard_reports, shard_peers, router_view,

@@ -185,7 +185,7 @@ std::string table(bool all_seeds) {
       << seeds + seeds_with_keyspaces
       << " simulated runs of each protocol. Do not edit it;\n"
          "[regenerate it](testing.md#generated-pages).\n\n"
-         "- **From**: `–` is the node itself, a client edge or the embedding program.\n"
+         "- **From**: `–` is the node itself, a client port or the embedding program.\n"
          "  `server` is Raft's single role, which acts as proposer, acceptor and learner.\n"
          "- **To**: `shard_service` takes what a shard's roles send to the edge or the gateway.\n"
          "- **Waits for disk**: whether the message is held until the sender's earlier saves are durable.\n"
