@@ -59,6 +59,7 @@ private:
     busy_ = true;
     auto request = node_.store_request(kind, message.SerializeAsString());
     request.who = who_;
+    sent_generation_ = who_.generation;
     // The first write stands for the call in traces and in reports of slow requests.
     const auto traced = next == &contender::on_entered ? call_ : nullptr;
     node_.submit(traced, std::move(request), [self = shared_from_this(), next](const client_reply& reply) {
@@ -147,7 +148,9 @@ private:
       advance();
     else if (const auto denied = access_->denial())
       give_up(*denied);
-    else if (is_transient(reply.code))
+    // The user's password may have changed since the request was sent.
+    else if (is_transient(reply.code) ||
+             (reply.code == errc::forbidden && sent_generation_ != who_.generation))
       retry_ = node_.server().after(election_retry_interval, waker());
     else if (reply.code != errc::ok)
       give_up(error_of(reply.code, reply.body.view()));
@@ -225,6 +228,7 @@ private:
   contender_key own_;
   std::string value_;  ///< until it is written
   principal who_;
+  std::uint64_t sent_generation_ = 0;  ///< of `who_`, in the last request
   std::optional<access_monitor> access_;
   std::optional<key_claim> claim_;  ///< from the first write until the grant or the withdrawal
   bool busy_ = false;

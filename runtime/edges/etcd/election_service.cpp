@@ -75,7 +75,8 @@ private:
       return;
     if (reply.code == errc::compacted)
       return on_changes({});
-    if (is_transient(reply.code)) {
+    // `read` ends the call if the user has lost access, and not only changed the password.
+    if (is_transient(reply.code) || reply.code == errc::forbidden) {
       retry_ = node_.server().after(election_retry_interval, [this] { read(); });
       return;
     }
