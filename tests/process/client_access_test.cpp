@@ -78,6 +78,7 @@ template <class Message>
 struct row {
   names allowed;
   std::function<void(Message&)> fill;
+  errc refusal = errc::forbidden;  ///< for the others
 };
 
 const names write_all{"admin", "writer"};
@@ -95,8 +96,13 @@ std::map<std::string, row<msg::Command>> command_rows() {
       {"increment", {write_shop, [](auto& c) { c.mutable_increment()->set_key("shop/count"); }}},
       {"compact", {write_all, [](auto& c) { c.mutable_compact()->set_revision(1); }}},
       {"keep_history", {write_all, [](auto& c) { c.mutable_keep_history(); }}},
-      {"advance", {write_all, [](auto& c) { c.mutable_advance(); }}},
-      {"grant", {all_users, [](auto& c) { c.mutable_grant(); }}},
+      {"advance", {{}, [](auto& c) { c.mutable_advance(); }, errc::invalid_command}},
+      {"grant",
+       {all_users,
+        [](auto& c) {
+          c.mutable_grant()->set_id(1);
+          c.mutable_grant()->set_ttl(60);
+        }}},
       {"revoke", {all_users, [](auto& c) { c.mutable_revoke()->set_id(1); }}},
       {"keep_alive", {all_users, [](auto& c) { c.mutable_keep_alive()->add_ids(1); }}},
       {"import_step", {{"admin"}, [](auto& c) { c.mutable_import_step(); }}},
@@ -106,6 +112,7 @@ std::map<std::string, row<msg::Command>> command_rows() {
 std::map<std::string, row<msg::Query>> query_rows() {
   msg::Command put;
   put.mutable_put()->set_key("shop/a");
+  put.mutable_put()->set_prev_kv(true);
   return {
       {"range", {read_shop, [](auto& q) { q.mutable_range()->set_key("shop/a"); }}},
       {"txn",
@@ -130,7 +137,8 @@ void check_rows(const std::map<std::string, row<Message>>& rows, const std::stri
     REQUIRE(rows.contains(kind));
     Message message;
     rows.at(kind).fill(message);
-    CHECK((send(message.SerializeAsString()) != errc::forbidden) == rows.at(kind).allowed.contains(user));
+    const auto& expected = rows.at(kind);
+    CHECK((send(message.SerializeAsString()) != expected.refusal) == expected.allowed.contains(user));
   }
 }
 

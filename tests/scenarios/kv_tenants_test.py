@@ -136,17 +136,17 @@ class BelowLevel6Test(unittest.TestCase):
             return response[1]
 
         def attach(key):
-            return "POST", "/txn", {"success": [{"put": {"key": key, "value": "1", "lease": 77}}]}
+            return "POST", "/txn", {"success": [{"put": {"key": key, "value": "1", "lease": 5077}}]}
 
         self.assertEqual(cluster.request("n1", "/cluster")[1]["level"], 5)
         send(None, "PUT", "/access/mode", {"mode": "open"})
-        send(None, "POST", "/leases", {"id": 77, "ttl_ms": 600_000})
-        send(None, *attach("alice/leader"))
+        send(None, "POST", "/leases", {"id": 5077, "ttl_ms": 600_000})
+        send(None, *attach("erin/leader"))
         tokens = {}
-        for name in ("alice", "bob"):
+        for name in ("erin", "frank"):
             send(None, "PUT", "/access/roles/" + name, {"grants": [{"verbs": ["write"], "prefix": name}]})
             send(None, "PUT", "/access/users/" + name, {"roles": [name]})
             tokens[name] = send(None, "POST", "/access/tokens", {"user": name})["token"]
         send(None, "PUT", "/access/mode", {"mode": "users"})
-        send(tokens["bob"], *attach("bob/x"), status=403)
-        send(tokens["alice"], *attach("alice/member"))
+        send(tokens["frank"], *attach("frank/x"), status=403)
+        send(tokens["erin"], *attach("erin/member"))
