@@ -23,8 +23,8 @@ constexpr std::chrono::minutes range_room_timeout{10};
 class pinned_range {
 public:
   /// \pre the range's revision can be read in `state`, whose head is `head`
-  pinned_range(std::shared_ptr<const store_view> state, kvs::head head, kvs::msg::Range range)
-      : state_(std::move(state)), head_(std::move(head)), range_(std::move(range)) {}
+  pinned_range(std::shared_ptr<const store_view> state, const kvs::head& head, kvs::msg::Range range)
+      : state_(std::move(state)), head_(head), range_(std::move(range)) {}
 
   /// The first step sets `measured`, and each further one `page`. Any may set `failed` instead.
   void step() {
@@ -128,7 +128,7 @@ private:
     }
     if (const auto wrong = kvs::check_revision(range_.revision(), *head))
       return fail(*call_, error_of(wrong->code, wrong->message));
-    source_ = std::make_shared<pinned_range>(std::move(state), std::move(*head), std::move(range_));
+    source_ = std::make_shared<pinned_range>(std::move(state), *head, std::move(range_));
     read();
   }
 

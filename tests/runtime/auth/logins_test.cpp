@@ -68,7 +68,7 @@ TEST_CASE("guesses at many users stop their network, except for users who have l
 }
 
 TEST_CASE("hopeless credentials reach neither a queue nor the cluster") {
-  const auto rules = std::make_shared<const access_rules>(true);
+  auto rules = std::make_shared<const access_rules>(true);
   access_control control{{.rules = [&] { return rules; }}};
   const auto log_in = [&](int i, bool current) {
     request_guard guard{control, {"10.0.0.1", "login"}, current};
@@ -97,7 +97,7 @@ TEST_CASE("hopeless credentials reach neither a queue nor the cluster") {
 TEST_CASE("a used login token is renewed until the rules show it, and a fresh one or an API token is not") {
   constexpr std::uint64_t issued_ms = 1'000'000;
   constexpr std::uint64_t used_ms = issued_ms + 3'600'000;
-  const auto rules = std::make_shared<access_rules>(true);
+  auto rules = std::make_shared<access_rules>(true);
   for (const std::uint64_t number : {1U, 2U, 3U, 4U}) {
     access::Change change;
     auto& token = *change.mutable_add_token();
