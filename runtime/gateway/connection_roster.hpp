@@ -21,7 +21,7 @@ namespace quorate {
 /// Invariant: a seat is in exactly one state; unproven_bytes() is the sum over the unproven seats.
 class connection_roster {
 public:
-  static constexpr std::size_t unproven_bytes_max_default = 20 << 20;
+  static constexpr std::size_t unproven_bytes_max_default = 12 << 20;
   /// The time that a new connection has for its handshake and its first request before it can be evicted.
   static constexpr duration grace = std::chrono::seconds{1};
   /// A stall: a new connection has waited this long, and no other has authenticated meanwhile.

@@ -6,7 +6,7 @@ import unittest
 
 from cluster import Cluster, wait_until
 from etcd_json import PATIENT
-from grpc_client import Channel, prefixed
+from grpc_client import Channel, GrpcError, prefixed
 
 PUT = "/etcdserverpb.KV/Put"
 WATCH = "/etcdserverpb.Watch/Watch"
@@ -52,6 +52,12 @@ class Admission(unittest.TestCase):
     def test_a_watcher_with_a_bad_token_is_canceled_within_its_stream(self):
         response = self.channel().open(WATCH, {"token": "junk"}).send({1: {1: b"key"}}).receive()
         self.assertIn(b"invalid auth token", response.bytes(6))
+
+    def test_a_watch_stream_without_credentials_ends_after_a_few_requests(self):
+        stream = self.channel().open(WATCH).send_bytes(prefixed({1: {1: b"key"}}) * 1000)
+        for _ in range(3):
+            self.assertIn(b"user name is empty", stream.receive().bytes(6))
+        self.assertRaisesRegex(GrpcError, "invalid auth token", stream.receive)
 
     def test_a_user_above_the_rate_limit_is_refused_at_the_header(self):
         self.node.ok("PUT", "/access/users/hasty", {"roles": ["writer"], "bytes_per_second": 1000})

@@ -13,6 +13,8 @@ namespace {
 
 /// One catch-up serves all queued requests, so this trades memory for the speed of creating many watchers.
 constexpr std::size_t queued_watch_bytes_max = 32 * 1024;
+/// A stream without valid credentials ends after so many requests. Go's client leaves it after one refusal.
+constexpr std::size_t anonymous_watch_requests_max = 3;
 constexpr duration watch_catch_up_timeout = std::chrono::seconds{1};
 
 std::size_t queued_size_of(const watch_request& request) {
@@ -135,6 +137,8 @@ void watch_stream::on_message(std::string_view message) {
     return fail(*call_, errors::malformed);
   if (request->what == watch_request::kind::none)
     return;
+  if (is_anonymous())
+    ++anonymous_requests_;
   requests_.push_back(std::move(*request));
   queued_bytes_ += queued_size_of(requests_.back());
   advance();
@@ -162,16 +166,23 @@ void watch_stream::advance() {
     execute(std::move(request));
   }
   advancing_ = false;
+  // After UNAVAILABLE, clients repeat their other requests on a new stream.
+  if (is_spent() && requests_.empty() && !authorizing_)
+    return call_->finish(grpc_code::unavailable, errors::invalid_token.text);
   refresh_();
   watchers_.resume(*this);
   control_input();
+}
+
+bool watch_stream::is_spent() const {
+  return is_anonymous() && anonymous_requests_ >= anonymous_watch_requests_max;
 }
 
 void watch_stream::control_input() {
   if (call_->ended())
     return;
   call_->hold_input(queued_bytes_ + (authorizing_ ? executing_bytes_ : 0));
-  const auto pause = queued_bytes_ >= queued_watch_bytes_max || congested();
+  const auto pause = queued_bytes_ >= queued_watch_bytes_max || congested() || is_spent();
   if (std::exchange(paused_, pause) == pause)
     return;
   if (pause)

@@ -48,6 +48,9 @@ public:
 
 private:
   void advance();
+  [[nodiscard]] bool is_anonymous() const { return !who_ && !call_->is_trusted(); }
+  /// Whether the stream has no credentials and may send no further request.
+  [[nodiscard]] bool is_spent() const;
   void control_input();
   void catch_up();
   void execute(watch_request request);
@@ -64,6 +67,7 @@ private:
   std::optional<principal> who_;  ///< as of the last watcher that was created
 
   std::list<watch_request> requests_;
+  std::size_t anonymous_requests_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t executing_bytes_ = 0;  ///< of the request that was taken from the queue last
   std::size_t caught_up_ = 0;        ///< so many of the requests need no catch-up any more

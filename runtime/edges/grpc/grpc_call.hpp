@@ -113,6 +113,8 @@ public:
   virtual void admit(const grpc_admission& /*terms*/) {}
   /// The call's message has proven this user, so its connection counts as the user's if the user's share allows.
   virtual void credit_connection_to(std::string_view /*user*/) {}
+  /// False if the call was admitted without credentials.
+  [[nodiscard]] virtual bool is_trusted() const { return true; }
 };
 
 using grpc_call_ptr = std::shared_ptr<grpc_call>;

@@ -72,6 +72,7 @@ public:
   void hold_input(std::size_t bytes) override;
   void admit(const grpc_admission& terms) override;
   void credit_connection_to(std::string_view user) override;
+  [[nodiscard]] bool is_trusted() const override { return trusted_; }
 
   // The request, from the session.
 

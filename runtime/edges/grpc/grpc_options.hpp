@@ -48,7 +48,7 @@ struct grpc_options {
   /// When a call has waited this long for room, a connection that has read next to nothing meanwhile is closed.
   std::chrono::milliseconds stall_timeout{5'000};
   /// The memory of all unauthenticated connections, with their calls and buffers.
-  std::size_t anonymous_bytes_max = 20 << 20;
+  std::size_t anonymous_bytes_max = 12 << 20;
 };
 
 }  // namespace quorate

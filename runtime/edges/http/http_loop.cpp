@@ -20,6 +20,8 @@ constexpr auto tick_min = milliseconds{5};
 /// When the system has no more file descriptors.
 constexpr auto accept_again_after = milliseconds{100};
 constexpr auto room_again_after = milliseconds{20};
+/// Keeps a flood of connections from taking the thread.
+constexpr std::chrono::microseconds accept_after_eviction{500};
 constexpr std::size_t parts_at_once = 256 * 1024;  ///< bytes of event streams, before others have their turn
 constexpr std::size_t looks_max = 4;  ///< at the sockets, while each adds to the batch that is about to leave
 
@@ -176,6 +178,7 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
   }
   if (!error) {
     accepting_failed_ = false;
+    const auto evicted_before = roster_.evicted();
     const auto room = roster_.make_room(now_here());
     if (room == connection_roster::room::later) {
       accept_again_.expires_after(room_again_after);
@@ -186,6 +189,13 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
     }
     take_connection(std::move(socket), room == connection_roster::room::none);
     open_ = connections_.size();
+    if (roster_.evicted() > evicted_before) {
+      accept_again_.expires_after(accept_after_eviction);
+      return accept_again_.async_wait([this](socket_error stopped) {
+        if (!stopped && !draining())
+          accept();
+      });
+    }
   }
   accept();
 }
