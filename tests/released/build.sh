@@ -30,9 +30,7 @@ if [[ ! -d $programs ]]; then
     # The release may need another CAF.
     unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
     . cmake/setup.sh
-    # Light optimization saves a third of the time.
-    cmake --preset release -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-Og -DNDEBUG" \
-      -DQUORATE_WERROR=OFF >/dev/null
+    cmake --preset release >/dev/null
     cmake --build --preset release --target quorate_command actor_node
     rm -rf "$programs.new"
     mkdir "$programs.new"
