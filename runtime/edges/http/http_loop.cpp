@@ -163,18 +163,20 @@ void http_loop::accept() {
 }
 
 void http_loop::on_accepted(socket_error error, tcp::socket socket) {
+  const auto accept_after = [this](duration pause) {
+    accept_again_.expires_after(pause);
+    accept_again_.async_wait([this](socket_error stopped) {
+      if (!stopped && !draining())
+        accept();
+    });
+  };
   if (draining() || error == asio::error::operation_aborted)
     return;
   if (error && error != asio::error::connection_aborted) {
     if (!accepting_failed_ && backend_.warn)
       backend_.warn("HTTP connections cannot be accepted: " + error.message() + ".");
     accepting_failed_ = true;
-    accept_again_.expires_after(accept_again_after);
-    accept_again_.async_wait([this](socket_error stopped) {
-      if (!stopped && !draining())
-        accept();
-    });
-    return;
+    return accept_after(accept_again_after);
   }
   if (!error) {
     accepting_failed_ = false;
@@ -189,13 +191,8 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
     }
     take_connection(std::move(socket), room == connection_roster::room::none);
     open_ = connections_.size();
-    if (roster_.evicted() > evicted_before) {
-      accept_again_.expires_after(accept_after_eviction);
-      return accept_again_.async_wait([this](socket_error stopped) {
-        if (!stopped && !draining())
-          accept();
-      });
-    }
+    if (roster_.evicted() > evicted_before)
+      return accept_after(accept_after_eviction);
   }
   accept();
 }
