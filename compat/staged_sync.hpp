@@ -84,7 +84,7 @@ public:
     continue_hash(o);
   }
   void on(node_id /*from*/, const other_begun& message, out& o) {
-    ENSURE(awaits_state_, "the replica has begun a state that nobody has asked for");
+    ENSURE(awaits_state_, "other_begun arrived without a begin_other");
     if (!message.other)
       return o.set_timer(room_timer, room_retry);
     awaits_state_ = false;

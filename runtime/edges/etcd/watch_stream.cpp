@@ -227,7 +227,7 @@ void watch_stream::execute(watch_request request) {
 void watch_stream::create(watch_spec spec, const caller& client) {
   if (client.denied)
     return refuse_creation(cancel_reason_of(*client.denied));
-  // Without access control a certificate may still name a user, but nobody has to be protected from it.
+  // Shares apply only with access control, even if a certificate names a user.
   const auto rules = node_.access().rules();
   auto reserved = budget_->reserve(rules && rules->judged() ? client.who.name : "", spec.range);
   if (auto* reason = std::get_if<std::string>(&reserved))

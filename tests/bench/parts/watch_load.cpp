@@ -72,7 +72,6 @@ watch_results run_watchers(const watch_plan& plan) {
   std::vector<steady::time_point> asked(plan.changes);
   std::vector<nanoseconds> delays;
   const auto mark = std::string{prefix};
-  const auto length = digits;
   std::map<std::string, std::size_t> numbers;
   for (std::size_t i = 0; i < plan.changes; ++i) {
     const auto key = key_of(i);
@@ -117,10 +116,10 @@ watch_results run_watchers(const watch_plan& plan) {
       const auto now = steady::now();
       std::size_t done = 0;
       for (auto at = w.input.find(mark); at != std::string::npos; at = w.input.find(mark, done)) {
-        if (w.input.size() < at + mark.size() + length)
+        if (w.input.size() < at + mark.size() + digits)
           break;
-        done = at + mark.size() + length;
-        if (const auto number = numbers.find(w.input.substr(at + mark.size(), length));
+        done = at + mark.size() + digits;
+        if (const auto number = numbers.find(w.input.substr(at + mark.size(), digits));
             number != numbers.end()) {
           const std::lock_guard lock{mutex};
           delays.push_back(now - asked[number->second]);
