@@ -50,9 +50,10 @@ connection_roster::room connection_roster::make_room(time_point now) {
   const auto is_full = [this] {
     return is_over_budget() || shares_.used() + unproven() >= shares_.capacity();
   };
-  if (!is_full() || unproven() == 0)
+  // Room that `trim` has just made does not end a stall.
+  if (unproven() == 0 || (!is_full() && now - evicted_at_ >= stall))
     waiting_since_.reset();
-  else if (!waiting_since_)
+  else if (is_full() && !waiting_since_)
     waiting_since_ = now;
   while (is_full())
     if (!evict_one(now))

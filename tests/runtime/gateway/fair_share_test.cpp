@@ -99,6 +99,19 @@ TEST_CASE("a burst of slow clients waits, and nobody is evicted while they authe
   CHECK(busy.evicted.empty());
 }
 
+TEST_CASE("connections behind a stall do not each wait for another one") {
+  port stalled{1000, 1000};
+  while (stalled.roster.make_room(0s) == connection_roster::room::free)
+    stalled.connect(0s, 200).mark_anonymous();
+  for (auto i = 0; i < 10; ++i) {
+    stalled.roster.trim(2s);
+    REQUIRE(stalled.roster.make_room(2s) == connection_roster::room::free);
+    stalled.connect(2s, 200).mark_anonymous();
+    REQUIRE(stalled.roster.make_room(2s) == connection_roster::room::free);
+    stalled.connect(2s, 200).mark_anonymous();
+  }
+}
+
 TEST_CASE("during a flood new connections do not wait, and afterwards they do again") {
   port flooded{1000, 1000};
   const auto accepts = [&](time_point now) {
