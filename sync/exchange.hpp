@@ -75,6 +75,7 @@ protected:
     time_point saved_at;                  ///< when the staged rows were last settled
     std::uint64_t saved_bytes = 0;        ///< done by then
     bool ran_out = false;                 ///< of space, at any time
+    bool in_doubt = false;                ///< it follows an installed one, and may be unnecessary
     std::optional<time_point> retry_at;   ///< set while it waits for space
     std::optional<time_point> warned_at;  ///< of the lack of space
     snapshot_progress progress;

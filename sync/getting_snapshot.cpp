@@ -39,10 +39,7 @@ void exchange::state_offered(const wire::SnapshotPart& msg, out& o) {
   t.silences = 0;
   if (!t.snapshot) {
     t.snapshot.emplace(o.now());
-    if (t.installed)
-      count_restart("the log has moved past the last snapshot, so another one is needed. If this repeats, "
-                    "raise cluster.limits.log-bytes and log-entries, or free disk space",
-                    o);
+    t.snapshot->in_doubt = t.installed;
   }
   auto& snapshot = *t.snapshot;
   const auto same_rows = msg.history() != 0 && msg.history() == snapshot.offer.history();
@@ -88,6 +85,20 @@ void exchange::on(node_id, const other_begun& msg, out& o) {
   auto& snapshot = *t.snapshot;
   t.with_replica -= std::min(t.with_replica, 1U);
   t.whole = t.whole || msg.state_dropped;
+  if (std::exchange(snapshot.in_doubt, false)) {
+    if (msg.next > t.applied && !t.whole) {
+      // The protocol has advanced the replica past the requested index, and the peer has truncated its log accordingly.
+      tell_peer_of_view(true, o);
+      forget_snapshot(o);
+      begin_anew(t);
+      t.applied = msg.next;
+      ask(o);
+      return;
+    }
+    count_restart("the log has moved past the last snapshot, so another one is needed. If this repeats, "
+                  "raise cluster.limits.log-bytes and log-entries, or free disk space",
+                  o);
+  }
   snapshot.staged = msg.other;
   t.may_spool = msg.may_spool;
   snapshot.progress.state_dropped = msg.state_dropped;

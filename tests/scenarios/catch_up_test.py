@@ -90,7 +90,7 @@ class CatchUp(unittest.TestCase):
 
     def test_one_snapshot_from_slow_peers_under_steady_writes(self):
         with Cluster(settings=SETTINGS, tls=False) as cluster:
-            n1, n2, n3 = cluster.nodes
+            n1, _, n3 = cluster.nodes
             values = self.start_with_slow_peers(cluster, 50)
             with steady_writes(n1):
                 n3.start()
@@ -100,7 +100,7 @@ class CatchUp(unittest.TestCase):
                 wait_until("a read", lambda: n3.request("GET", "/kv/k0?timeout_ms=1000").status == 200)
             self.check_values(n3, values)
             self.assertEqual(n3.log().count("installing a snapshot"), 1)
-            self.assertEqual((n1.log() + n2.log()).count("created a snapshot"), 1)
+            self.assertNotIn("catch-up restart", n3.log())
             self.assertIn("copying a snapshot from n", n3.log())
 
     @full_run_only

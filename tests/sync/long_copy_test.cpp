@@ -233,6 +233,19 @@ TEST_CASE("one snapshot is enough when the spool is read before the journal has 
   CHECK(c.views == 1);
 }
 
+TEST_CASE("no second snapshot is copied once the protocol has brought the replica up to date") {
+  timed_cluster c;
+  while (c.at(1).replica.snapshots() == 0)
+    c.step();
+  c.grow(50);
+  c.at(1).replica.grow_to(c.at(2).replica.next().value - 1);
+  c.run_for(20s);
+  CHECK(c.views == 2);
+  CHECK(c.at(1).replica.next() == c.at(2).replica.next());
+  CHECK(c.at(1).replica.snapshots() == 1);
+  CHECK(c.warnings.empty());
+}
+
 TEST_CASE("after a snapshot, its source is not left for a short silence") {
   timed_cluster c;
   c.writes = true;

@@ -81,6 +81,7 @@ public:
   [[nodiscard]] box on(const begin_other& msg) {
     auto begun = store_.begin_other();
     other_begun answer{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)), store_.view()};
+    answer.next = next();
     answer.may_spool = [](std::uint64_t, bool) { return true; };
     return box::of(std::move(answer));
   }
