@@ -19,6 +19,11 @@ payload write_in_doubt() {
   return why;
 }
 
+/// Whether another holder would refuse the command too.
+bool is_denial(errc code) {
+  return !may_submit_elsewhere(code) && code != errc::no_such_keyspace;
+}
+
 /// Removes the elements for which `f`, which may change them, returns true.
 template <class Queue, class F>
 void drop_queued_if(Queue& queue, F f) {
@@ -128,6 +133,11 @@ void shard_writes::resend(time_point now) {
       return;
     if (e.attempts.not_before() > now) {
       resend_from(e.attempts.not_before());
+      return;
+    }
+    if (is_denial(e.refusal)) {
+      give_up(e, e.refusal, e.why);
+      window_.complete(e.what.id.number);
       return;
     }
     const auto [among, fresh] = by_previous.try_emplace(e.attempts.last());
@@ -247,11 +257,20 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
     return;
   if (trusts(from) && e->copies > 0)
     --e->copies;
-  if (!e->attempts.is_at(from))
-    return;
-  auto& request = e->routed.request;
   const auto code = refusal.code;
-  if (code == errc::no_such_keyspace && e->copies == 0) {
+  // A denial is certain only when all copies are refused. The others have until the current attempt times out.
+  const auto awaited = is_denial(e->refusal) && e->copies == 0;
+  if (!awaited && !e->attempts.is_at(from))
+    return;
+  if (is_denial(code) && trusts(from) && e->copies > 0) {
+    e->refusal = code;
+    e->why = refusal.body;
+    return;
+  }
+  auto& request = e->routed.request;
+  if (awaited) {
+    give_up(*e, e->refusal, e->why);
+  } else if (code == errc::no_such_keyspace && e->copies == 0) {
     context_.reroute(std::move(e->routed), holders_.route().group);
   } else if (!may_submit_elsewhere(code) || (code == errc::overloaded && e->copies == 0 && !request.wait)) {
     give_up(*e, code, refusal.body);

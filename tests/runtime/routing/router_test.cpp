@@ -367,6 +367,34 @@ TEST_CASE("routes list staying members first, then leaving members, then new hol
   CHECK(route_of(row) == shard_route{g1, 0, {n3, n2, n1, n4}, 3});
 }
 
+TEST_CASE("a denial of a repeated write waits for the other copy, but only until the attempt times out") {
+  router_fixture r{setup_at(n1)};
+  r.view = view_with({keyspace_on({n1})}, 2);
+  r.show();
+  r.warm_up();
+  r.submit(request_for(1, "a"));
+  for (auto copies = 0; copies < 2; r.pass(5ms))
+    copies += r.called().empty() ? 0 : 1;
+  const auto deny = [&] {
+    r.reply(n1, {.group = g1, .refusals = {{r.last_command().id, errc::forbidden, {}}}});
+  };
+  deny();
+  CHECK(r.answers() == "");
+  SUBCASE("it is denied too") {
+    deny();
+    CHECK(r.answers() == "1 forbidden");
+  }
+  SUBCASE("it was executed") {
+    r.complete(n1, r.last_command());
+    CHECK(r.answers() == "1 ok");
+  }
+  SUBCASE("it is lost") {
+    r.pass(3s);
+    CHECK(r.answers() == "1 unknown_outcome");
+    CHECK(r.called() == "");
+  }
+}
+
 TEST_CASE("a client's router takes a refusal as proof, and answers everything when it closes") {
   shard_router_setup setup;
   setup.next_nonce = [] { return std::uint64_t{5}; };
