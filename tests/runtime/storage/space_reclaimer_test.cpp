@@ -96,6 +96,8 @@ TEST_CASE("overwritten large values are collected although each file keeps a liv
   // Once the first count of the live rows is over, only erasures start another.
   std::this_thread::sleep_for(600ms);
   constexpr std::uint64_t rounds = 12;
+  // The view delays the reclaimer until the last round. After a collection halfway, the rest would not be enough for another.
+  auto view = s.store->view();
   for (std::uint64_t round = 1; round <= rounds; ++round) {
     store_batch changes;
     for (auto i = round; i < row_count; ++i)
@@ -103,6 +105,7 @@ TEST_CASE("overwritten large values are collected although each file keeps a liv
     REQUIRE(!s.store->write(changes, log_index{1 + round}));
     REQUIRE(!s.store->flush_and_wait());
   }
+  view.reset();
   // Level 0 may still hold three rounds.
   CHECK(s.shrinks_below(6 * all_bytes));
   for (std::uint64_t i = 0; i < row_count; ++i)
