@@ -12,11 +12,24 @@ import re
 import sys
 from xml.etree import ElementTree
 
+# Lines that begin a failure in the output of doctest, unittest, Node's test runner and the sanitizers.
+FAILURE = re.compile(
+    r"^(\S+:\d+: (FATAL )?ERROR: |(FAIL|ERROR): |\w*Error: |\s*not ok |SUMMARY: \w+Sanitizer)")
+FAILURES_SHOWN = 5
+LINE_LENGTH_MAX = 300
+
+
+def failures_in(output):
+    """Returns the first failures, each with the line after it. A long log may be cut, but its end is kept."""
+    lines = output.splitlines()
+    found = [" ".join(lines[at:at + 2]) for at, line in enumerate(lines) if FAILURE.match(line)]
+    return ["  " + " ".join(text.split())[:LINE_LENGTH_MAX] for text in found[:FAILURES_SHOWN]]
+
 
 def summarize(junit, extra_skips, in_ci):
     """Returns the lines to print and the exit code."""
     passed = 0
-    failed = []
+    failed = {}
     skipped = list(extra_skips)
     lines = []
     for suite in ElementTree.fromstring(junit).iter("testcase"):
@@ -26,13 +39,14 @@ def summarize(junit, extra_skips, in_ci):
         if suite.get("status") == "run":
             passed += 1
         elif suite.get("status") == "fail":
-            failed.append(name)
+            failed[name] = failures_in(output)
         elif not reasons:
             reasons = output.strip().splitlines()[-1:] or ["no reason given"]
         skipped += [f"{name}: {reason}" for reason in reasons]
         if "OUTDATED SEED: " in output:
             lines.append(f"Known seeds are outdated; run: QUORATE_WRITE_SEEDS=1 tests/run.sh --only {name}")
-    lines += [f"Failed: {name}" for name in failed]
+    for name, failures in failed.items():
+        lines += [f"Failed: {name}", *failures]
     lines += [f"Skipped: {reason}" for reason in skipped] or ["Nothing was skipped."]
     if skipped and in_ci:
         lines.append("In CI a skipped test is a failure.")

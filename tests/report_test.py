@@ -27,6 +27,12 @@ class SummaryTest(unittest.TestCase):
         self.assertIn("Failed: suite", lines)
         self.assertEqual(code, 1)
 
+    def test_the_failed_checks_of_a_suite_are_repeated(self):
+        script = "echo fine && echo a_test.cpp:7: ERROR: CHECK failed && echo values: 1 && echo fine && false"
+        lines, _ = summarize(junit_of(script), [], False)
+        self.assertEqual(lines[:3], ["Failed: suite", "  a_test.cpp:7: ERROR: CHECK failed values: 1",
+                                     "Nothing was skipped."])
+
     def test_every_form_of_skip_is_listed_and_fails_only_in_ci(self):
         report = "echo SKIPPED: no root"
         for script in (report, f"{report} && exit 77", "echo no root && exit 77"):
