@@ -72,7 +72,7 @@ void with_every_protocol(scenario plan, const std::function<void(const report&)>
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())
     return;
-  const std::uint64_t seeds = wanted.counted ? wanted.seeds : full_run() ? 10 : 1;
+  const std::uint64_t seeds = wanted.counted ? wanted.seeds : seeds_for_tier(10);
   for (const auto& p : wanted.protocols())
     for (plan.seed = 1; plan.seed <= seeds; ++plan.seed) {
       INFO(p.name << ", seed " << plan.seed);

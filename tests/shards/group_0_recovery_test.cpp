@@ -334,7 +334,7 @@ bool is_caught(std::string_view check, lost_history what, const std::function<de
 TEST_CASE("shards keep all acknowledged writes when group 0 is recovered from an outdated member") {
   constexpr auto kinds = static_cast<std::uint64_t>(lost_history::count);
   const auto* wanted = std::getenv("QUORATE_SEEDS");
-  const auto seeds = wanted != nullptr ? std::stoull(wanted) : full_run() ? 600 : 12;
+  const auto seeds = wanted != nullptr ? std::stoull(wanted) : seeds_for_tier(600, 50);
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     INFO("seed " << seed);
     CHECK(disaster{seed, {}}.play(static_cast<lost_history>(seed % kinds)) == "");

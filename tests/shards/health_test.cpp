@@ -94,7 +94,7 @@ void check_with_mutant(const experiment& what, tap mutant) {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())
     return;
-  const std::uint64_t seeds = wanted.counted ? wanted.seeds : full_run() ? 60 : 6;
+  const std::uint64_t seeds = wanted.counted ? wanted.seeds : seeds_for_tier(60, 10);
   std::size_t claims = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     const auto facts = run_seed(what, seed, nullptr);

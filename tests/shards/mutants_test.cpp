@@ -98,7 +98,7 @@ TEST_CASE("the mutants' scenarios pass without a mutant") {
       continue;
     exploration what;
     what.first = wanted.first;
-    what.seeds = (wanted.seeds + 19) / 20;
+    what.seeds = seeds_for_tier((wanted.seeds + 19) / 20, 50);
     what.stop_at_failure = !wanted.all;
     const auto found =
         explore(what, [&](std::uint64_t seed, std::size_t) { return run_seed(m, seed, false); });

@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-const std::uint64_t seeds = full_run() ? 100 : 1;
+const std::uint64_t seeds = seeds_for_tier(100, 100);
 constexpr std::uint64_t seeds_min = 15;  ///< however long they take: each node is struck five times
 constexpr time_point struck_at = 1s;
 constexpr duration struck_for = 1500ms;

@@ -271,7 +271,7 @@ TEST_CASE("Paxos and Raft keep their invariants over long links, under every fau
     const auto& ordering = *find_protocol(name);
     exploration what;
     what.first = wanted.first;
-    what.seeds = wanted.counted ? wanted.seeds : full_run() && !sanitized ? 1'000 : 6;
+    what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(1'000, 170);
     what.members = 0;
     const auto found = explore(what, [&](std::uint64_t seed, std::size_t members) {
       return run_with_faults(name, seed, members, wanted.counted && wanted.steps);

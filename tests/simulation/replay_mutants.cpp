@@ -14,7 +14,7 @@ std::vector<capture> replay_mutants(std::span<const mutant> table, const protoco
   std::vector<mutant> replayed{table.begin(), table.end()};
   for (auto& m : replayed)
     m.first = known_seed(key_of(m)).value_or(m.first);
-  auto results = full_run() ? std::vector<capture>(table.size()) : hunt(replayed, ordering, 1);
+  auto results = seed_search() ? std::vector<capture>(table.size()) : hunt(replayed, ordering, 1);
 
   std::vector<mutant> missed;
   std::vector<std::size_t> positions;

@@ -6,7 +6,7 @@
 
 namespace quorate::testing {
 
-/// Like `hunt`, but searches only for the mutants that their recorded seed does not expose. A full run always searches.
+/// Like `hunt`, but searches only for the mutants that their recorded seed does not expose. With --seeds it searches for all.
 [[nodiscard]] std::vector<capture> replay_mutants(std::span<const mutant> table, const protocol& ordering,
                                                   std::uint64_t seeds_max = 20'000);
 

@@ -175,7 +175,7 @@ TEST_CASE("a run can be drawn") {
 
 TEST_CASE("what batches wait for is known of each, and adds up") {
   for (const auto& p : all_protocols())
-    for (std::uint64_t seed = 1; seed <= (full_run() ? 20U : 1U); ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_for_tier(20); ++seed) {
       CAPTURE(p.name);
       CAPTURE(seed);
       diagram picture;

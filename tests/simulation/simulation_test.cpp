@@ -30,7 +30,7 @@ TEST_CASE("every protocol keeps its promises under every fault, from thousands o
   for (const auto& p : wanted.protocols()) {
     exploration what;
     what.first = wanted.first;
-    what.seeds = full_run() ? wanted.seeds_of(p) : seeds_for_tier(wanted.seeds, 80);
+    what.seeds = seed_search() ? wanted.seeds_of(p) : seeds_for_tier(wanted.seeds, full_run() ? 16 : 80);
     // The default protocol gets as much more time as it gets seeds.
     wanted.limit(what, what.seeds > wanted.seeds ? 0.3 : 0.04);
     what.members = wanted.members.value_or(0);
