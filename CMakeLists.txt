@@ -62,6 +62,9 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # GCC 12 sees overlapping copies in plain std::string concatenation (GCC bug 105651).
   add_compile_options(-Wno-restrict)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # It assumes that a returned reference points into any temporary argument, such as the key of a lookup.
+  add_compile_options(-Wno-dangling-reference)
 endif()
 
 # What is installed is for whoever runs it, whatever the umask of whoever installs it.

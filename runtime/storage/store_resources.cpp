@@ -5,6 +5,10 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/write_buffer_manager.h>
+// Since RocksDB 8.0, cache.h only declares the class.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <algorithm>
 
