@@ -7,7 +7,23 @@
 #include "runtime/shards/shard_map.hpp"
 #include "runtime/state/store_keys.hpp"
 
+#include <algorithm>
+
 namespace quorate {
+
+namespace {
+
+/// Whether a directory has at most the files that RocksDB writes before a new database exists. It replaces them.
+bool has_no_database_yet(const std::filesystem::path& directory, std::error_code& error) {
+  if (!std::filesystem::exists(directory, error))
+    return true;
+  return std::ranges::all_of(std::filesystem::directory_iterator{directory, error}, [](const auto& entry) {
+    const auto name = entry.path().filename().string();
+    return name == "LOCK" || name == "IDENTITY" || name == "MANIFEST-000001" || name.ends_with(".dbtmp");
+  });
+}
+
+}  // namespace
 
 disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> saved,
                                      storage_options options, node_logger& log)
@@ -54,8 +70,7 @@ rocks_store::opened disk_shard_stores::open_checked(const shards::Shard& row) co
   *bootstrap.mutable_epoch() = row.first();
   state_check check{{path, group, site_.boot, site_.disk, std::move(bootstrap)}, *journal_, options_, log_};
   std::error_code error;
-  const auto is_new =
-      check.can_replay() && (!std::filesystem::exists(path, error) || std::filesystem::is_empty(path, error));
+  const auto is_new = check.can_replay() && has_no_database_yet(path, error);
   if (auto failed = admit(group))
     return std::move(*failed);
   return is_new && !error ? rocks_store::open(path, database::may_be_new, options_.sizes, options_.on_damage)

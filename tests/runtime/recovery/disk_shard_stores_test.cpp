@@ -95,6 +95,19 @@ TEST_CASE("a start finishes an interrupted erasure, and keeps what was set aside
   CHECK(std::get<std::unique_ptr<rocks_store>>(kept)->get("key") == "two");
 }
 
+TEST_CASE("a shard store whose creation was interrupted is not taken for damaged") {
+  fixture f;
+  fs::create_directories(f.folder / "1");
+  for (const auto* name : {"LOCK", "MANIFEST-000001", "000001.dbtmp"})
+    std::ofstream{f.folder / "1" / name} << "torn";
+  std::ofstream{f.folder / "1" / "IDENTITY"} << "0e6cbd05-1d38-4b0c-9c2f-6a1f7d3b5e84";
+  f.write(1, "one");
+  f.start();
+  CHECK(f.open(1)->get("key") == "one");
+  for (const auto& entry : fs::directory_iterator{f.folder / "1"})
+    CHECK(!entry.path().filename().string().starts_with("damaged-"));
+}
+
 TEST_CASE("a damaged or missing shard store waits for a peer's state, and leaves the others alone") {
   fixture f;
   f.write(1, "one");
