@@ -28,6 +28,7 @@ bool hash_schedule::begin(log_index at, time_point now) {
   hashing_ = at;
   id_ = id_.next();
   began_ = now;
+  urgent_ = false;
   return true;
 }
 
@@ -40,8 +41,14 @@ bool hash_schedule::due_at_rest(log_index next, time_point now) {
     stands_ = next;
     stands_since_ = now;
   }
+  const auto has_paused = (urgent_ && last_ != next) || now - ended_ >= took_ * share;
   return !hashing_ && next > log_index{0} && now - stands_since_ >= at_rest_after &&
-         (last_ != next || now - ended_ >= again_) && now - ended_ >= took_ * share && begin(next, now);
+         (last_ != next || now - ended_ >= again_) && has_paused && begin(next, now);
+}
+
+void hash_schedule::set_disputed(bool disputed) {
+  urgent_ = disputed && (urgent_ || !disputed_);
+  disputed_ = disputed;
 }
 
 void hash_schedule::replaced() {

@@ -20,6 +20,9 @@ public:
   [[nodiscard]] bool due(log_index next, time_point now);
   /// The same now and then, of a state at rest.
   [[nodiscard]] bool due_at_rest(log_index next, time_point now);
+  /// Reports whether hashes differ without a majority. When that begins, the next hash at rest does not wait for its share of
+  /// the time: it may be the missing vote, and a stalled process overestimates what the last one cost.
+  void set_disputed(bool disputed);
   /// The name of what has begun last.
   [[nodiscard]] token id() const { return id_; }
   /// \returns whether that was what is under way; if not, nobody wants the hash any more
@@ -43,6 +46,8 @@ private:
   std::optional<log_index> last_;  ///< hashed
   log_index stands_;
   time_point stands_since_{};
+  bool disputed_ = false;
+  bool urgent_ = false;  ///< no hash has begun since the dispute did
 };
 
 }  // namespace quorate

@@ -273,6 +273,7 @@ void replica::compare_states(out& o) {
   const auto found = divergence_.judge(roster_.members, o);
   if (found.diverged && !quarantine_.active())
     enter_quarantine(*found.diverged, o);
+  hashes_.set_disputed(found.disputed.has_value());
   divergence_.track_dispute(found.disputed, roster_.members, o);
 }
 

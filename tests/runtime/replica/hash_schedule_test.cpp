@@ -38,6 +38,24 @@ TEST_CASE("hashing takes a hundredth of the time, and its pauses do not count") 
   CHECK(left_alone(1s, 2s) == 10s);
 }
 
+TEST_CASE("a dispute gets one hash at rest without the pause") {
+  hash_schedule s;
+  time_point now = 10s;
+  const auto hashes_at_rest = [&](std::uint64_t at) {
+    CHECK_FALSE(s.due_at_rest(log_index{at}, now));
+    now += 1s;
+    const auto due = s.due_at_rest(log_index{at}, now);
+    now += 3s;
+    return due && s.done(s.id(), now, {});
+  };
+  REQUIRE(hashes_at_rest(5));
+  CHECK_FALSE(hashes_at_rest(6));
+  s.set_disputed(true);
+  CHECK(hashes_at_rest(7));
+  s.set_disputed(true);
+  CHECK_FALSE(hashes_at_rest(8));
+}
+
 TEST_CASE("a state with few changes is hashed less often, unless that would leave long gaps") {
   const auto batches_between_hashes = [](duration batch_every, duration took) {
     hash_schedule s;
