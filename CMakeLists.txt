@@ -37,7 +37,7 @@ find_package(Protobuf REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
 # runtime/storage/checked_iterator.hpp detects failed reads by counters whose meaning RocksDB does not promise.
-if(NOT RocksDB_VERSION MATCHES "^7[.]8[.]")
+if(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10)[.]")
   message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh, "
     "which includes the tests of damaged files and power losses.")
 endif()
