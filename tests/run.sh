@@ -15,14 +15,14 @@ Install missing tools, build, and run the tests with fixed seeds. The run ends w
 everything skipped. If CI is set, a skip is a failure.
 
   --lint         Also run the linters and type checkers, and compile the benchmarks. Implied by --full, and if CI is set
-  --full         Also explore all seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
+  --full         Also explore more seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
                  smoke-test the benchmarks, and repeat the default tests under sanitizers (QUORATE_FULL=1).
                  After an interruption or a failure it skips the stages that have passed for the same sources
   --asan         Build and test with AddressSanitizer and UBSan
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
   --only SUITE   Run one suite of tests/budget. Arguments after -- go to its program:
                  --only runtime_test -- --test-case="*journal*"
-  --seeds N      Explore N seeds in each simulation (QUORATE_SEEDS)
+  --seeds N      Search N seeds in each large simulation, and all seeds of the others (QUORATE_SEEDS)
   --protocol P   Test only this protocol (QUORATE_PROTOCOL)
   --members M    Test only clusters of M nodes (QUORATE_MEMBERS)
 
