@@ -143,7 +143,9 @@ std::optional<http_reply> http_client::receive(clock::time_point deadline) {
   const auto end = input_.find("\r\n\r\n") + 4;
   reply.header = input_.substr(0, end);
   const auto status = number_after(reply.header, "HTTP/1.1 ");
-  const auto length = number_after(reply.header, "\r\nContent-Length: ");
+  auto length = number_after(reply.header, "\r\nContent-Length: ");
+  if (status == 304U)
+    length = 0;
   if (status && reply.header.find("\r\nTransfer-Encoding: chunked\r\n") != std::string::npos) {
     reply.status = static_cast<unsigned>(*status);
     input_.erase(0, end);
