@@ -72,9 +72,10 @@ TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes h
   const auto& writes = retry.list.at(0).commands;
   keyspaces.on(second, {1, {{.group = group, .refusals = {{writes.at(1).what.id, errc::forbidden, {}}}}}},
                2ms);
-  CHECK(keyspaces.take(2ms).responses.empty());
-  keyspaces.on(second, {1, {{.group = group, .outcomes = {{writes.at(0).what.id, errc::ok, {}}}}}}, 3ms);
-  const auto responses = keyspaces.take(3ms).responses;
+  // By then the denied write no longer waits for a response to its first copy.
+  CHECK(keyspaces.take(1s).responses.empty());
+  keyspaces.on(second, {1, {{.group = group, .outcomes = {{writes.at(0).what.id, errc::ok, {}}}}}}, 1s);
+  const auto responses = keyspaces.take(1s).responses;
   REQUIRE(responses.size() == 2);
   CHECK(responses[0].second.code == errc::ok);
   CHECK(responses[1].second.code == errc::unknown_outcome);
