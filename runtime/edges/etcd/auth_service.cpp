@@ -2,17 +2,16 @@
 // etcd's Auth service, on the users and roles that all ports share. etcd's role "root" is the role "admin".
 #include "runtime/access/roles.hpp"
 #include "runtime/auth/access_requests.hpp"
+#include "runtime/edges/etcd/auth_change.hpp"
+#include "runtime/edges/etcd/auth_grants.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/wire.hpp"
-#include "runtime/machines/kv/reading.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
-#include <iomanip>
-#include <sstream>
 
 namespace quorate::etcd {
 
@@ -20,8 +19,6 @@ namespace {
 
 /// The name of both the user and the role.
 constexpr std::string_view root_name = "root";
-/// As a key it is the first of all, and as the end of a range it stands for no end.
-constexpr std::string_view zero_key{"\0", 1};
 
 std::string stored_role(const std::string& name) {
   return name == root_name ? std::string{first_admin} : name;
@@ -61,108 +58,6 @@ bool parse_with_password(const rpc& in, google::protobuf::MessageLite& request, 
 
 // --- changes -------------------------------------------------------------------------------------
 
-/// A change of users or roles by an administrator.
-struct auth_change {
-  access::Change change = {};  ///< if empty, the call succeeds without effect
-  /// The error if the change finds that its user, role or grant already exists, or is missing.
-  known_error conflict = errors::invalid_auth_management;
-  /// May reject the change, given the current rules.
-  std::function<std::optional<error>(const access_rules&)> check = {};
-  std::vector<access_need> keys = {};  ///< for the audit log
-  secret_text password = {};           ///< to be hashed into the change's edit
-
-  access::Edit& edit(access::Edit::Kind kind, const std::string& user, const std::string& role) {
-    auto& out = *change.mutable_edit();
-    out.set_kind(kind);
-    out.set_user(user);
-    out.set_role(role);
-    return out;
-  }
-};
-
-void submit_change(context& node, const grpc_call_ptr& call, const principal& who,
-                   const auth_change& wanted) {
-  if (wanted.change.what_case() == access::Change::WHAT_NOT_SET)
-    return node.reply(*call, node.local_revision());
-  auto request = request_for(wanted.change);
-  request.who = who;
-  request.timeout = node.timeout_of(*call);
-  node.submit(std::move(request), [&node, call, conflict = wanted.conflict](const client_reply& reply) {
-    if (reply.code == errc::precondition_failed)
-      fail(*call, conflict);
-    else if (succeeded(*call, reply))
-      node.reply(*call, node.local_revision());
-  });
-}
-
-/// Earlier releases stored a range from the first key with its zero byte. Such a grant is edited in that form.
-void match_stored_grant(const access_rules& rules, access::Edit& edit) {
-  const auto* role = rules.find_role(edit.role());
-  if (role == nullptr || !edit.has_grant() || !edit.grant().from().empty())
-    return;
-  for (const auto& stored : role->grants())
-    if (stored.from() == zero_key && stored.to() == edit.grant().to() && stored.keyspace().empty() &&
-        stored.service() == edit.grant().service())
-      edit.mutable_grant()->set_from(stored.from());
-}
-
-void check_and_submit(context& node, const grpc_call_ptr& call, const principal& who,
-                      const std::shared_ptr<auth_change>& wanted) {
-  const auto rules = node.access().rules();
-  if (const auto why = wanted->check && rules ? wanted->check(*rules) : std::nullopt)
-    return fail(*call, *why);
-  if (const auto why = node.access().check_level(wanted->change))
-    return fail(*call, error_of(*why));
-  if (rules && wanted->change.has_edit())
-    match_stored_grant(*rules, *wanted->change.mutable_edit());
-  if (wanted->password.empty())
-    return submit_change(node, call, who, *wanted);
-  const auto hash = [wanted] {
-    wanted->change.mutable_edit()->set_password(hash_password(wanted->password));
-  };
-  const auto hashed = [&node, call, who, wanted] {
-    if (wanted->change.edit().password().empty())
-      fail(*call, errors::too_many_requests);
-    else if (!call->ended())
-      submit_change(node, call, who, *wanted);
-  };
-  if (!node.run_aside(hash, hashed))
-    fail(*call, errors::too_many_requests);
-}
-
-/// Quotes a name that could be taken for two.
-std::string name_for_audit(std::string_view name) {
-  if (!is_user_name(name))
-    return "?";
-  if (name.find_first_of(" \"") == std::string_view::npos)
-    return std::string{name};
-  std::ostringstream out;
-  out << std::quoted(name);
-  return out.str();
-}
-
-/// `names` are the user and role that the audit log shows.
-void run_change(const rpc& in, auth_change change, std::initializer_list<std::string_view> names = {}) {
-  access_check check{
-      .right = required_right::admin, .audited = audit_class::always, .bytes = in.request.size()};
-  for (const auto name : names)
-    check.subject.append(check.subject.empty() ? "" : " ").append(name_for_audit(name));
-  if (!change.keys.empty())
-    check.more = [keys = change.keys](request_guard& guard) {
-      guard.name_keys(keys);
-      return true;
-    };
-  in.node.admit(in.call, std::move(check),
-                [&node = in.node, call = in.call,
-                 wanted = std::make_shared<auth_change>(std::move(change))](const principal& who) {
-                  node.catch_up(node.timeout_of(*call),
-                                [&node, call, who, wanted](const client_reply& reply) {
-                                  if (!call->ended() && succeeded(*call, reply))
-                                    check_and_submit(node, call, who, wanted);
-                                });
-                });
-}
-
 /// As in etcd, root stays an administrator while authentication is enabled.
 std::optional<error> protect_root(const access_rules& rules) {
   return rules.judged() ? std::optional<error>{errors::invalid_auth_management} : std::nullopt;
@@ -184,58 +79,6 @@ bool take_password(grpc_call& call, const secret_text& password, const std::stri
   }
   out.password = password;
   return true;
-}
-
-// --- permissions ---------------------------------------------------------------------------------
-
-/// Returns a grant without verbs for etcd's key range.
-access::Grant grant_for(const context& node, std::string_view key, std::string_view range_end) {
-  access::Grant grant;
-  grant.set_service(node.service() + 1U);
-  // No key is empty, so a range from the zero byte on is the same as one without a beginning.
-  if (key != zero_key || range_end.empty())
-    grant.set_from(key.data(), key.size());
-  if (range_end.empty())
-    grant.set_to(std::string{key} + '\0');
-  else if (range_end != zero_key)
-    grant.set_to(range_end.data(), range_end.size());
-  return grant;
-}
-
-/// The keys of a grant, with each of the verbs.
-std::vector<access_need> keys_of_grant(const context& node, const access::Grant& grant, bool reads,
-                                       bool writes) {
-  std::vector<access_need> keys;
-  if (reads)
-    keys.push_back({access_verb::read, node.service(), grant.from(), grant.to()});
-  if (writes)
-    keys.push_back({access_verb::write, node.service(), grant.from(), grant.to()});
-  return keys;
-}
-
-void add_permission(pb::AuthRoleGetResponse& out, bool reads, bool writes, const kvs::key_range& keys) {
-  if (!reads && !writes)
-    return;
-  auto& permission = *out.add_perm();
-  permission.set_permtype(!writes ? pb::Permission::READ
-                          : reads ? pb::Permission::READWRITE
-                                  : pb::Permission::WRITE);
-  if (keys.one_key() && !keys.from.empty())
-    permission.set_key(keys.from);
-  else
-    keys.name(permission);
-}
-
-/// Lists the grants for the key-value store, by key. Others have no equivalent in etcd.
-pb::AuthRoleGetResponse permissions_of(const context& node, const access::Role& role) {
-  pb::AuthRoleGetResponse out;
-  for (const auto& grant : role.grants())
-    if (grant.keyspace().empty() && (grant.service() == 0 || grant.service() == node.service() + 1U))
-      add_permission(out, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write),
-                     {grant.from(), grant.to()});
-  std::stable_sort(out.mutable_perm()->pointer_begin(), out.mutable_perm()->pointer_end(),
-                   [](const pb::Permission* a, const pb::Permission* b) { return a->key() < b->key(); });
-  return out;
 }
 
 // --- queries -------------------------------------------------------------------------------------
