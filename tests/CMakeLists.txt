@@ -147,6 +147,7 @@ add_subdirectory(bench EXCLUDE_FROM_ALL)
 # These check sources and packaging, which do not depend on a sanitizer.
 set_tests_properties(tidy_format report_test full_test observe_test package_test cloud_test setup_test
   PROPERTIES LABELS tooling)
+set_tests_properties(simulation_test shards_test PROPERTIES LABELS search)
 set_tests_properties(tidy_clang lint_test PROPERTIES LABELS "tooling;lint")
 
 # Suites start in the order of their times in tests/budget, the longest first.

@@ -17,7 +17,7 @@ inputs() {
 
 run_stage() {
   case "$1" in
-    asan | tsan) env -u QUORATE_FULL tests/run.sh "--$1" ;;
+    asan | tsan) env -u QUORATE_FULL QUORATE_STAGE="$1" tests/run.sh "--$1" ;;
     *) QUORATE_FULL=1 QUORATE_STAGE=$1 tests/run.sh ;;
   esac
 }

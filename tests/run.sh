@@ -16,7 +16,7 @@ everything skipped. If CI is set, a skip is a failure.
 
   --lint         Also run the linters and type checkers, and compile the benchmarks. Implied by --full, and if CI is set
   --full         Also explore more seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
-                 smoke-test the benchmarks, and repeat the default tests under sanitizers (QUORATE_FULL=1).
+                 smoke-test the benchmarks, and test real nodes under sanitizers (QUORATE_FULL=1).
                  After an interruption or a failure it skips the stages that have passed for the same sources
   --asan         Build and test with AddressSanitizer and UBSan
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
@@ -216,7 +216,10 @@ case "$preset" in
     targets=(actors_test runtime_test process_test)
     selection=(--tests-regex '^(actors|runtime|process)_test$')
     ;;
-  asan) selection=(--parallel 2 --label-exclude 'full|tooling') ;;
+  asan)
+    # The seed searches would take most of --full's time. They have no threads, sockets or files.
+    selection=(--parallel 2 --label-exclude "full|tooling${stage:+|search}")
+    ;;
   *)
     selection=(--parallel 4)
     if [[ $stage == benchmarks-and-upgrade ]]; then

@@ -3,8 +3,8 @@
 """Takes a cluster with every feature on through the events of its life, under load.
 
 After each event, every node must return all acknowledged data, and the health reports must agree with what
-serves. By default each event happens once. With QUORATE_FULL=1, seeds choose their order, and the state is
-large.
+serves. By default each event happens once. With QUORATE_FULL=1, a seed chooses their order, and the state is
+large. QUORATE_SEEDS then adds a run for each of the other protocols.
 """
 import argparse
 import os
@@ -97,7 +97,9 @@ def main():
         parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
     enter_private_mounts()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
-    seeds = range(len(PROTOCOLS) if FULL_RUN else 1)
+    seeds = [0]
+    if FULL_RUN:
+        seeds = list(range(len(PROTOCOLS))) if os.environ.get("QUORATE_SEEDS") else [1]
     for seed in seeds if arguments.seed is None else [arguments.seed]:
         names = list(EVENTS)
         if FULL_RUN:
