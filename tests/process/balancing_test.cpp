@@ -77,6 +77,8 @@ TEST_CASE(
     cluster.launch(victim);
     REQUIRE(cluster.wait_healthy(victim));
     std::this_thread::sleep_for(300ms);
+    for (int i = 0; i < 2'000 && clients.acknowledged() <= 50; ++i)
+      std::this_thread::sleep_for(10ms);
     auto history = clients.stop();
     CHECK(history.count(append_fate::acknowledged) > 50);
     seen += " " + name + " " + std::to_string(history.count(append_fate::acknowledged)) + "/" +

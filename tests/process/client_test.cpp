@@ -227,6 +227,7 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
     }
     CHECK(std::chrono::steady_clock::now() - began < 15s);
   }
+  REQUIRE(cluster.wait_log(1, "rejected a client of cluster \"other\""));
   CHECK(cluster.log_lines(1, "rejected a client of cluster \"other\"").size() == 1);
 }
 

@@ -42,13 +42,19 @@ std::string page(process_cluster& cluster, std::size_t n) {
   return reply ? reply->body : "";
 }
 
-/// Waits until the page of node `n` has this text.
-bool wait_page(process_cluster& cluster, std::size_t n, std::string_view part) {
+/// Waits up to 20 s for a condition.
+template <class Condition>
+bool soon(Condition holds) {
   for (const auto end = std::chrono::steady_clock::now() + 20s; std::chrono::steady_clock::now() < end;
        std::this_thread::sleep_for(20ms))
-    if (page(cluster, n).find(part) != std::string::npos)
+    if (holds())
       return true;
   return false;
+}
+
+/// Waits until the page of node `n` has this text.
+bool wait_page(process_cluster& cluster, std::size_t n, std::string_view part) {
+  return soon([&] { return page(cluster, n).find(part) != std::string::npos; });
 }
 
 void print(const char* what, const append_history& seen) {
@@ -111,6 +117,8 @@ TEST_CASE("a node that waits to join says so to its clients") {
   INFO(cluster.report());
   cluster.join(2, 1);
   REQUIRE(cluster.wait_log(2, "no response from"));
+  // The node logs the reason before it shows it to clients.
+  REQUIRE(wait_page(cluster, 2, "no response from"));
   for (const auto* target : {"/healthz", "/cluster", "/log"}) {
     const auto reply = cluster.client(2).get(target);
     REQUIRE(reply);
@@ -138,6 +146,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   cluster.kill9(2);
   append_clients third{"third-", {cluster.http_port(3)}, paced()};
   std::this_thread::sleep_for(500ms);
+  CHECK(soon([&] { return third.acknowledged() > 0; }));
   auto own = third.stop();
   CHECK(own.count(append_fate::acknowledged) > 0);
   cluster.launch(2);
@@ -239,7 +248,7 @@ TEST_CASE("a node without a vote follows, answers reads, and has members take th
     REQUIRE(cluster.wait_healthy(n));
   }
   std::this_thread::sleep_for(1500ms);
-  CHECK(cluster.healthy(4));
+  CHECK(cluster.wait_healthy(4));
   const auto written = cluster.client(4).post("/append_log", append_text("k", "x"));
   REQUIRE(written);
   CHECK_MESSAGE(written->status == 200, written->body);
@@ -261,7 +270,7 @@ TEST_CASE("a standby takes the place of a member that stays away") {
   cluster.kill9(2);  // only the standby makes the majority now
   const auto before = clients.acknowledged();
   std::this_thread::sleep_for(500ms);
-  CHECK(clients.acknowledged() > before);
+  CHECK(soon([&] { return clients.acknowledged() > before; }));
   cluster.launch(2);
   REQUIRE(cluster.wait_healthy(2));
   const auto seen = clients.stop();
@@ -310,6 +319,7 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   REQUIRE(wait_page(cluster, 3, R"("member":true)"));
   append_clients later{"later-", {cluster.http_port(1), cluster.http_port(3)}, paced()};
   std::this_thread::sleep_for(300ms);
+  CHECK(soon([&] { return later.acknowledged() > 0; }));
   auto seen = later.stop();
   CHECK(seen.count(append_fate::acknowledged) > 0);
   all.add(std::move(seen));
@@ -380,7 +390,7 @@ TEST_CASE("all nodes are replaced, one after the other, under one running client
     CHECK(cluster.stop(n));
     const auto before = good.load();
     std::this_thread::sleep_for(300ms);
-    CHECK(good > before);
+    CHECK(soon([&] { return good > before; }));
   }
   stopping = true;
   load.join();

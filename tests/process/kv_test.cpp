@@ -220,7 +220,7 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
   says("log", "1\tk\t2\n");
   CHECK(cluster.client(2).get("/log?from=0")->status == 410);
   CHECK(cluster.client(2).get("/log?from=1")->status == 200);
-  const auto lease = std::to_string(std::stoull(quorate("lease grant 5000", at).out));
+  const auto lease = std::to_string(std::stoull(quorate("lease grant 600000", at).out));
   says("put held x --lease=" + lease, "6\n");
   says("lease revoke " + lease, "1\n");
   says("get held", "quorate: Key not found.\n", 3);
@@ -233,9 +233,12 @@ TEST_CASE("the command line does what its verbs say, and says what is wrong in o
   CHECK(quorate("get n --revision=2", at).out.find("is compacted") != std::string::npos);
   says("lock job -- sh -c 'exit 7'", "", 7);
   // Whoever ends the lease lets the next one in: so the program ends.
+  const auto started = (cluster.directory() / "started").string();
   const auto ended =
-      quorate("lock job --ttl=2000 -- sleep 30 & sleep 0.4; quorate='" + std::string{QUORATE_COMMAND} +
-                  "'; $quorate --endpoints=" + at + " lease revoke $($quorate --endpoints=" + at +
+      quorate("lock job --ttl=2000 -- sh -c 'touch " + started + "; exec sleep 30' & " +
+                  "for i in $(seq 400); do test -e " + started + " && break; sleep 0.05; done; quorate='" +
+                  std::string{QUORATE_COMMAND} + "'; $quorate --endpoints=" + at +
+                  " lease revoke $($quorate --endpoints=" + at +
                   " --json lease list | grep -o '\"id\":[0-9]*' | cut -d: -f2); wait $!; echo $?",
               at);
   CHECK_MESSAGE(ended.out.ends_with("1\n"), ended.out);
@@ -276,7 +279,7 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
     threads.emplace_back([&] {
       quorate::client own{options};
       for (int n = 0; n < 4; ++n) {
-        const quorate::kv_lock lock{own, "only one", 2s};
+        const quorate::kv_lock lock{own, "only one", 20s};
         together += inside.fetch_add(1) == 0 ? 0 : 1;
         std::this_thread::sleep_for(60ms);
         --inside;

@@ -55,12 +55,16 @@ TEST_CASE("metrics count what clients count, and who dies is missed by the other
   double answers = 0;
   double took = 0;
   for (std::size_t n = 1; n <= 3; ++n) {
-    const auto m = metrics_of(cluster, n);
+    // A node that has stalled suspects its peers until their next heartbeats.
+    std::map<std::string, double> m;
+    CHECK(soon([&] {
+      m = metrics_of(cluster, n);
+      return m.at("quorate_ready") == 1;
+    }));
     commands += m.at(R"(quorate_commands_total{edge="http",outcome="ok"})");
     answers += m.at(R"(quorate_http_requests_total{page="POST /append_log",code="200"})");
     took += m.at(R"(quorate_http_request_seconds_count{page="POST /append_log"})");
     CHECK(m.at("quorate_has_majority") == 1);
-    CHECK(m.at("quorate_ready") == 1);
     CHECK(m.at("quorate_members") == 3);
     CHECK(m.at("quorate_journal_sync_seconds_count") > appends / 3);
     CHECK(m.at("process_resident_memory_bytes") > 1e6);
@@ -209,6 +213,9 @@ TEST_CASE("a slow request says where its time went, and a traced one has spans a
   process_cluster cluster{{.more_spec = "observe { slow-request = 50ms }"}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
+  // Other nodes hear of a trace in one heartbeat, which a node that is still starting would miss.
+  REQUIRE(cluster.wait_log(1, "n2 is reachable"));
+  REQUIRE(cluster.wait_log(1, "n3 is reachable"));
   const std::string trace = "4bf92f3577b34da6a3ce929d0e0e4736";
   const std::string body{entry};
   const auto answer = cluster.client(1).raw(

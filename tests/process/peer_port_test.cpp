@@ -66,7 +66,9 @@ std::string exit_message() {
 /// The node id with which a node shakes hands.
 std::string node_at(std::uint16_t port, const quorate::stream_factory& streams = quorate::plain_streams) {
   plain_socket socket{port, streams};
-  const auto said = socket.receive(300ms);
+  std::string said;
+  for (int i = 0; i < 100 && said.size() <= 32 + 25; ++i)
+    said += socket.receive(100ms);
   REQUIRE(said.size() > 32 + 25);
   return said.substr(32, 25);
 }
@@ -428,6 +430,9 @@ TEST_CASE("a data directory that was put back from an old copy does not vote") {
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   restart();
+  // One peer is enough to be healthy, but both must have seen the later state.
+  REQUIRE(cluster.wait_log(1, "n2 is reachable"));
+  REQUIRE(cluster.wait_log(1, "n3 is reachable"));
   auto n2 = cluster.client(2);
   for (int i = 0; i < 20; ++i) {
     const auto reply = n2.post("/append_log", append_text("k", std::to_string(i)));

@@ -101,7 +101,7 @@ TEST_CASE("a cluster over TLS serves clients with a certificate while a node is 
   without.limits.deadline = 500ms;
   quorate::client stranger{without};
   CHECK(quorate::kv{stranger}.put("k", "x").code == quorate::errc::no_quorum);
-  CHECK(!cluster.log_lines(1, "refused a connection from 127.0.0.1: the peer does not speak TLS").empty());
+  CHECK(cluster.wait_log(1, "refused a connection from 127.0.0.1: the peer does not speak TLS"));
   CHECK(cluster.trouble() == "");
 }
 
@@ -159,7 +159,7 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
           return true;
       return false;
     };
-    for (int i = 0; i < 100 && !said(); ++i)
+    for (int i = 0; i < 500 && !said(); ++i)
       std::this_thread::sleep_for(20ms);
     CHECK(said());
     // Clients may come without one, and then they are nobody.
@@ -278,6 +278,9 @@ TEST_CASE("what is forbidden stays undone at every node from its acknowledgement
       cluster.kill9(2);
       cluster.launch(2);
     }
+    // From this round on, the restarted node gets requests again.
+    if (round == 4)
+      REQUIRE(all.start(cluster));
     const auto others = round == 3 ? std::size_t{1} : node % 3 + 1;
     REQUIRE(set(others, R"({"roles":["reader"]})") == success);
     CHECK(forbidden(put(round == 3 ? 3 : node, by_password)));

@@ -37,6 +37,8 @@ TEST_CASE("a wiped disk says so in one line and does not vote") {
   append_some("two", {cluster.http_port(1), cluster.http_port(2)}, all);
 
   std::this_thread::sleep_for(2s);
+  REQUIRE(cluster.wait_log(1, "n3 connected with an unknown disk ID"));
+  REQUIRE(cluster.wait_log(2, "n3 connected with an unknown disk ID"));
   CHECK(cluster.log_lines(3, "wiped").size() == 1);
   CHECK(cluster.log_lines(3, "cannot vote until it is replaced").size() == 1);
   CHECK(cluster.log_lines(1, "n3 connected with an unknown disk ID").size() == 1);

@@ -130,7 +130,12 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
   failed = s.run(program, {"run", "gone", s.files.path() / "nowhere"});
   CHECK(failed.errors.find("nowhere: the file cannot be read") != std::string::npos);
   auto waits = s.begin(program, with({"run", "taken", "--wait-ms=3000"}, {files[3]}));
-  std::this_thread::sleep_for(1s);
+  const auto is_submitted = [&] {
+    const auto reply = s.cluster.client(3).get("/kv/mr-jobs%2Ftaken");
+    return reply && reply->status == 200;
+  };
+  for (int i = 0; i < 1'000 && !is_submitted(); ++i)
+    std::this_thread::sleep_for(20ms);
   failed = s.run(program, with({"run", "taken"}, {files[3]}));
   CHECK(failed.errors.find("job \"taken\" already exists") != std::string::npos);
   CHECK(waits.wait(30s) == well);

@@ -47,6 +47,20 @@ struct loop_system {
     REQUIRE(result.wait_for(10s) == std::future_status::ready);
     return result.get();
   }
+  /// Blocks the loop while `posts` runs, so that no alarm rings between the functions that it posts.
+  template <class F>
+  void while_blocked(F posts) {
+    const auto blocked = std::make_shared<std::promise<void>>();
+    const auto is_blocked = blocked->get_future();
+    std::promise<void> release;
+    loop->post([blocked, released = release.get_future().share()] {
+      blocked->set_value();
+      released.wait();
+    });
+    REQUIRE(is_blocked.wait_for(10s) == std::future_status::ready);
+    posts();
+    release.set_value();
+  }
 
   caf::actor_system_config config;
   std::unique_ptr<caf::actor_system> system;
@@ -183,19 +197,20 @@ TEST_CASE("the loop wakes actors in time, and nobody once it is stopped") {
   until([&] { return notes.size() == 1; });
   notes.rung.clear();
   // The last one comes first, from this thread and from the loop's own.
-  s.loop->wake(who, now + 60ms);
-  s.loop->wake(who, now + 30ms);
-  s.on_loop([&] {
-    s.loop->wake(who, now + 20ms);
-    return true;
+  s.while_blocked([&] {
+    s.loop->wake(who, now + 60ms);
+    s.loop->wake(who, now + 30ms);
+    s.loop->post([loop = s.loop, who, now] { loop->wake(who, now + 20ms); });
   });
   until([&] { return notes.size() == 3; });
   for (std::size_t i = 0; i < notes.rung.size(); ++i) {
     CHECK(notes.rung[i].first == now + std::array{20ms, 30ms, 60ms}[i]);
     CHECK(notes.rung[i].second >= notes.rung[i].first);
   }
-  s.loop->wake(who, now + 100ms);
-  s.loop->stop();
+  s.while_blocked([&] {
+    s.loop->wake(who, now + 100ms);
+    s.loop->stop();
+  });
   s.loop->wake(who, now);
   std::this_thread::sleep_for(150ms);
   CHECK(notes.size() == 3);
