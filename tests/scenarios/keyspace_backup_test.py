@@ -29,6 +29,12 @@ class Commands(unittest.TestCase):
     def node(self, name):
         return next(node for node in self.cluster.nodes if node.name == name)
 
+    def wait_for_loss(self, survivors, keyspace, shard):
+        """A command may ask any of the nodes, and each has its own failure detector."""
+        wait_until("the loss", lambda: all(
+            "available" in node.ok("GET", "/keyspaces/" + keyspace).json()["shards"][shard]
+            for node in survivors))
+
 
 class RunningCluster(Commands):
     @classmethod
@@ -112,8 +118,7 @@ class RunningCluster(Commands):
             self.put(n1, "single", key, "later")
         n3.kill()
         self.addCleanup(lambda: n3.process.poll() is None or n3.start().wait_until_ready())
-        wait_until("the loss",
-                   lambda: "available" in n1.ok("GET", "/keyspaces/single").json()["shards"][lost])
+        self.wait_for_loss([n1, n2], "single", lost)
         self.fails("no backup was saved", "keyspace", "backup", "single", "single")
         self.fails("lacks this shard", "keyspace", "backup", "single", "rest", "--local")
 
@@ -131,7 +136,7 @@ class Disasters(Commands):
     @full_run_only
     def test_shards_that_lost_two_of_three_replicas_are_rebuilt(self):
         self.cluster = self.enterContext(Cluster())
-        n1, *_ = self.cluster.start()
+        n1, n2, n3 = self.cluster.start()
         n4, n5 = self.cluster.join(), self.cluster.join()
         n1.ok("PUT", "/keyspaces/users" + WAIT, {"shards": 20})
         lost = [one["shard"] for one in n1.wait_until_stable("users") if {"n4", "n5"} <= set(one["members"])]
@@ -142,8 +147,7 @@ class Disasters(Commands):
         self.cli("keyspace", "backup", "users", "saved")
         n4.wipe()
         n5.wipe()
-        wait_until("the loss",
-                   lambda: "available" in n1.ok("GET", "/keyspaces/users").json()["shards"][lost[0]])
+        self.wait_for_loss([n1, n2, n3], "users", lost[0])
         restored = json.loads(self.cli("keyspace", "restore", "users", "saved", "--yes").stdout)["restored"]
         self.assertEqual([one["shard"] for one in restored], lost)
         self.assertEqual([self.get(n1, "users", key).decode() for key in keys], keys)

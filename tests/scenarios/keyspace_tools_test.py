@@ -37,7 +37,9 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertIn("small", [one["name"] for one in self.json("keyspace", "list")["keyspaces"]])
         self.fails(1, "cannot change", "keyspace", "create", "small", "--shards=2")
         self.assertEqual(self.plain("keyspace", "create", "small", "--replicas=2", "--wait=80s")[0][2], "2")
-        [[shard, state, members, target, why, _, _, _]] = self.plain("keyspace", "show", "small")
+        # This may ask another node, which has yet to hear that the new replica has caught up.
+        [[shard, state, members, target, why, _, _, _]] = wait_until("a stable shard", lambda: (
+            shown := self.plain("keyspace", "show", "small"))[0][1] == "stable" and shown)
         self.assertEqual((shard, state, members.count("n"), target, why), ("0", "stable", 2, "-", "-"))
         self.assertEqual(self.json("keyspace", "show", "users", "--key={alice}/x")["shards"][0]["shard"], 2)
         settings = self.cluster.client_environment()
@@ -121,13 +123,14 @@ class RunningCluster(CommandLine, unittest.TestCase):
 
     def test_cli_status_and_doctor_show_the_placement(self):
         summary = "3 shards, 3 replicas each, stable; replicas by node: n1 3, n2 3, n3 3"
-        status = dict(self.plain("status"))
-        self.assertEqual(status["keyspace.users"], summary)
+        # A replica counts as degraded while the asked node suspects its holder.
+        status = wait_until("the summary", lambda: (
+            shown := dict(self.plain("status")))["keyspace.users"] == summary and shown)
         self.assertRegex(status["keyspace.users.local"], r"^3 replicas, \d asleep$")
         self.assertIn("users", [one["name"] for one in self.json("status")["keyspaces"]])
-        wait_until("a healthy cluster", lambda: self.cluster.cli("doctor").returncode == 0)
-        self.assertIn(["info", "placement", "-", "keyspace users: " + summary, "-"],
-                      rows(self.cluster.cli("doctor").stdout))
+        placed = ["info", "placement", "-", "keyspace users: " + summary, "-"]
+        wait_until("a healthy cluster with that placement", lambda: (
+            report := self.cluster.cli("doctor")).returncode == 0 and placed in rows(report.stdout))
 
     def test_a_configured_keyspace_that_lacks_nodes_is_shown_as_waiting(self):
         [waiting] = self.json("keyspace", "list")["waiting"]

@@ -38,5 +38,5 @@ class LargeClusterTest(unittest.TestCase):
             router.ok("PUT", "/keyspaces/k/kv/a", "1")
             self.assertTrue(peers_with_traffic(router) - {"n1"})
             next(node for node in holders if node.name == shard["target"][0]).kill()
-            router.ok("PUT", "/keyspaces/k/kv/b", "2")
+            router.ok("PUT", "/keyspaces/k/kv/b?timeout_ms=60000", "2")
             self.assertEqual(router.ok("GET", "/keyspaces/k/kv/a").body, b"1")

@@ -71,4 +71,6 @@ class LoginsTest(unittest.TestCase):
         wait_until("a renewal", lambda: self.is_known(self.token)
                    and self.admin("auth/status")["authRevision"] != revision)
         self.log_in_often(LOGINS_MAX // 2 + 100)
-        self.assertEqual((self.is_known(self.token), self.is_known(unused)), (True, False))
+        # The logins went to n1, so n2 may not have applied the last ones yet.
+        wait_until("the unused token to be dropped", lambda: not self.is_known(unused))
+        self.assertTrue(self.is_known(self.token))

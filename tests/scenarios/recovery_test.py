@@ -109,7 +109,7 @@ class RecoveryTest(unittest.TestCase):
             result = n1.ok("GET", location).json()
             self.assertEqual((result["status"], result["error"], result["request"]),
                              ("failed", "no_majority", "remove n2"))
-            self.assertIn("(remove n2) failed", n1.log())
+            wait_until("the log line", lambda: "(remove n2) failed" in n1.log())
             self.assertEqual(n2.request("GET", location).status, 404)
 
             n2.kill()

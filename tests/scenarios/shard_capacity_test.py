@@ -11,6 +11,7 @@ from full_disk_test import in_private_mounts, write
 KEYSPACE = "/keyspaces/k"
 VALUE = os.urandom(250_000)
 PATIENT = "timeouts { suspect = 3s }"
+REPLICAS_OF_NODE_MAX = 256
 
 
 def mount_small_disk(node: Node, mib: int = 128) -> None:
@@ -85,7 +86,7 @@ class ShardCapacity(unittest.TestCase):
         leave_free(n1, 22)
         put_all(n2, 120)
         wait_until("the reason", lambda: "n1 has a full disk" in shards(n2)[0].get("why", ""))
-        self.assertIn("waiting for room there or on another node", doctor(cluster))
+        wait_until("the finding", lambda: "waiting for room there or on another node" in doctor(cluster))
         wait_until("the figures", lambda: shards(n2)[0]["keys"] == 120 and shards(n2)[0]["bytes"] > 25e6)
         wait_until("the rate to end", lambda: shards(n2)[0]["writes_per_second"] == 0)
         self.assertEqual(write(n1, "PUT", "/kv/outside", "1").status, 200)
@@ -158,7 +159,13 @@ class ShardCapacity(unittest.TestCase):
     def test_a_node_holds_as_many_replicas_as_it_has_files_for(self) -> None:
         cluster = self.cluster(1)
         node = start_with_file_limit(cluster.nodes[0], 1024)
-        limit = node.ok("GET", "/cluster").json()["shard_capacity"]["replicas_max"]
+
+        def reported_limit() -> int | None:
+            """Until its first report, a ready node shows the general limit, or none."""
+            shown = node.ok("GET", "/cluster").json().get("shard_capacity", {}).get("replicas_max")
+            return shown if shown != REPLICAS_OF_NODE_MAX else None
+
+        limit = wait_until("the node's own limit", reported_limit)
         refusal = write(node, "PUT", KEYSPACE, {"shards": limit + 1, "replicas": 1})
         self.assertEqual(refusal.json()["error"], "too_few_nodes")
         self.assertIn(f"n1 holds at most {limit} replicas (ulimit -n)", refusal.json()["message"])
@@ -168,4 +175,5 @@ class ShardCapacity(unittest.TestCase):
         start_with_file_limit(node.stop(), 640)
         for number in range(2 * limit):
             wait_until("a read", lambda: node.request("GET", f"{KEYSPACE}/kv/k{number}").body == VALUE)
-        self.assertIn(f"n1 has {limit} replicas, but file descriptors for", doctor(cluster))
+        wait_until("the finding",
+                   lambda: f"n1 has {limit} replicas, but file descriptors for" in doctor(cluster))

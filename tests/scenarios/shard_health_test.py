@@ -12,6 +12,14 @@ PATIENT = "?timeout_ms=60000"
 SETTINGS = "limits { move-bytes = 1MiB }\ntimeouts { heartbeat = 250ms, suspect = 2s, rules = 1min }"
 
 
+def request_in_time(node, *request):
+    """Repeats a request whose short timeout has passed before the node could commit it."""
+    def answered():
+        response = node.request(*request)
+        return response.json().get("error") not in ("no_quorum", "unknown_outcome") and response
+    return wait_until(f"{node.name} to take the request in time", answered)
+
+
 class ShardHealth(CommandLine, unittest.TestCase):
     def start(self, size):
         self.cluster = self.enterContext(Cluster(size, settings=SETTINGS))
@@ -48,7 +56,9 @@ class ShardHealth(CommandLine, unittest.TestCase):
         self.assertEqual(n1.ok("GET", f"{USERS}/kv?count_only&wait&timeout_ms=60000").json()["count"], 3)
         self.run_cli("health", code=1)
         wait_until("the metric", lambda: b'degraded{keyspace="users"} 1' in n1.ok("GET", "/metrics").body)
-        self.assertEqual(self.plain("keyspace", "show", "users")[0][1:5:3], ["degraded", "n2 is unreachable"])
+        # The command may ask n3, which has its own failure detector.
+        wait_until("the degraded row", lambda: self.plain("keyspace", "show", "users")[0][1:5:3]
+                   == ["degraded", "n2 is unreachable"])
 
     def test_a_node_that_lacks_its_replicas_is_reported(self):
         n1, n2, n3 = self.start(3)
@@ -109,10 +119,10 @@ class ShardHealth(CommandLine, unittest.TestCase):
         self.assertEqual(n1.request("DELETE", "/cluster/nodes/n2?resume").status, 412)
         self.assertEqual(n1.request("POST", "/cluster/nodes/n9/cancel_removal").status, 404)
 
-        self.assertEqual(n1.request("DELETE", "/cluster/nodes/n2?timeout_ms=2000").status, 202)
+        self.assertEqual(request_in_time(n1, "DELETE", "/cluster/nodes/n2?timeout_ms=2000").status, 202)
         self.assertEqual(n1.request("PUT", "/cluster/members", {"members": ["n1", "n2"]}).json()["error"],
                          "bad_members")
-        n1.request("POST", "/cluster/nodes?timeout_ms=2000", {"name": "n2"})
+        request_in_time(n1, "POST", "/cluster/nodes?timeout_ms=2000", {"name": "n2"})
         self.assertFalse(is_draining())
 
     def test_a_restarted_node_reports_the_current_epoch(self):
