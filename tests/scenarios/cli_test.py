@@ -129,6 +129,11 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertEqual(leader.wait(TIMEOUT_SECONDS), 0)
         self.fails(3, "not found", "get", "e")
 
+    def wait_for_setting(self, name, value):
+        """The command asks any node, and a node's status may show a change after its response."""
+        for node in self.nodes:
+            wait_until(f"the {name} of {node.name}", lambda: node.ok("GET", "/cluster").json()[name] == value)
+
     def test_status_and_settings(self):
         self.assertIn(["name", "demo"], self.plain("status"))
         self.assertEqual(self.json("status")["name"], "demo")
@@ -140,16 +145,19 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertEqual(self.number("level", "3"), level)
         self.fails(1, "level", "level", "999")
         self.assertEqual(self.plain("protocol", "raft"), [["raft"]])
+        self.wait_for_setting("protocol", "raft")
         self.assertEqual(self.json("protocol")["protocol"], "raft")
         self.assertEqual(self.json("protocol", "mencius")["state"], "closed")
+        self.wait_for_setting("protocol", "mencius")
         self.assertEqual(self.plain("protocol"), [["mencius"]])
         self.fails(1, "epoch", "protocol", "paxos", "--expect=999")
         self.assertEqual(self.plain("balancer", "adaptive", "--all", "--option", "explore_percent=10"),
                          [[node.address, "adaptive"] for node in self.nodes])
+        self.wait_for_setting("balancer", "adaptive")
         self.assertEqual(self.plain("balancer"), [["adaptive"]])
         one = f"--endpoints={self.nodes[0].address}"
-        self.assertEqual(self.json(one, "balancer", "local")["policy"],
-                         self.json(one, "balancer")["balancer"])
+        self.assertEqual(self.json(one, "balancer", "local")["policy"], "local")
+        wait_until("the balancer of n1", lambda: self.json(one, "balancer")["balancer"] == "local")
         self.plain("balancer", "local", "--all")
         self.assertEqual(self.json(one, "log-level", "warn", "--area=transport")["areas"],
                          {"transport": "warn"})
