@@ -61,9 +61,8 @@ class EtcdLocks(CommandLine, unittest.TestCase):
         wait_until("the waiter to queue again", lambda: len(self.queue(b"long")) == 2)
         hasty = self.contend("quorate", b"long", "hasty", ttl="4s")
         lease = self.queue(b"long")[2]["lease"]
-        self.etcd("kv/put", key=b"timer", lease=self.etcd("lease/grant", TTL=2)["ID"])
-        wait_until("two seconds of the store", lambda: not self.etcd.pairs(b"timer"))
-        wait_until("a renewal", lambda: int(self.etcd("lease/timetolive", ID=lease)["TTL"]) >= 3
+        self.etcd.wait_for_store_clock(2)
+        wait_until("a renewal", lambda: int(self.etcd("lease/timetolive", ID=lease).get("TTL", 0)) >= 3
                    or self.queue(b"long")[-1]["lease"] != lease and len(self.queue(b"long")) == 3)
         hasty.terminate()
         wait_until("the interrupted waiter to leave", lambda: len(self.queue(b"long")) == 2)

@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 
+from cluster import wait_until
 from grpc_client import GrpcError
 
 # Deadlines cannot be sent over JSON, and no test should depend on the default one.
@@ -55,6 +56,11 @@ class Gateway(contextlib.AbstractContextManager):
         except GrpcError as error:
             return error.code, error.message.removeprefix("etcdserver: ")
         raise AssertionError(f"{path} succeeded: {response}")
+
+    def wait_for_store_clock(self, seconds):
+        """Returns once a new lease with this TTL has expired, and with it everything that was due earlier."""
+        lease = self("lease/grant", TTL=seconds)["ID"]
+        wait_until("the lease to expire", lambda: self("lease/timetolive", ID=lease).get("TTL") == "-1")
 
     def pairs(self, key, **options):
         response = self("kv/range", key=key, **options)

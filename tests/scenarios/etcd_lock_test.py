@@ -56,9 +56,7 @@ class Contention:
 
     def outlast_withdrawals(self):
         """Returns once the store has deleted every key that was withdrawn before."""
-        lease = self.etcd("lease/grant", TTL=3)["ID"]
-        self.etcd("kv/put", key=b"timer", lease=lease)
-        wait_until("the lease to end", lambda: not self.etcd.pairs(b"timer"))
+        self.etcd.wait_for_store_clock(3)
 
 
 class SharedKeyTest(unittest.TestCase):
