@@ -135,7 +135,8 @@ def full_disk(life):
             node.leave_free(RESERVE_BYTES * 7 // 8)
         for base in ("", IN_KEYSPACE):
             wait_until("a refusal", lambda: witness.request("PUT", f"{base}/kv/x", "x").status == 507)
-        assert witness.request("GET", "/readyz").status == 503
+        # The probe reads the status board, which may be updated after the first refusal.
+        wait_until("the probe to fail", lambda: witness.request("GET", "/readyz").status == 503)
         for base in ("", IN_KEYSPACE):
             wait_until("a read", lambda: witness.request("GET", f"{base}/kv/lasting").body == b"kept")
             wait_until("a delete", lambda: witness.request("DELETE", f"{base}/kv/expendable").status == 200)
