@@ -52,7 +52,7 @@ bool access_control::has_expired(const principal& who) const {
 }
 
 void access_control::catch_up_ended(errc result, time_point now) {
-  // Long enough for the request that has waited, including its password check.
+  // Long enough for the requests that have waited to be checked again.
   constexpr duration outdated_for = std::chrono::seconds{2};
   // Without a majority no node knows better, so the local rules decide.
   const auto decides =

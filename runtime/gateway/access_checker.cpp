@@ -58,11 +58,13 @@ std::function<void(const client_reply&)> access_checker::begin_catch_up() {
 
 void access_checker::verify(std::shared_ptr<password_check> password, audit_entry audited,
                             std::function<void(std::optional<denial>)> done) {
+  // The hash was read from the rules just now, however long the check waits for its turn.
+  const auto began = access_control::now();
   // It holds the client, so it must also be destroyed on the port's thread.
   auto finish = std::make_shared<std::function<void(std::optional<denial>)>>(
-      [this, audited = std::move(audited), done = std::move(done)](std::optional<denial> why) {
+      [this, began, audited = std::move(audited), done = std::move(done)](std::optional<denial> why) {
         if (why) {
-          why = access_.confirm(std::move(*why), access_control::now());
+          why = access_.confirm(std::move(*why), began);
           access_.record_outcome(audited, outcome_of(why->reason));
         }
         done(std::move(why));

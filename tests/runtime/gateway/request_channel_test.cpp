@@ -7,7 +7,9 @@
 
 #include <doctest/doctest.h>
 
+#include <future>
 #include <set>
+#include <thread>
 
 namespace quorate::testing::request_channel_test {
 
@@ -376,6 +378,27 @@ TEST_CASE("under random load every request ends once, and no command that may ha
         REQUIRE_FALSE(executed.contains(std::to_string(i)));
     }
   }
+}
+
+TEST_CASE("a password that outdated rules reject is not called wrong, however long its check takes") {
+  const port p;
+  auto& access = *p.access;
+  std::promise<std::function<void()>> posted;
+  auto next_turn = posted.get_future();
+  const port_thread thread{[&](std::function<void()> action) { posted.set_value(std::move(action)); },
+                           nullptr, nullptr};
+  access_checker checker{access, thread};
+
+  const auto password = std::make_shared<password_check>();
+  password->user = "unknown here";
+  std::optional<denial> result;
+  access.catch_up_ended(errc::overloaded, access_control::now());
+  checker.verify(password, {}, [&](std::optional<denial> why) { result = std::move(why); });
+  const denial wrong{denial_reason::wrong_credentials, ""};
+  while (access.confirm(wrong, access_control::now()).reason == denial_reason::rules_outdated)
+    std::this_thread::sleep_for(50ms);
+  next_turn.get()();
+  CHECK(result.value_or(wrong).reason == denial_reason::rules_outdated);
 }
 
 }  // namespace quorate::testing::request_channel_test
