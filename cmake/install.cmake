@@ -6,16 +6,19 @@ foreach(folder IN LISTS quorate_header_folders)
   cmake_path(GET folder PARENT_PATH parent)
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/${folder}" DESTINATION "include/quorate/${parent}"
     FILES_MATCHING PATTERN "*.hpp" PATTERN "*.proto")
+  # The build directory also holds generated headers of tests and samples, which are not installed.
+  install(DIRECTORY "${PROJECT_BINARY_DIR}/generated/${folder}" DESTINATION "include/quorate/${parent}" OPTIONAL
+    FILES_MATCHING PATTERN "*.pb.h")
 endforeach()
-install(DIRECTORY "${PROJECT_BINARY_DIR}/generated/" DESTINATION include/quorate FILES_MATCHING PATTERN "*.pb.h")
 install(DIRECTORY "${quorate_compat_dir}/moved/" "${quorate_compat_dir}/overlay" DESTINATION include/quorate)
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION include/quorate)
 
 install(EXPORT quorate NAMESPACE quorate:: DESTINATION lib/cmake/quorate FILE quorate-targets.cmake)
 configure_package_config_file("${PROJECT_SOURCE_DIR}/cmake/quorate-config.cmake.in"
   "${PROJECT_BINARY_DIR}/quorate-config.cmake" INSTALL_DESTINATION lib/cmake/quorate)
+# A program works with every later release (docs/upgrading.md).
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
-  COMPATIBILITY SameMajorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES "${PROJECT_BINARY_DIR}/quorate-config.cmake" "${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
   DESTINATION lib/cmake/quorate)
 
