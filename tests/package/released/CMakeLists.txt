@@ -3,6 +3,9 @@
 cmake_minimum_required(VERSION 3.25)
 project(released CXX)
 find_package(quorate 0.1 REQUIRED)
+# In a release's own build, this lowers the optimization of its samples. It was never installed.
+function(quorate_compile_quickly)
+endfunction()
 add_subdirectory("${RELEASE}/samples" samples)
 add_subdirectory("${RELEASE}/tests/package/outside" outside)
 
