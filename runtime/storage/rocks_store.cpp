@@ -44,6 +44,14 @@ std::size_t encoded_size(const store_batch& changes) {
   return bytes;
 }
 
+/// While a view at sequence number 0 is held, RocksDB's compactions drop the rows that have this number, as those of a
+/// copied snapshot may. So no view may get it. A store at 0 has no system row, and erasing that only advances the number.
+rocksdb::Status leave_sequence_zero(rocksdb::DB& db) {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  return db.Delete(options, system_key);
+}
+
 /// Tells the ledger of every flush that has reached the disk.
 class flush_listener : public rocksdb::EventListener {
 public:
@@ -107,6 +115,11 @@ rocks_store::opened rocks_store::open(const std::filesystem::path& directory, da
   if (presence == database::read_only) {
     result->failed_ = failure{errc::io_failed, directory.string() + " is open read-only"};
     return result;
+  }
+  if (auto& db = result->database_->db(); db.GetLatestSequenceNumber() == 0 && !result->newest_) {
+    if (const auto s = leave_sequence_zero(db); !s.ok())
+      return result->database_->describe(s);
+    result->flush_asked_ = db.GetLatestSequenceNumber();
   }
   std::error_code ignored;
   std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died

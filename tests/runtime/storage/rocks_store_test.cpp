@@ -6,6 +6,7 @@
 #include "tests/tier.hpp"
 
 #include <fstream>
+#include <numeric>
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -169,6 +170,28 @@ TEST_CASE("the store on disk keeps everything when it is closed in peace") {
   const auto s = open_store(directory / "state");
   CHECK(s->get("a") == "1");
   CHECK(s->flushed() == log_index{7});
+}
+
+TEST_CASE("a view of a new store costs a copied snapshot no rows") {
+  const temporary_directory directory;
+  const auto s = open_store(directory / "state");
+  const auto held = s->view();
+  const auto other = other_of(*s);
+  REQUIRE(!other->fill(puts({{"a", "old"}, {"kept", "1"}, {"z", "old"}})));
+  // Each of these overlaps the earlier files, so that all of them have to be compacted.
+  for (int file = 0; file < 30; ++file)
+    REQUIRE(!other->fill(puts({{"a", "new"}, {"z", "new"}})));
+  REQUIRE(!other->settle());
+  const auto file_count = [&] {
+    const auto files = s->figures().files;
+    return std::accumulate(files.begin(), files.end(), std::uint64_t{0});
+  };
+  REQUIRE(!s->take_other(log_index{1}));
+  for (int i = 0; i < 20'000 && file_count() > 15; ++i)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  CHECK(file_count() <= 15);
+  CHECK(lines(*s) == "a=new\nkept=1\nz=new\n");
+  CHECK(lines(*held).empty());
 }
 
 TEST_CASE("a view of the store on disk outlives it") {
