@@ -58,6 +58,12 @@ TEST_CASE("a node for which the others' logs were cut gets a snapshot") {
     return view && nlohmann::json::parse(view->body).at("log").at("first") > 10;
   };
   REQUIRE(within_a_minute([&] { return is_cut(1) && is_cut(2); }));
+  // The protocol could still serve n3 from the others' memory.
+  for (std::size_t n = 1; n <= 2; ++n) {
+    CHECK(cluster.stop(n, SIGTERM, 30s));
+    cluster.launch(n);
+    REQUIRE(cluster.wait_healthy(n, 60s));
+  }
   REQUIRE(heal_and_check(cluster, all) == "");
   // The node serves the new state before it reports the end of the transfer.
   CHECK(within_a_minute([&] { return !cluster.log_lines(3, "snapshot").empty(); }));
