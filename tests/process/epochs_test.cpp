@@ -427,19 +427,26 @@ TEST_CASE("nodes of an earlier version are replaced by this one's under load" *
   process_cluster cluster{{.program = std::getenv("QUORATE_EARLIER_RUNTIME")}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), paced()};
+  append_history all;
   for (std::size_t n = 1; n <= 3; ++n) {
+    auto other_ports = cluster.http_ports();
+    std::erase(other_ports, cluster.http_port(n));
+    append_clients others{"others" + std::to_string(n) + "-", other_ports, paced()};
+    // The earlier version may close a connection just as a request arrives, so these may get no response.
+    append_clients own{"own" + std::to_string(n) + "-", {cluster.http_port(n)}, paced()};
     std::this_thread::sleep_for(1s);
     REQUIRE(cluster.stop(n));
     cluster.set_program(n, node_runtime_path());
     cluster.launch(n);
     REQUIRE(cluster.wait_healthy(n));
+    std::this_thread::sleep_for(500ms);
+    all.add(own.stop());
+    auto seen = others.stop();
+    print("upgrade", seen);
+    CHECK(seen.count(append_fate::unknown) == 0);
+    all.add(std::move(seen));
   }
-  std::this_thread::sleep_for(1s);
-  const auto seen = clients.stop();
-  print("upgrade", seen);
-  CHECK(seen.count(append_fate::unknown) == 0);
-  REQUIRE(heal_and_check(cluster, seen) == "");
+  REQUIRE(heal_and_check(cluster, all) == "");
 }
 
 }  // namespace
