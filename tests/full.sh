@@ -5,7 +5,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-stages=(suites benchmarks-and-upgrade fuzzing asan tsan)
+# ASan comes first, because a memory error can explain a failure in any other stage.
+stages=(asan suites benchmarks-and-upgrade fuzzing tsan)
 
 # Prints what the results depend on. Outside a git checkout, nothing is resumed.
 inputs() {

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-STAGES = ["suites", "benchmarks-and-upgrade", "fuzzing", "--asan", "--tsan"]
+STAGES = ["--asan", "suites", "benchmarks-and-upgrade", "fuzzing", "--tsan"]
 RECORDER = """#!/bin/sh
 stage=${1:-$QUORATE_STAGE}
 echo "ran $stage"
@@ -44,8 +44,8 @@ class FullRunTest(unittest.TestCase):
         return result.returncode == 0, [line[4:] for line in lines if line.startswith("ran ")]
 
     def test_an_interrupted_run_resumes_and_a_finished_one_starts_again(self):
-        self.assertEqual(self.run_full(INTERRUPT="fuzzing"), (False, STAGES[:3]))
-        self.assertEqual(self.run_full(), (True, STAGES[2:]))
+        self.assertEqual(self.run_full(INTERRUPT="fuzzing"), (False, STAGES[:4]))
+        self.assertEqual(self.run_full(), (True, STAGES[3:]))
         self.assertEqual(self.run_full(), (True, STAGES))
 
     def test_a_failed_stage_does_not_stop_the_others_and_is_repeated_alone(self):
