@@ -3,6 +3,8 @@
 
 #include "actors/ensure.hpp"
 
+#include <caf/message_id.hpp>
+
 #include <algorithm>
 
 namespace quorate {
