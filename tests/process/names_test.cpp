@@ -110,7 +110,7 @@ TEST_CASE("a node that is known by a name binds what stands behind it") {
   wrapped_node node{cluster, 1, hosts.words};
   REQUIRE(node.start());
   REQUIRE(node.wait_log("serves clients"));
-  testing::http_client there{endpoint{"127.0.0.7", cluster.http_port(1)}};
+  quorate::testing::http_client there{endpoint{"127.0.0.7", cluster.http_port(1)}};
   CHECK(there.get("/healthz"));
   CHECK_FALSE(cluster.healthy(1));
   CHECK(node.stop());

@@ -102,7 +102,7 @@ struct bothered {
 
   quorate::stream_factory streams = quorate::plain_streams;
   process_cluster cluster;
-  testing::http_client client = cluster.client(2);
+  quorate::testing::http_client client = cluster.client(2);
   std::size_t resident = 0;
   std::uint64_t appends = 0;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/limits.hpp"
+#include "runtime/messages/local_messages.hpp"
 #include "tests/harness/checks/access_model.hpp"
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/transcript.hpp"
