@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CAF's numbers for the messages of actors/. They go over the wire: append only. Blocks begin at
-// first_custom_type_id + 100 k: k = 0 here, 1 runtime and sync, 2 paxos, 3 mencius, 4 raft, 7 and 8 shards;
-// users begin at 10.
+// CAF's type IDs for the messages of actors/. They go over the wire: append only. Blocks begin at
+// first_internal_type_id + 100 k: k = 0 here, 1 runtime and sync, 2 paxos, 3 mencius, 4 raft, 5 protocols,
+// 6 clients, 7 and 8 shards. quorate/messages.hpp lists the IDs that a program may use.
 #pragma once
 
 #include "actors/journal.hpp"
@@ -17,6 +17,11 @@
 #include <caf/actor_control_block.hpp>
 
 namespace quorate {
+
+/// The range of type IDs for Quorate's internal messages. It leaves the IDs from caf::first_custom_type_id to the
+/// program. On the wire the two ranges are exchanged; see runtime/transport/wire_type_ids.hpp.
+inline constexpr caf::type_id_t first_internal_type_id = caf::first_custom_type_id + 9'100;
+inline constexpr caf::type_id_t internal_type_id_count = 900;
 
 namespace wire {
 QUORATE_INSPECT_PROTOBUF
@@ -52,7 +57,7 @@ struct journal_fetch {
 
 }  // namespace quorate
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_actors, first_custom_type_id)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_actors, quorate::first_internal_type_id)
 CAF_ADD_TYPE_ID(quorate_actors, (quorate::origin))
 CAF_ADD_TYPE_ID(quorate_actors, (quorate::client_requests))
 CAF_ADD_TYPE_ID(quorate_actors, (quorate::client_replies))

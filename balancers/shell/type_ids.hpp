@@ -5,7 +5,7 @@
 #include "actors/shell/type_ids.hpp"
 #include "balancers/messages.hpp"
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_balancers, first_custom_type_id + 160)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_balancers, quorate::first_internal_type_id + 160)
 CAF_ADD_TYPE_ID(quorate_balancers, (quorate::route))
 CAF_ADD_TYPE_ID(quorate_balancers, (quorate::routed))
 CAF_ADD_TYPE_ID(quorate_balancers, (quorate::handover))

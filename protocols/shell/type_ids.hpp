@@ -5,7 +5,7 @@
 #include "actors/shell/type_ids.hpp"
 #include "protocols/messages.hpp"
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_protocols, first_custom_type_id + 170)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_protocols, quorate::first_internal_type_id + 170)
 CAF_ADD_TYPE_ID(quorate_protocols, (quorate::propose))
 CAF_ADD_TYPE_ID(quorate_protocols, (quorate::withdraw_proposal))
 CAF_ADD_TYPE_ID(quorate_protocols, (quorate::proposal_withdrawn))
@@ -18,7 +18,7 @@ CAF_ADD_TYPE_ID(quorate_protocols, (quorate::fell_behind))
 CAF_END_TYPE_ID_BLOCK(quorate_protocols)
 
 // There is no room left behind the others.
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_protocols_more, first_custom_type_id + 500)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_protocols_more, quorate::first_internal_type_id + 500)
 CAF_ADD_TYPE_ID(quorate_protocols_more, (quorate::step_aside))
 CAF_ADD_TYPE_ID(quorate_protocols_more, (quorate::stepped_aside))
 CAF_END_TYPE_ID_BLOCK(quorate_protocols_more)

@@ -93,7 +93,7 @@ bool inspect(Inspector& f, peer_received& x) {
 
 }  // namespace quorate
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_transport, first_custom_type_id + 180)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_transport, quorate::first_internal_type_id + 180)
 CAF_ADD_TYPE_ID(quorate_transport, (quorate::peer_hello))
 CAF_ADD_TYPE_ID(quorate_transport, (quorate::peer_roles))
 CAF_ADD_TYPE_ID(quorate_transport, (quorate::peer_received))

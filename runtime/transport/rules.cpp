@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/transport/messages.hpp"
+#include "runtime/transport/wire_type_ids.hpp"
 #include "sync/shell/type_ids.hpp"
 
 #include <caf/binary_deserializer.hpp>
@@ -145,7 +146,7 @@ std::optional<std::uint8_t> short_count(byte_reader& in) {
 std::string name_of(caf::type_id_t type) {
   const auto* known = caf::detail::global_meta_object(type);
   return known ? std::string{known->type_name.begin(), known->type_name.end()}
-               : "of the unknown type " + std::to_string(type);
+               : "of the unknown type " + std::to_string(exchanged_type_id(type));
 }
 
 template <class T>

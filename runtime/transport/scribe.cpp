@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/sockets/read_ahead.hpp"
+#include "runtime/transport/wire_type_ids.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/io/basp_broker.hpp>
@@ -235,6 +236,7 @@ std::optional<std::string> guarded_scribe::decide(incoming_frame& frame) {
     return begin(frame.payload());
   }
   parties_.handshake = guard_->handshake_.load();
+  exchange_type_ids(*frame.head(), frame.payload_bytes());
   const auto verdict = judge(*frame.head(), frame.payload(), parties_, standing());
   if (verdict.what == frame_verdict::fate::refuse)
     return verdict.why;
@@ -308,7 +310,7 @@ bool guarded_scribe::sign_of_life(caf::execution_unit* context) {
 void guarded_scribe::read_on(std::size_t bytes) {
   bytes = std::min(bytes, read_bytes_max);
   // CAF's own `resize` would clear the buffer one byte at a time.
-  static const caf::byte_buffer zeros(read_bytes_max);
+  static constexpr std::array<caf::byte, read_bytes_max> zeros{};
   if (auto& buffer = rd_buf(); buffer.size() < bytes)
     buffer.insert(buffer.end(), zeros.data(), zeros.data() + (bytes - buffer.size()));
   configure_read(caf::io::receive_policy::at_most(bytes));
@@ -336,6 +338,7 @@ void guarded_scribe::flush() {
     if (in_order && how == urgency::now && queue_.waits(urgency::bulk) &&
         head.operation == operation::direct_message)
       how = urgency::bulk;
+    exchange_type_ids(head, std::span{staged_}.subspan(at + frame_head_bytes, head.payload_bytes));
     const auto begin = staged_.begin() + static_cast<std::ptrdiff_t>(at);
     at += size;
     if (how == urgency::now && queue_.empty() && unwritten_ < write_bytes_max) {

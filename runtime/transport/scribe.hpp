@@ -26,6 +26,7 @@ namespace quorate {
 /// take what it says all the same.
 /// Invariant: what CAF writes waits in the queue, except for what the socket is about to take: a short frame is
 /// never behind more than that and the queue's window.
+/// Invariant: CAF, `judge` and `urgency_of` see the type IDs of this process; the socket sees those of the wire.
 class guarded_scribe final : public stream_scribe {
 public:
   guarded_scribe(caf::io::network::default_multiplexer& multiplexer, int socket,

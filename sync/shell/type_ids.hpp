@@ -9,7 +9,7 @@ namespace quorate::sync::wire {
 QUORATE_INSPECT_PROTOBUF
 }  // namespace quorate::sync::wire
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_sync, first_custom_type_id + 100)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_sync, quorate::first_internal_type_id + 100)
 CAF_ADD_TYPE_ID(quorate_sync, (quorate::sync::wire::Pull))
 CAF_ADD_TYPE_ID(quorate_sync, (quorate::sync::wire::Credit))
 CAF_ADD_TYPE_ID(quorate_sync, (quorate::with_payload<quorate::sync::wire::Entries>))

@@ -2,9 +2,11 @@
 // The fuzz targets without libFuzzer: over the corpus, and over a few thousand seeded changes of it.
 
 #include "actors/prng.hpp"
+#include "actors/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/transport/transport.hpp"
+#include "runtime/transport/wire_type_ids.hpp"
 #include "tests/fuzz/target.hpp"
 #include "tests/source_dir.hpp"
 
@@ -135,8 +137,7 @@ TEST_CASE("every message that CAF could read from a connection is fuzzed") {
   transport::register_messages();
   const auto fuzzed = fuzz::fuzzed_message_ids();
   std::size_t found = 0;
-  // 1,000 numbers are ours; see actors/shell/type_ids.hpp.
-  for (caf::type_id_t id = caf::first_custom_type_id; id < caf::first_custom_type_id + 1'000; ++id) {
+  for (auto id = first_internal_type_id; id < first_internal_type_id + internal_type_id_count; ++id) {
     const auto* meta = caf::detail::global_meta_object(id);
     if (meta == nullptr)
       continue;
@@ -150,7 +151,7 @@ TEST_CASE("every message that CAF could read from a connection is fuzzed") {
     if (!goes_over_the_wire)
       continue;
     ++found;
-    CHECK_MESSAGE(std::ranges::find(fuzzed, id) != fuzzed.end(),
+    CHECK_MESSAGE(std::ranges::find(fuzzed, exchanged_type_id(id)) != fuzzed.end(),
                   std::string(meta->type_name.begin(), meta->type_name.end()));
   }
   CHECK(found > 50);

@@ -9,6 +9,7 @@
 #include "runtime/transport/frame.hpp"
 #include "runtime/transport/rules.hpp"
 #include "runtime/transport/transport.hpp"
+#include "runtime/transport/wire_type_ids.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <caf/binary_deserializer.hpp>
@@ -98,7 +99,7 @@ std::vector<std::uint16_t> fuzzed_message_ids() {
     caf::byte_buffer bytes;
     caf::binary_serializer sink{nullptr, bytes};
     if (any_message{types[id]}.save(sink))
-      ids.push_back(static_cast<std::uint16_t>(id));
+      ids.push_back(exchanged_type_id(static_cast<caf::type_id_t>(id)));
   }
   return ids;
 }
@@ -110,7 +111,7 @@ void messages_bytes(std::string_view bytes) {
   auto id = static_cast<std::uint16_t>(static_cast<std::uint8_t>(bytes[0]) << 8 |
                                        static_cast<std::uint8_t>(bytes[1]));
   // Most IDs are unused. Mapping them to real messages saves the fuzzer from guessing.
-  if (id < caf::first_custom_type_id || caf::detail::global_meta_object(id) == nullptr)
+  if (id < caf::first_custom_type_id || caf::detail::global_meta_object(exchanged_type_id(id)) == nullptr)
     id = ids[id % ids.size()];
   const auto rest = bytes.substr(2);
   if (rest.size() >= frame_head_bytes)
@@ -122,7 +123,7 @@ void messages_bytes(std::string_view bytes) {
   if (id == 0)
     read_message<batch_message>(rest);
   else
-    read_message<any_message>(rest, *caf::detail::global_meta_object(id));
+    read_message<any_message>(rest, *caf::detail::global_meta_object(exchanged_type_id(id)));
 }
 
 /// Who sends a frame, and the frame.
@@ -144,7 +145,9 @@ void frames_bytes(std::string_view bytes) {
   head.payload_bytes = static_cast<std::uint32_t>(payload.size());
   if (fault_of(head, frame_place::later) || payload.empty())
     return;
-  const auto verdict = judge(head, payload.substr(0, frame_prefix_bytes), parties, standing);
+  std::string prefix{payload.substr(0, frame_prefix_bytes)};
+  exchange_type_ids(head, {reinterpret_cast<caf::byte*>(prefix.data()), prefix.size()});
+  const auto verdict = judge(head, prefix, parties, standing);
   expect((verdict.what == frame_verdict::fate::refuse) == !verdict.why.empty(), "who is refused is told why");
   if (verdict.what != frame_verdict::fate::pass)
     return;

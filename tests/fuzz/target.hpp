@@ -34,6 +34,7 @@ inline void expect(bool holds, const char* what) {
 
 /// The CAF type IDs of all registered messages that can cross the network, including those of every registered
 /// protocol. An input of the target `messages` starts with one, in two big-endian bytes; 0 selects a `batch`.
+/// The IDs are those on the wire.
 [[nodiscard]] std::vector<std::uint16_t> fuzzed_message_ids();
 
 void http_parser_bytes(std::string_view bytes);

@@ -12,7 +12,7 @@ using wire::inspect;
 
 }  // namespace quorate::mencius
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_mencius, first_custom_type_id + 300)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_mencius, quorate::first_internal_type_id + 300)
 CAF_ADD_TYPE_ID(quorate_mencius, (quorate::with_payload<quorate::mencius::Suggest>))
 CAF_ADD_TYPE_ID(quorate_mencius, (quorate::mencius::Prepare))
 CAF_ADD_TYPE_ID(quorate_mencius, (quorate::mencius::AcceptNoops))

@@ -12,7 +12,7 @@ using wire::inspect;
 
 }  // namespace quorate::paxos
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_paxos, first_custom_type_id + 200)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_paxos, quorate::first_internal_type_id + 200)
 CAF_ADD_TYPE_ID(quorate_paxos, (quorate::paxos::Prepare))
 CAF_ADD_TYPE_ID(quorate_paxos, (quorate::with_payload<quorate::paxos::Promise>))
 CAF_ADD_TYPE_ID(quorate_paxos, (quorate::paxos::Nack))

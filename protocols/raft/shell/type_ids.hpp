@@ -12,7 +12,7 @@ using wire::inspect;
 
 }  // namespace quorate::raft
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_raft, first_custom_type_id + 400)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_raft, quorate::first_internal_type_id + 400)
 CAF_ADD_TYPE_ID(quorate_raft, (quorate::raft::RequestVote))
 CAF_ADD_TYPE_ID(quorate_raft, (quorate::raft::Vote))
 CAF_ADD_TYPE_ID(quorate_raft, (quorate::with_payload<quorate::raft::Append>))

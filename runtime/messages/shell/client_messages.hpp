@@ -213,7 +213,7 @@ bool inspect(Inspector& f, client_answers& x) {
 
 }  // namespace quorate
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_client, first_custom_type_id + 190)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_client, quorate::first_internal_type_id + 190)
 CAF_ADD_TYPE_ID(quorate_client, (quorate::client_hello))
 CAF_ADD_TYPE_ID(quorate_client, (quorate::client_welcome))
 CAF_ADD_TYPE_ID(quorate_client, (quorate::client_refusal))
@@ -227,7 +227,7 @@ CAF_ADD_TYPE_ID(quorate_client, (quorate::client_members))
 CAF_END_TYPE_ID_BLOCK(quorate_client)
 
 // The block above is full.
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_client_more, first_custom_type_id + 600)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_client_more, quorate::first_internal_type_id + 600)
 CAF_ADD_TYPE_ID(quorate_client_more, (quorate::client_withdraw))
 CAF_ADD_TYPE_ID(quorate_client_more, (quorate::client_follow))
 CAF_ADD_TYPE_ID(quorate_client_more, (quorate::client_rows))

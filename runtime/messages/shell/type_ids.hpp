@@ -25,7 +25,7 @@ struct node_task {
 
 }  // namespace quorate
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_runtime, first_custom_type_id + 150)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_runtime, quorate::first_internal_type_id + 150)
 CAF_ADD_TYPE_ID(quorate_runtime, (quorate::founded))
 CAF_ADD_TYPE_ID(quorate_runtime, (quorate::not_founded))
 CAF_ADD_TYPE_ID(quorate_runtime, (quorate::connectivity))
@@ -39,7 +39,7 @@ CAF_ADD_TYPE_ID(quorate_runtime, (quorate::client_withdrawal))
 CAF_END_TYPE_ID_BLOCK(quorate_runtime)
 
 // The block above is full.
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_epochs, first_custom_type_id + 130)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_epochs, quorate::first_internal_type_id + 130)
 CAF_ADD_TYPE_ID(quorate_epochs, (quorate::epoch_began))
 CAF_ADD_TYPE_ID(quorate_epochs, (quorate::epochs_retired))
 CAF_ADD_TYPE_ID(quorate_epochs, (quorate::record_changed))
@@ -60,7 +60,7 @@ CAF_ADD_TYPE_ID(quorate_epochs, (quorate::own_figures))
 CAF_ADD_TYPE_ID(quorate_epochs, (quorate::traced_batches))
 CAF_END_TYPE_ID_BLOCK(quorate_epochs)
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_shards, first_custom_type_id + 700)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_shards, quorate::first_internal_type_id + 700)
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::router_replies))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::planner_replies))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::keyspace_requests))

@@ -5,7 +5,7 @@
 #include "actors/shell/type_ids.hpp"
 #include "runtime/routing/routing_codec.hpp"
 
-CAF_BEGIN_TYPE_ID_BLOCK(quorate_routing, first_custom_type_id + 750)
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_routing, quorate::first_internal_type_id + 750)
 CAF_ADD_TYPE_ID(quorate_routing, (quorate::shard_calls))
 CAF_ADD_TYPE_ID(quorate_routing, (quorate::shard_replies))
 CAF_ADD_TYPE_ID(quorate_routing, (quorate::routes_reply))
