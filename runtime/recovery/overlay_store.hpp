@@ -35,7 +35,9 @@ public:
 
 private:
   struct layer {
-    explicit layer(std::shared_ptr<const store_view> base) : below(std::move(base)), rows(below.get()) {}
+    explicit layer(std::shared_ptr<const store_view> base) : below(std::move(base)), rows(below.get()) {
+      rows.allow_concurrent_reads();
+    }
     std::shared_ptr<const store_view> below;
     batch_state rows;
   };

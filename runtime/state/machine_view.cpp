@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -52,6 +53,17 @@ void key_ranges::add(std::string from, std::string to) {
   ranges_.emplace_hint(place, std::move(from), std::move(to));
 }
 
+void key_ranges::remove(std::string_view key) {
+  const auto* whole = around(key);
+  if (whole == nullptr)
+    return;
+  auto parts = ranges_.extract(whole->first);
+  if (auto next = std::string{key} + '\0'; parts.mapped().empty() || next < parts.mapped())
+    ranges_.emplace(std::move(next), std::move(parts.mapped()));
+  if (parts.key() < key)
+    ranges_.emplace(std::move(parts.key()), key);
+}
+
 const key_ranges::range* key_ranges::around(std::string_view key) const {
   auto place = ranges_.upper_bound(key);
   if (place == ranges_.begin())
@@ -91,6 +103,13 @@ void batch_state::prefetch(std::vector<std::string> keys) {
   fetched_keys_ = std::move(keys);
 }
 
+void batch_state::update_vacant(const std::string& key, bool has_row) {
+  if (has_row)
+    vacant_.remove(key);
+  else
+    vacant_.add(key, key + '\0');
+}
+
 void batch_state::erase_range(std::string from, std::string to) {
   if (!to.empty() && to <= from)
     return;
@@ -100,14 +119,32 @@ void batch_state::erase_range(std::string from, std::string to) {
 
 void batch_state::scan(std::string_view from, std::string_view to,
                        const std::function<bool(std::string_view, std::string_view)>& pair) const {
+  std::string after_vacant;
+  if (const auto* vacant = vacant_.around(from)) {
+    if (vacant->second.empty())
+      return;
+    from = after_vacant = vacant->second;
+  }
   if (!to.empty() && to <= from)
     return;
   auto own = changes_.lower_bound(from);
   const auto end = to.empty() ? changes_.end() : changes_.lower_bound(to);
   auto more = true;
+  auto is_first = remembers_vacant_;
+  auto passed_erased = false;
+  const auto remember_vacant_until = [&](std::string_view key) {
+    if (std::exchange(is_first, false) && passed_erased)
+      vacant_.add(std::string{from}, std::string{key});
+  };
+  const auto tell = [&](std::string_view key, std::string_view value) {
+    remember_vacant_until(key);
+    more = pair(key, value);
+  };
   const auto tell_own = [&] {
     if (own->second)
-      more = pair(own->first, *own->second);
+      tell(own->first, *own->second);
+    else
+      passed_erased = true;
     ++own;
   };
   const auto tell_below = [&](std::string_view key, std::string_view value) {
@@ -118,7 +155,7 @@ void batch_state::scan(std::string_view from, std::string_view to,
     if (own != end && own->first == key)
       tell_own();
     else
-      more = pair(key, value);
+      tell(key, value);
     return more;
   };
   // What lies below is there between the erased ranges only.
@@ -136,16 +173,26 @@ void batch_state::scan(std::string_view from, std::string_view to,
   }
   while (more && own != end)
     tell_own();
+  remember_vacant_until(to);
 }
 
 std::optional<std::pair<std::string, std::string>> batch_state::last(std::string_view from,
                                                                      std::string_view upto) const {
+  std::string start_of_vacant;
+  if (const auto* vacant = vacant_.around(upto)) {
+    if (vacant->first <= from)
+      return std::nullopt;
+    upto = start_of_vacant = vacant->first;
+  }
   auto found = below_.last(from, upto);
+  auto passed_erased = false;
   // What the batch has erased is not there; what it has written is found among its own.
   while (found) {
     if (const auto* gone = erased_.around(found->first))
       found = last_below(from, gone->first);
-    else if (changes_.contains(found->first))
+    else if (const auto* vacant = vacant_.around(found->first))
+      found = last_below(from, vacant->first);
+    else if (const auto own = changes_.find(found->first); own != changes_.end() && !own->second)
       found = last_below(from, found->first);
     else
       break;
@@ -154,9 +201,14 @@ std::optional<std::pair<std::string, std::string>> batch_state::last(std::string
     --own;
     if (own->first < from || (found && own->first < found->first))
       break;
-    if (own->second)
-      return std::pair{own->first, *own->second};
+    if (own->second) {
+      found = {own->first, *own->second};
+      break;
+    }
+    passed_erased = true;
   }
+  if (passed_erased && remembers_vacant_)
+    vacant_.add(found ? found->first + '\0' : std::string{from}, std::string{upto} + '\0');
   return found;
 }
 
@@ -189,7 +241,7 @@ void batch_state::keep(store_batch& to, std::string_view prefix) {
     else
       to.erase(std::move(whole));
   }
-  changes_.clear();
+  undo();
 }
 
 void batch_state::keep(batch_state& to) {
@@ -197,8 +249,8 @@ void batch_state::keep(batch_state& to) {
     to.erase_range(from, end);
   erased_.clear();
   for (auto& [key, value] : changes_)
-    to.changes_[key] = std::move(value);
-  changes_.clear();
+    to.change(std::string{key}, std::move(value));
+  undo();
 }
 
 std::optional<std::string> machine_view::get(std::string_view key) const {

@@ -15,6 +15,8 @@ public:
   using range = std::pair<const std::string, std::string>;
 
   void add(std::string from, std::string to);
+  /// Splits the range that has this key, if there is one.
+  void remove(std::string_view key);
   /// The one that this key lies in, or null.
   [[nodiscard]] const range* around(std::string_view key) const;
   /// The first that begins at or behind this key, or null.
@@ -28,6 +30,8 @@ private:
 };
 
 /// Changes on top of a view that does not change meanwhile: reads see both. `keep` makes them somebody else's.
+/// Reads remember the runs of erased rows that they cross, so that a batch drains a queue in linear time. So only
+/// one thread at a time may read, unless `allow_concurrent_reads` was called.
 class batch_state final : public machine_state {
 public:
   /// A pointer, so that one on top of another is no copy. \pre `below` outlives this
@@ -41,8 +45,8 @@ public:
             const std::function<bool(std::string_view, std::string_view)>& pair) const override;
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view from,
                                                                         std::string_view upto) const override;
-  void put(std::string key, std::string value) override { changes_[std::move(key)] = std::move(value); }
-  void erase(std::string key) override { changes_[std::move(key)] = std::nullopt; }
+  void put(std::string key, std::string value) override { change(std::move(key), std::move(value)); }
+  void erase(std::string key) override { change(std::move(key), std::nullopt); }
   void erase_range(std::string from, std::string to) override;
   void prefetch(std::vector<std::string> keys) override;
   [[nodiscard]] std::uint32_t level() const override { return level_; }
@@ -55,9 +59,17 @@ public:
   void undo() {
     changes_.clear();
     erased_.clear();
+    vacant_.clear();
   }
+  void allow_concurrent_reads() { remembers_vacant_ = false; }
 
 private:
+  void change(std::string&& key, std::optional<std::string>&& value) {
+    if (!vacant_.empty())
+      update_vacant(key, value.has_value());
+    changes_[std::move(key)] = std::move(value);
+  }
+  void update_vacant(const std::string& key, bool has_row);
   /// The last pair of the view below with a key in [from, before).
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last_below(std::string_view from,
                                                                               std::string_view before) const;
@@ -67,6 +79,8 @@ private:
   std::uint32_t level_;
   key_ranges erased_;  ///< of the view below; what was put there since is in `changes_`
   std::map<std::string, std::optional<std::string>, std::less<>> changes_;
+  mutable key_ranges vacant_;  ///< a cache: with the changes applied, these ranges have no rows
+  bool remembers_vacant_ = true;
   std::vector<std::string> fetched_keys_;  ///< in order
   std::vector<std::optional<std::string>> fetched_;
 };

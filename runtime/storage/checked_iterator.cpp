@@ -69,4 +69,11 @@ rocksdb::Status checked_iterator::status() const {
   return s;
 }
 
+std::string checked_iterator::stop_key() const {
+  std::string key;
+  const auto s = iterator_->GetProperty("rocksdb.iterator.internal-key", &key);
+  ENSURE(s.ok(), "RocksDB does not report where an iterator stopped");
+  return key;
+}
+
 }  // namespace quorate

@@ -29,6 +29,8 @@ public:
   [[nodiscard]] std::string_view key() const { return iterator_->key().ToStringView(); }
   [[nodiscard]] std::string_view value() const { return iterator_->value().ToStringView(); }
   [[nodiscard]] rocksdb::Status status() const;
+  /// The key at which a step gave up because of `max_skippable_internal_keys`. \pre the status is Incomplete
+  [[nodiscard]] std::string stop_key() const;
 
 private:
   template <class Step>

@@ -16,11 +16,105 @@ constexpr std::size_t row_erasures_max = 256;
 constexpr std::size_t erased_rows_passed_max = 1024;
 constexpr std::size_t range_erasures_max = 128;
 
+// A step that has passed so many tombstones and old versions looks for a range to jump over.
+constexpr std::uint64_t skips_before_jump = 32;
+
+/// An iterator that jumps over known runs of tombstones, and reports the runs that it has to cross.
+class jumping_iterator {
+public:
+  /// Without `empty`, it visits every tombstone. `taken` is the moment of the snapshot in `options`, if any.
+  jumping_iterator(const rocks_database& database, const rocksdb::ReadOptions& options, empty_ranges* empty,
+                   empty_ranges::moment taken)
+      : database_(database), options_(options), empty_(empty), moment_(taken) {
+    options_.max_skippable_internal_keys = empty != nullptr ? skips_before_jump : 0;
+    const auto create = [&] { it_.emplace(database_, options_); };
+    if (empty != nullptr && options.snapshot == nullptr)
+      moment_ = empty->moment_of(create);
+    else
+      create();
+  }
+
+  void seek(const std::string& key) {
+    it_->seek(key);
+    if (has_given_up())
+      resume_forward(std::max(key, it_->stop_key()));
+  }
+  void next() {
+    if (empty_ != nullptr)
+      previous_ = it_->key();
+    it_->next();
+    if (has_given_up())
+      resume_forward(std::max(previous_ + '\0', it_->stop_key()));
+  }
+  void seek_for_prev(const std::string& key) {
+    it_->seek_for_prev(key);
+    if (has_given_up())
+      resume_backward(std::min(key, it_->stop_key()));
+  }
+
+  [[nodiscard]] const checked_iterator* operator->() const { return &*it_; }
+
+private:
+  [[nodiscard]] bool has_given_up() const {
+    return empty_ != nullptr && !it_->valid() && it_->status().IsIncomplete();
+  }
+
+  void resume_forward(const std::string& first_stop) {
+    auto stop = first_stop;
+    for (;;) {
+      const auto target = empty_->skip_forward(stop, moment_);
+      it_->seek(target);
+      if (!has_given_up())
+        break;
+      stop = std::max(target, it_->stop_key());
+      if (stop == target) {
+        without_limit().seek(target);
+        return;
+      }
+    }
+    if (it_->status().ok())
+      empty_->report(first_stop, stop, moment_);
+  }
+
+  void resume_backward(const std::string& first_stop) {
+    auto stop = first_stop;
+    for (;;) {
+      const auto target = empty_->skip_backward(stop, moment_);
+      it_->seek_for_prev(target);
+      if (!has_given_up())
+        break;
+      stop = std::min(target, it_->stop_key());
+      if (stop == target) {
+        without_limit().seek_for_prev(target);
+        return;
+      }
+    }
+    if (it_->status().ok())
+      empty_->report(stop + '\0', first_stop + '\0', moment_);
+  }
+
+  /// For a step that makes no progress, because the versions of one key exceed the limit.
+  checked_iterator& without_limit() {
+    empty_ = nullptr;
+    options_.max_skippable_internal_keys = 0;
+    return it_.emplace(database_, options_);
+  }
+
+  const rocks_database& database_;
+  rocksdb::ReadOptions options_;
+  empty_ranges* empty_;
+  empty_ranges::moment moment_;
+  std::optional<checked_iterator> it_;
+  std::string previous_;
+};
+
 class rocks_view : public store_view {
 public:
-  rocks_view(std::shared_ptr<rocks_database> database, char generation)
-      : database_(std::move(database)), moment_(database_->db().GetSnapshot()),
-        reader_(*database_, generation, moment_) {
+  /// Takes over `moment`.
+  rocks_view(std::shared_ptr<rocks_database> database, char generation, const rocksdb::Snapshot* moment,
+             std::shared_ptr<empty_ranges> empty, empty_ranges::moment taken)
+      : database_(std::move(database)), empty_(std::move(empty)), moment_(moment),
+        reader_(*database_, generation, moment_, empty_.get(), taken) {
     ENSURE(moment_ != nullptr, "the state cannot be frozen");
   }
   ~rocks_view() override { database_->db().ReleaseSnapshot(moment_); }
@@ -45,6 +139,7 @@ public:
 
 private:
   std::shared_ptr<rocks_database> database_;
+  std::shared_ptr<empty_ranges> empty_;
   const rocksdb::Snapshot* moment_;
   generation_reader reader_;
 };
@@ -103,11 +198,11 @@ generation_reader::try_scan(std::string_view from, std::string_view to,
   const rocksdb::Slice end_slice{end};
   auto options = options_;
   options.iterate_upper_bound = &end_slice;
-  checked_iterator it{database_, options};
-  for (it.seek(full_key(generation_, from)); it.valid(); it.next())
-    if (!pair(it.key().substr(1), it.value()))
+  jumping_iterator it{database_, options, empty_, taken_};
+  for (it.seek(full_key(generation_, from)); it->valid(); it.next())
+    if (!pair(it->key().substr(1), it->value()))
       return std::nullopt;
-  const auto s = it.status();
+  const auto s = it->status();
   return s.ok() ? std::nullopt : status{database_.describe_read(s)};
 }
 
@@ -117,13 +212,13 @@ std::optional<std::pair<std::string, std::string>> generation_reader::last(std::
   const rocksdb::Slice begin_slice{begin};
   auto options = options_;
   options.iterate_lower_bound = &begin_slice;
-  checked_iterator it{database_, options};
+  jumping_iterator it{database_, options, empty_, taken_};
   it.seek_for_prev(full_key(generation_, upto));
-  must_be_read(it.status());
+  must_be_read(it->status());
   // A lower bound above the place sought need not stop the iterator by itself.
-  if (!it.valid() || it.key() < begin)
+  if (!it->valid() || it->key() < begin)
     return std::nullopt;
-  return std::pair{std::string{it.key().substr(1)}, std::string{it.value()}};
+  return std::pair{std::string{it->key().substr(1)}, std::string{it->value()}};
 }
 
 void generation_reader::must_be_read(const rocksdb::Status& s) const {
@@ -131,8 +226,16 @@ void generation_reader::must_be_read(const rocksdb::Status& s) const {
     fatal_storage_error(database_.describe_read(s).message);
 }
 
-std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database, char generation) {
-  return std::make_shared<rocks_view>(std::move(database), generation);
+std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database, char generation,
+                                         std::shared_ptr<empty_ranges> empty) {
+  const rocksdb::Snapshot* snapshot = nullptr;
+  const auto take = [&] { snapshot = database->db().GetSnapshot(); };
+  empty_ranges::moment taken;
+  if (empty)
+    taken = empty->moment_of(take);
+  else
+    take();
+  return std::make_shared<rocks_view>(std::move(database), generation, snapshot, std::move(empty), taken);
 }
 
 bool generation_writer::wants_flush() const {

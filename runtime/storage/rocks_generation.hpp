@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/store.hpp"
+#include "runtime/storage/empty_ranges.hpp"
 #include "runtime/storage/rocks_database.hpp"
 
 namespace quorate {
@@ -17,6 +18,13 @@ public:
   /// `database` outlives it; `moment` may be null.
   generation_reader(const rocks_database& database, char generation, const rocksdb::Snapshot* moment)
       : database_(database), generation_(generation) {
+    options_.snapshot = moment;
+  }
+  /// A reader whose scans jump over the ranges in `empty`, which outlives it and knows of all writes to the
+  /// generation. `taken` is the moment of the snapshot, if there is one.
+  generation_reader(const rocks_database& database, char generation, const rocksdb::Snapshot* moment,
+                    empty_ranges* empty, empty_ranges::moment taken = {})
+      : database_(database), generation_(generation), empty_(empty), taken_(taken) {
     options_.snapshot = moment;
   }
 
@@ -36,11 +44,13 @@ private:
   const rocks_database& database_;
   char generation_;
   rocksdb::ReadOptions options_;
+  empty_ranges* empty_ = nullptr;
+  empty_ranges::moment taken_;
 };
 
-/// A frozen moment of a generation that keeps its database open.
-[[nodiscard]] std::shared_ptr<const store_view> freeze(std::shared_ptr<rocks_database> database,
-                                                       char generation);
+/// A frozen moment of a generation that keeps its database open. `empty` is as for generation_reader.
+[[nodiscard]] std::shared_ptr<const store_view>
+freeze(std::shared_ptr<rocks_database> database, char generation, std::shared_ptr<empty_ranges> empty = {});
 
 /// Turns changes into the database's.
 class generation_writer {

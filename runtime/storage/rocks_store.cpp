@@ -192,13 +192,13 @@ std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const st
 void rocks_store::scan(std::string_view from, std::string_view to,
                        const std::function<bool(std::string_view, std::string_view)>& pair) const {
   release_for_read();
-  generation_reader{*database_, generation_, nullptr}.scan(from, to, pair);
+  generation_reader{*database_, generation_, nullptr, empty_.get()}.scan(from, to, pair);
 }
 
 status rocks_store::try_scan(std::string_view from, std::string_view to,
                              const std::function<bool(std::string_view, std::string_view)>& pair) const {
   release_for_read();
-  return generation_reader{*database_, generation_, nullptr}.try_scan(from, to, pair);
+  return generation_reader{*database_, generation_, nullptr, empty_.get()}.try_scan(from, to, pair);
 }
 
 status rocks_store::verify_files() const {
@@ -208,13 +208,13 @@ status rocks_store::verify_files() const {
 std::optional<std::pair<std::string, std::string>> rocks_store::last(std::string_view from,
                                                                      std::string_view upto) const {
   release_for_read();
-  return generation_reader{*database_, generation_, nullptr}.last(from, upto);
+  return generation_reader{*database_, generation_, nullptr, empty_.get()}.last(from, upto);
 }
 
 std::shared_ptr<const store_view> rocks_store::frozen() const {
   // Pages ask for it on their own thread.
   const std::lock_guard guard{switching_};
-  return freeze(database_, generation_);
+  return freeze(database_, generation_, empty_);
 }
 
 std::shared_ptr<const store_view> rocks_store::view() const {
@@ -270,7 +270,9 @@ rocksdb::Status rocks_store::commit(rocksdb::WriteBatch& changes, std::optional<
   const auto guard = may_wait ? std::unique_lock{*order_} : std::unique_lock{*order_, std::try_to_lock};
   if (!guard.owns_lock())
     return rocksdb::Status::Incomplete();
+  empty_->begin_write(changes);
   auto s = database_->db().Write(options, &changes);
+  empty_->end_write();
   if (s.ok() && index)
     ledger_->written(database_->db().GetLatestSequenceNumber(), *index);
   if (s.ok())
@@ -457,6 +459,7 @@ status rocks_store::take_other(log_index index) {
     const std::lock_guard guard{switching_};
     if (auto failed = apply(out, index))
       return failed;
+    empty_->clear();
     generation_ = other(old);
   }
   newest_ = index;

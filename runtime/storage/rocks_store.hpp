@@ -141,6 +141,7 @@ private:
   std::shared_ptr<flush_ledger> ledger_ = std::make_shared<flush_ledger>();
   std::shared_ptr<shared_time_counts> flushes_ = std::make_shared<shared_time_counts>();
   std::shared_ptr<table_pacer> pacer_ = std::make_shared<table_pacer>();
+  std::shared_ptr<empty_ranges> empty_ = std::make_shared<empty_ranges>();  ///< of the current generation
   std::shared_ptr<flush_costs> costs_;
   std::shared_ptr<rocks_database> database_;
   std::atomic<char> generation_ = 1;  ///< read by whoever takes a view

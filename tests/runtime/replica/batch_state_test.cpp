@@ -111,4 +111,48 @@ TEST_CASE("a batch sees its own writes, single ones and ranges, and leaves behin
   }
 }
 
+TEST_CASE("a batch that takes many rows from either end reads each of them a few times") {
+  struct counting_store : memory_store {
+    void scan(std::string_view from, std::string_view to,
+              const std::function<bool(std::string_view, std::string_view)>& pair) const override {
+      memory_store::scan(from, to, [&](auto key, auto value) { return ++reads, pair(key, value); });
+    }
+    [[nodiscard]] std::optional<std::pair<std::string, std::string>>
+    last(std::string_view from, std::string_view upto) const override {
+      ++reads;
+      return memory_store::last(from, upto);
+    }
+    mutable int reads = 0;
+  };
+  constexpr int rows = 500;
+  for (const auto front : {true, false}) {
+    CAPTURE(front);
+    counting_store below;
+    store_batch changes;
+    for (int n = 0; n < rows; ++n)
+      changes.put(std::to_string(1'000 + n), "v");
+    REQUIRE(!below.write(changes, log_index{1}));
+    batch_state batch{&below};
+    const auto take = [&] {
+      batch_state command{&batch};
+      std::string key;
+      if (front)
+        command.scan("1", "2", [&](std::string_view first, std::string_view) { return key = first, false; });
+      else
+        key = command.last("1", "2").value_or(std::pair{"", ""}).first;
+      command.erase(key);
+      command.keep(batch);
+      return key;
+    };
+    for (int n = 0; n < rows; ++n) {
+      REQUIRE(take() == std::to_string(1'000 + (front ? n : rows - 1 - n)));
+      // A row that is put back among the erased ones is the next.
+      const auto again = std::to_string(1'000 + (front ? n / 2 : rows - 1 - n / 2));
+      batch.put(again, "v");
+      REQUIRE(take() == again);
+    }
+    CHECK(below.reads < 20 * rows);
+  }
+}
+
 }  // namespace quorate::testing::batch_state_test
