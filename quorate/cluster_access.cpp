@@ -4,6 +4,8 @@
 #include "runtime/client/client_actor.hpp"
 #include "runtime/handle/handle_actor.hpp"
 
+#include <unistd.h>
+
 #include <map>
 #include <mutex>
 #include <stdexcept>
@@ -13,6 +15,7 @@ namespace quorate {
 struct cluster_access::registry {
   std::shared_ptr<backend> connection;
   handle_options options;
+  pid_t process = ::getpid();
 
   std::mutex mutex;  ///< guards the fields below
   prng seeds{1};
@@ -24,7 +27,11 @@ cluster_access::cluster_access(caf::actor_system& system)
     : system_(system), registry_(std::make_unique<registry>()) {}
 
 cluster_access::~cluster_access() {
-  disconnect();
+  // In the child of a fork, closing the connection would write to the event loop of the parent.
+  if (registry_->process != ::getpid())
+    static_cast<void>(registry_.release());
+  else
+    disconnect();
 }
 
 void cluster_access::check(const handle_options& options) {
