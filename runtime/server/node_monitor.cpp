@@ -148,7 +148,12 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
       .self = facts_.self, .stopping = stopping_, .journal_syncing_for = storage_.journal->syncing_for()};
   if (parts_.certificates != nullptr)
     f.certificate = certificate_check(*parts_.certificates);
-  return readiness_checks(board, f);
+  auto all = readiness_checks(board, f);
+  // A stalled event loop, as in a handler that does not return, leaves the board as it was when all was well.
+  for (auto& check : liveness_checks(board, heartbeat_, std::chrono::steady_clock::now()))
+    if (!check.fault.empty())
+      all.push_back({check.name, std::move(check.fault), errc::not_caught_up});
+  return all;
 }
 
 cluster_status node_monitor::status_of_cluster() const {

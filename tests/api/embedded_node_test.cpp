@@ -371,6 +371,29 @@ TEST_CASE("a handle does not repeat a query that is running") {
   }
 }
 
+/// Blocks its command until it is released.
+struct blocker {
+  std::shared_future<void> released;
+  void on(const Write&, quorate::state&) const { released.wait(); }
+};
+
+TEST_CASE("a node is not ready while a command does not return") {
+  program p{1};
+  std::promise<void> release;
+  embedded_node node{p.system, p.spec, p.options(1),
+                     replicate<blocker, Write>("b", {release.get_future().share()})};
+  const auto is_stalled = [&] {
+    const auto response = testing::http_client{p.spec.nodes[0].http_port}.get("/readyz?verbose");
+    return response && response->status == 503 && response->body.find("stalled") != std::string::npos;
+  };
+  CHECK(node.wait_until_ready(60s));
+  const caf::scoped_actor self{p.system};
+  self->send(node.actor<blocker, Write>("b"), Write{});
+  CHECK(testing::eventually(is_stalled));
+  release.set_value();
+  CHECK(testing::eventually([&] { return !is_stalled(); }));
+}
+
 TEST_CASE("an invalid spec or option is an exception that names it, and creates nothing") {
   using change = std::function<void(cluster_spec&, node_options&)>;
   const std::pair<const char*, change> cases[] = {
