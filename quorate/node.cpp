@@ -7,6 +7,7 @@
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/log/crash_report.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/server/host_process.hpp"
 #include "runtime/server/supervised_node.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -53,6 +54,15 @@ void check_node_options(const node_options& options, const cluster_spec& spec) {
     reject("join and restore are both set; a restored node starts a cluster of its own");
 }
 
+/// The node opens its files again and again, and the program may change its working directory meanwhile.
+void make_paths_absolute(running_node_setup& setup) {
+  auto& tls = setup.spec.tls;
+  for (auto* path :
+       {&setup.data_dir, &setup.restore, &tls.ca, &tls.certificate, &tls.key, &tls.crl, &tls.users_ca})
+    if (!path->empty())
+      *path = std::filesystem::absolute(*path);
+}
+
 running_node_setup setup_of(const cluster_spec& given, const node_options& options,
                             std::vector<replicated_actor> actors) {
   running_node_setup setup{.spec = spec_or_throw(check_spec(given, registered_names())),
@@ -61,6 +71,7 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
                            .join = options.join,
                            .restore = options.restore};
   check_node_options(options, setup.spec);
+  make_paths_absolute(setup);
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
   if (setup.spec.machine != actor_machine_name)
@@ -96,6 +107,7 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
     : cluster_access(system) {
   check(options.handles);
   auto setup = setup_of(spec, options, std::move(actors));
+  guard_ = std::make_unique<host_process_guard>(*setup.spec.find(setup.node), setup.data_dir);
   if (options.report_crashes)
     install_crash_report();
   const auto connection = std::make_shared<replaceable_backend>();
@@ -125,8 +137,15 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
   node_ = std::make_unique<supervised_node>(std::move(setup), logger, options.join_timeout, std::move(on));
 
   const auto failed = node_->start();
-  if (!failed)
+  if (!failed) {
+    guard_->stop_at_exit([this] {
+      disconnect();
+      // A failed node has stopped already, and its `on_failure` may be the caller of `exit`.
+      if (!node_->fatal_error())
+        node_->stop();
+    });
     return;
+  }
   if (failed->code == errc::shutting_down)
     throw std::runtime_error{
         "the cluster at " + options.join + " did not admit this node within join_timeout (" +
@@ -140,6 +159,13 @@ embedded_node::embedded_node(caf::actor_system& system, const std::filesystem::p
                     std::move(actors)) {}
 
 embedded_node::~embedded_node() {
+  if (host_process_guard::is_forked_child()) {
+    // The node's threads, files and connections are the parent's.
+    static_cast<void>(guard_.release());
+    static_cast<void>(node_.release());
+    return;
+  }
+  guard_->cancel_stop();
   disconnect();
 }
 

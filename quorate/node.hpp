@@ -10,6 +10,9 @@
 // changed, and SIGPIPE is never raised. Several nodes may run in one process. Only a broken invariant
 // aborts the process. `node_options::report_crashes` is the one option that installs signal handlers.
 //
+// Relative paths are resolved in the constructor. A node that still runs when the program exits is stopped first, so
+// a global may hold it. The child of a fork must not use the node; see docs/embedded-node.md.
+//
 // Handles send their requests to this node, which orders them with any majority of the members. They do not switch
 // to another node if this one is cut off or has failed; use quorate::remote_cluster for that.
 //
@@ -39,6 +42,7 @@ class logger;
 
 namespace quorate {
 
+class host_process_guard;
 class supervised_node;
 
 struct node_options {
@@ -130,6 +134,7 @@ public:
   static void accept_replay(const std::filesystem::path& data_dir);
 
 private:
+  std::unique_ptr<host_process_guard> guard_;
   std::unique_ptr<supervised_node> node_;
 };
 

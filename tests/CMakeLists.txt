@@ -68,7 +68,11 @@ endif()
 
 # The public API, in a program of its own: it registers CAF's types before main.
 quorate_test(api quorate::testing)
-add_dependencies(api_test node_runtime quorate_command)
+add_executable(host_program host_program/main.cpp)
+target_link_libraries(host_program PRIVATE quorate::quorate)
+quorate_compile_quickly(host_program)
+add_dependencies(api_test node_runtime quorate_command host_program)
+target_compile_definitions(api_test PRIVATE QUORATE_HOST_PROGRAM="$<TARGET_FILE:host_program>")
 target_compile_definitions(api_test PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>")
 
 # The samples that talk to real nodes.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <stdexcept>
 #include <thread>
 
@@ -30,7 +31,11 @@ http_client::credentials client_credentials(const connection_settings& settings)
              : http_client::chosen_credentials({.token_file = settings.token_file, .identity = identity});
 }
 
-tls_files peer_tls_files(const http_client::credentials& user) {
+tls_files peer_tls_files(http_client::credentials user) {
+  // The files are read again when they change, and the program may have left its working directory by then.
+  for (auto* path : {&user.ca, &user.certificate, &user.key, &user.crl, &user.token_file})
+    if (!path->empty())
+      *path = std::filesystem::absolute(*path);
   if (user.ca.empty() && user.certificate.empty())
     return {};
   if (user.ca.empty())

@@ -12,6 +12,10 @@ supervised_node::supervised_node(running_node_setup setup, std::shared_ptr<node_
     : setup_(std::move(setup)), log_(std::move(log)), join_timeout_(join_timeout), on_(std::move(on)) {}
 
 supervised_node::~supervised_node() {
+  stop();
+}
+
+void supervised_node::stop() {
   {
     const std::lock_guard lock{mutex_};
     stopping_ = true;

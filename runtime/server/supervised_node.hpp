@@ -36,6 +36,9 @@ public:
   /// Errors: as for `running_node::start`. They are not passed to `events::failed`. \pre called once
   [[nodiscard]] status start();
 
+  /// Does the work of the destructor early. Afterwards `with_node` returns false. Not concurrently with itself.
+  void stop();
+
   /// Calls `use` and returns true, unless the node is restarting or has failed. `use` must not block.
   bool with_node(const std::function<void(running_node&)>& use) const;
   /// Why the node has stopped for good, if it has.

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An application that holds an embedded node in a global, and numbers its types from CAF's first custom ID.
+// Usage: host_program SCENARIO PORT HTTP_PORT, in an empty directory. tests/api/host_program_test.cpp runs it.
+#include "quorate/node.hpp"
+#include "quorate/remote_cluster.hpp"
+#include "quorate/replicate.hpp"
+
+#include <caf/actor_system_config.hpp>
+#include <caf/init_global_meta_objects.hpp>
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <iostream>
+#include <thread>
+
+namespace host {
+
+struct Add {
+  std::int64_t amount = 0;
+  QUORATE_FIELDS(Add, amount)
+};
+
+}  // namespace host
+
+CAF_BEGIN_TYPE_ID_BLOCK(host, first_custom_type_id)
+CAF_ADD_TYPE_ID(host, (host::Add))
+CAF_END_TYPE_ID_BLOCK(host)
+
+namespace {
+
+using namespace std::chrono_literals;
+
+struct counter {
+  [[nodiscard]] std::int64_t on(const host::Add& add, quorate::state& state) const {
+    auto total = state.value<std::int64_t>("total");
+    total.put(total.get_or() + add.amount);
+    return total.get_or();
+  }
+};
+
+// NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables): they are the subject of the test
+caf::actor_system_config config;
+std::unique_ptr<caf::actor_system> actors;
+quorate::cluster_spec spec;
+std::unique_ptr<quorate::embedded_node> node;
+std::unique_ptr<quorate::remote_cluster> client;
+// NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
+
+void start() {
+  node = nullptr;
+  node = std::make_unique<quorate::embedded_node>(
+      *actors, spec, quorate::node_options{.name = "n1", .data_dir = "data/", .handles = {.timeout = 60s}},
+      quorate::replicate<counter, host::Add>("counter"));
+}
+
+void add(quorate::cluster_access& cluster) {
+  const auto total = cluster.call(cluster.actor<counter, host::Add>("counter"), host::Add{1});
+  std::cout << (total ? std::to_string(*total) : quorate::error_message(total.error())) << ' ' << std::flush;
+}
+
+void report_end_of(pid_t child) {
+  int status = 0;
+  ::waitpid(child, &status, 0);
+  std::cout << "child:" << (WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status)) << ' ' << std::flush;
+}
+
+/// Runs `body` in a child that then exits with 7, or is ended by a signal if it hangs.
+template <class Body>
+pid_t fork_and_exit(Body body) {
+  const auto child = ::fork();
+  if (child != 0)
+    return child;
+  ::alarm(60);
+  body();
+  std::exit(7);  // NOLINT(concurrency-mt-unsafe)
+}
+
+void restart_beside_child() {
+  std::array<int, 2> running{};
+  if (::pipe(running.data()) != 0)
+    throw std::runtime_error{"no pipe"};
+  const auto child = fork_and_exit([&] {
+    if (::write(running[1], "x", 1) == 1)
+      ::pause();
+  });
+  if (char byte = 0; ::read(running[0], &byte, 1) == 1) {
+    try {
+      start();
+    } catch (const std::runtime_error& error) {
+      std::cout << error.what();
+    }
+  }
+  ::kill(child, SIGKILL);
+  report_end_of(child);
+}
+
+void run(std::string_view scenario) {
+  if (scenario == "client") {
+    client = std::make_unique<quorate::remote_cluster>(
+        *actors, quorate::remote_options{.nodes = "127.0.0.1:" + std::to_string(spec.nodes[0].port),
+                                         .cluster = spec.name,
+                                         .handles = {.timeout = 60s}});
+    add(*client);
+  } else if (scenario == "exit-from-thread") {
+    // CAF cannot destroy an actor system while another thread that has used it lives.
+    static_cast<void>(actors.release());
+    std::thread{[] { std::exit(0); }}.join();  // NOLINT(concurrency-mt-unsafe)
+  } else if (scenario == "chdir") {
+    std::filesystem::create_directory("elsewhere");
+    std::filesystem::current_path("elsewhere");
+    // The node flushes its state into a table file when it stops.
+    node = nullptr;
+    std::filesystem::current_path("..");
+    std::cout << "tables:"
+              << std::ranges::any_of(std::filesystem::recursive_directory_iterator{"data"},
+                                     [](const auto& file) { return file.path().extension() == ".sst"; })
+              << ' ';
+    start();
+  } else if (scenario == "child-exits") {
+    report_end_of(fork_and_exit([] {}));
+  } else if (scenario == "child-starts-node") {
+    report_end_of(fork_and_exit([] {
+      try {
+        start();
+      } catch (const std::runtime_error& error) {
+        std::cout << std::string_view{error.what()}.substr(0, 32) << ' ';
+      }
+    }));
+  } else if (scenario == "child-stays") {
+    restart_beside_child();
+  }
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  if (argc != 4)
+    return 2;
+  caf::init_global_meta_objects<caf::id_block::host>();
+  config.set("caf.scheduler.policy", "sharing");
+  actors = std::make_unique<caf::actor_system>(config);
+  spec.name = "host";
+  auto& member = spec.nodes.emplace_back();
+  member.name = "n1";
+  member.host = "127.0.0.1";
+  member.port = static_cast<std::uint16_t>(std::stoi(argv[2]));
+  member.http_port = static_cast<std::uint16_t>(std::stoi(argv[3]));
+  start();
+  add(*node);
+  run(argv[1]);
+  if (node)
+    add(*node);
+  return 0;
+} catch (const std::exception& error) {
+  std::cout << error.what();
+  return 1;
+}
