@@ -5,12 +5,14 @@ include(CMakePackageConfigHelpers)
 foreach(folder IN LISTS quorate_header_folders)
   cmake_path(GET folder PARENT_PATH parent)
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/${folder}" DESTINATION "include/quorate/${parent}"
-    FILES_MATCHING PATTERN "*.hpp" PATTERN "*.proto")
-  # The build directory also holds generated headers of tests and samples, which are not installed.
-  install(DIRECTORY "${PROJECT_BINARY_DIR}/generated/${folder}" DESTINATION "include/quorate/${parent}" OPTIONAL
-    FILES_MATCHING PATTERN "*.pb.h")
+    FILES_MATCHING PATTERN "*.proto")
 endforeach()
-install(DIRECTORY "${quorate_compat_dir}/moved/" "${quorate_compat_dir}/overlay" DESTINATION include/quorate)
+install(DIRECTORY "${quorate_compat_dir}/moved/" DESTINATION include/quorate)
+install(CODE "
+  set(quorate_source_dir [[${PROJECT_SOURCE_DIR}]])
+  set(quorate_binary_dir [[${PROJECT_BINARY_DIR}]])
+  set(quorate_header_folders [[${quorate_header_folders}]])
+  include([[${CMAKE_CURRENT_LIST_DIR}/install_headers.cmake]])")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION include/quorate)
 
 install(EXPORT quorate NAMESPACE quorate:: DESTINATION lib/cmake/quorate FILE quorate-targets.cmake)
