@@ -11,6 +11,7 @@
 // order differs between processes. docs/actors.md describes how types may change.
 #pragma once
 
+#include "runtime/replicated/codec/type_checks.hpp"
 #include "runtime/replicated/codec/value_codec.hpp"
 
 #include <caf/detail/type_traits.hpp>
@@ -26,7 +27,7 @@ namespace quorate {
 /// Returns the name that identifies the message type T in the log. It is the first of these that exists:
 /// 1. a member `static constexpr std::string_view message_name`, which lets you rename the C++ type;
 /// 2. the full name of a Protobuf message, such as "shop.Add";
-/// 3. the name as it is spelled in CAF_ADD_TYPE_ID.
+/// 3. the name as it is spelled in QUORATE_MESSAGES or CAF_ADD_TYPE_ID.
 template <class T>
 [[nodiscard]] std::string message_name() {
   if constexpr (requires { std::string_view{T::message_name}; }) {
@@ -36,7 +37,8 @@ template <class T>
   } else if constexpr (caf::detail::is_complete<caf::type_name<T>>) {
     return {caf::type_name<T>::value.data(), caf::type_name<T>::value.size()};
   } else {
-    static_assert(sizeof(T) == 0, "quorate: give this message a CAF_ADD_TYPE_ID or a static `message_name`");
+    static_assert(sizeof(T) == 0,
+                  "quorate: list this message in QUORATE_MESSAGES, or give it a static `message_name`");
     return {};
   }
 }
@@ -47,6 +49,8 @@ template <class T>
 [[nodiscard]] std::string encode_value(const T& value) {
   if constexpr (detail::protobuf_message<T>)
     return detail::encode_protobuf(value);
+  else if constexpr (!detail::check_value_type<caf::serializer, T>())
+    return {};
   else
     return detail::encode_inspected(
         [](caf::serializer& out, const void* from) { return out.apply(*static_cast<const T*>(from)); },
@@ -61,7 +65,7 @@ template <class T>
   auto decoded = false;
   if constexpr (detail::protobuf_message<T>)
     decoded = detail::decode_protobuf(bytes, *value);
-  else
+  else if constexpr (detail::check_value_type<caf::serializer, T>())
     decoded = detail::decode_inspected(
         bytes, [](caf::deserializer& in, void* to) { return in.apply(*static_cast<T*>(to)); }, &*value);
   if (!decoded)

@@ -9,6 +9,8 @@
 //   QUORATE_MESSAGES(Add, Get, Total)
 //
 // QUORATE_FIELDS defines CAF's `inspect` for a struct. All its fields are required and stored under their names.
+// It does not compile if a member is missing from the list; to leave one out on purpose, use QUORATE_SOME_FIELDS.
+// QUORATE_ENUM(Colour), next to an enum and in its namespace, stores the enum as its number.
 //
 // Write QUORATE_MESSAGES once, at global scope, after the types and before their first use; usually in the header that defines
 // them. List requests and responses, except those that CAF knows, such as integers and std::string. A type is a
@@ -19,9 +21,11 @@
 // macro registers yours. Independent parts of a program use QUORATE_MESSAGE_BLOCK(N, types...) with different
 // numbers from 1 to 15. A block holds 256 types.
 //
-// A program with its own CAF type ID blocks may use those instead. Quorate reserves the IDs below
-// caf::first_custom_type_id + 1000, and the 4,096 IDs from caf::first_custom_type_id + 10000.
+// A program with its own CAF type ID blocks may use those instead. Counted from caf::first_custom_type_id,
+// Quorate reserves the IDs 900 to 999 and 9,100 to 14,095.
 #pragma once
+
+#include "runtime/replicated/codec/type_checks.hpp"
 
 #include <caf/detail/make_meta_object.hpp>
 #include <caf/type_id.hpp>
@@ -30,10 +34,13 @@
 #include <initializer_list>
 #include <string>
 
-#define QUORATE_FIELDS(type, ...)                                                                            \
+#define QUORATE_FIELDS(type, ...) QUORATE_DETAIL_INSPECT(true, type, __VA_ARGS__)
+#define QUORATE_SOME_FIELDS(type, ...) QUORATE_DETAIL_INSPECT(false, type, __VA_ARGS__)
+
+#define QUORATE_ENUM(type)                                                                                   \
   template <class Inspector>                                                                                 \
-  friend bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                      \
-    return f.object(x).fields(__VA_OPT__(QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_FIELDS(__VA_ARGS__))));        \
+  bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                             \
+    return ::quorate::detail::inspect_enum(f, x);                                                            \
   }
 
 #define QUORATE_MESSAGES(...) QUORATE_MESSAGE_BLOCK(0, __VA_ARGS__)
@@ -51,6 +58,12 @@
 
 // The rest of this file implements the macros.
 
+#define QUORATE_DETAIL_INSPECT(lists_all, type, ...)                                                         \
+  template <class Inspector>                                                                                 \
+  friend bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                      \
+    return ::quorate::detail::inspect_fields<lists_all>(                                                     \
+        f, x __VA_OPT__(, QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_FIELDS(__VA_ARGS__))));                       \
+  }
 #define QUORATE_DETAIL_TYPE_IDS(id, type, ...)                                                               \
   template <>                                                                                                \
   struct caf::type_id<type> {                                                                                \
@@ -77,6 +90,29 @@
 #define QUORATE_DETAIL_1(...) __VA_ARGS__
 
 namespace quorate::detail {
+
+template <bool ListsAll, class Inspector, class Struct, class... Fields>
+bool inspect_fields(Inspector& f, Struct& x, Fields&&... fields) {
+  if constexpr (ListsAll)
+    check_all_listed<Struct, std::remove_pointer_t<decltype(fields.val)>...>();
+  if constexpr ((check_value_type<Inspector, std::remove_pointer_t<decltype(fields.val)>>() && ...))
+    return f.object(x).fields(std::forward<Fields>(fields)...);
+  else
+    return false;
+}
+
+template <class Inspector, class Enum>
+bool inspect_enum(Inspector& f, Enum& x) {
+  using underlying = std::underlying_type_t<Enum>;
+  // The signedness of char depends on the platform.
+  using number = std::conditional_t<std::is_same_v<underlying, char>, unsigned char, underlying>;
+  auto value = static_cast<number>(x);
+  if (!f.apply(value))
+    return false;
+  if constexpr (Inspector::is_loading)
+    x = static_cast<Enum>(value);
+  return true;
+}
 
 template <class... Messages>
 struct message_list {};

@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(counter CXX)
 
 if(NOT TARGET quorate::quorate)
-  find_package(quorate 0.2 REQUIRED)
+  find_package(quorate 0.3 REQUIRED)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()

@@ -82,6 +82,7 @@ build_fetched() {
 install_and_move
 project first_release "$here/first_release"
 project released_paths "$here/released_paths"
+project own_headers "$here/own_headers"
 project outside "$here/outside"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   for sample in testing_kit afternoon map_reduce; do

@@ -79,8 +79,10 @@ kill -9 "${nodes[0]}"
 [[ $(curl -fsS "http://127.0.0.1:${ports[3]}/actors/seats/Refund?wait=true" -d '{"seat":7}') == '"bob"' ]]
 [[ $(buy carol) == "seat 7 belongs to carol" ]]
 
-"$here/wrong_message.sh" -isystem "$work/moved/include/quorate" \
-  -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
+for script in wrong_message.sh wrong_types.sh; do
+  "$here/$script" -isystem "$work/moved/include/quorate" \
+    -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
+done
 
 # What is missing of a message type is one sentence, which names the type.
 nameless() {

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compiles only if Quorate's headers find each other, and if the package accepts what release 0.2 accepted.
+#include <quorate/quorate.hpp>
+#include <quorate/test_cluster.hpp>
+
+struct Cached {
+  std::string page;
+  int scratch = 0;
+  QUORATE_FIELDS(Cached, page)
+};
+
+std::string encoded(const Cached& cached) {
+  return quorate::encode_value(cached);
+}
