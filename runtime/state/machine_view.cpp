@@ -53,7 +53,7 @@ void key_ranges::add(std::string from, std::string to) {
   ranges_.emplace_hint(place, std::move(from), std::move(to));
 }
 
-void key_ranges::remove(std::string_view key) {
+void key_ranges::cut_out(std::string_view key) {
   const auto* whole = around(key);
   if (whole == nullptr)
     return;
@@ -105,7 +105,7 @@ void batch_state::prefetch(std::vector<std::string> keys) {
 
 void batch_state::update_vacant(const std::string& key, bool has_row) {
   if (has_row)
-    vacant_.remove(key);
+    vacant_.cut_out(key);
   else
     vacant_.add(key, key + '\0');
 }

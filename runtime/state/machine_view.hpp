@@ -16,7 +16,7 @@ public:
 
   void add(std::string from, std::string to);
   /// Splits the range that has this key, if there is one.
-  void remove(std::string_view key);
+  void cut_out(std::string_view key);
   /// The one that this key lies in, or null.
   [[nodiscard]] const range* around(std::string_view key) const;
   /// The first that begins at or behind this key, or null.
