@@ -28,11 +28,20 @@ bool request_tracer::report(const request_report& request) {
 }
 
 void request_tracer::add_votes(const std::vector<traced_batch>& batches) {
-  std::vector<span> votes;
+  const auto now = setup_.now();
   for (const auto& one : batches)
-    if (auto vote = vote_span(one, setup_.name_of(one.from), stages_.find(one.batch), setup_.node,
-                              wall_clock_offset()))
+    awaited_votes_.emplace_back(one, now + vote_wait_max);
+  std::vector<span> votes;
+  std::erase_if(awaited_votes_, [&](const auto& awaited) {
+    const auto& [one, deadline] = awaited;
+    auto vote =
+        vote_span(one, setup_.name_of(one.from), stages_.find(one.batch), setup_.node, wall_clock_offset());
+    if (vote)
       votes.push_back(std::move(*vote));
+    return vote || now >= deadline;
+  });
+  if (awaited_votes_.size() > awaited_votes_max)
+    awaited_votes_.erase(awaited_votes_.begin(), awaited_votes_.end() - awaited_votes_max);
   if (!votes.empty())
     keep(std::move(votes));
 }

@@ -12,10 +12,13 @@
 
 namespace quorate {
 
-/// Keeps one node's spans, exports them, and logs slow requests. Only `report` is not thread-safe.
+/// Keeps one node's spans, exports them, and logs slow requests. `report` and `add_votes` are not reentrant.
 class request_tracer {
 public:
   static constexpr std::uint64_t slow_lines_per_second = 10;
+  /// How long, and for how many traced batches, a vote is awaited.
+  static constexpr duration vote_wait_max = std::chrono::seconds{30};
+  static constexpr std::size_t awaited_votes_max = 1'024;
 
   struct setup {
     std::string cluster;
@@ -33,7 +36,8 @@ public:
 
   /// Returns true if the caller should ask the other nodes to add their votes for the request's batch.
   [[nodiscard]] bool report(const request_report& request);
-  /// Adds this node's votes for batches that other nodes have traced.
+  /// Adds this node's votes for batches that other nodes have traced. A vote that is not durable yet is added by
+  /// a later call, so call it regularly, also with no batches, and from one thread at a time.
   void add_votes(const std::vector<traced_batch>& batches);
   /// Returns the trace as a JSON object; nothing if this node has no span of it.
   [[nodiscard]] std::optional<std::string> find(const std::string& trace) const;
@@ -51,6 +55,7 @@ private:
   std::unique_ptr<span_export> collector_;
   std::optional<time_point> slow_since_;  ///< the start of the second that `slow_count_` covers
   std::uint64_t slow_count_ = 0;
+  std::vector<std::pair<traced_batch, time_point>> awaited_votes_;  ///< with their deadlines
 };
 
 }  // namespace quorate

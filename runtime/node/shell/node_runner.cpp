@@ -127,7 +127,7 @@ node_actor::behavior_type node_runner::make_behavior() {
         });
       },
       [this](const origin&, const connectivity& msg) {
-        if (!msg.traced.empty() && parts_.traced)
+        if (parts_.traced)
           parts_.traced(msg.traced);
         parts_.board->set([&](auto& board) {
           board.peers = msg;

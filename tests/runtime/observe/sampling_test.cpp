@@ -65,4 +65,19 @@ TEST_CASE("the tracer logs at most ten slow requests a second and counts the res
   CHECK(lines[10] == "slow: 3 more requests in that second");
 }
 
+TEST_CASE("a trace gets the vote of a node whose disk is slower than the news of the trace") {
+  time_point now = 1s;
+  request_tracer tracer{{"c", "n2", "", [&] { return now; }, [](node_id) { return "n1"; }, {}}};
+  const std::string trace(32, 'a');
+  batch_id batch{};
+  batch.node = node_id{1};
+  tracer.stages().mark({batch, batch_stage::saving, {}}, now);
+  tracer.add_votes({{trace, batch, node_id{1}}});
+  CHECK(!tracer.find(trace));
+  now += 1s;
+  tracer.stages().mark({batch, batch_stage::saved, {}}, now);
+  tracer.add_votes({});
+  CHECK(tracer.find(trace).value_or("").find("vote") != std::string::npos);
+}
+
 }  // namespace sampling_test
