@@ -414,6 +414,8 @@ void membership::tell(out& o) {
     seen.of[node] = {in_sight(node), said.fill_percent};
   }
   msg.majority = majority_;
+  msg.awaits_members =
+      std::ranges::any_of(setup_.members, [&](const member& m) { return is_new(m.id, o.now()); });
   msg.takes_writes = told_.room_to_grow;
   msg.disk = own.disk;
   msg.traced = std::exchange(heard_, {});

@@ -57,6 +57,7 @@ struct connectivity {
   bool takes_writes = true;             ///< where there is a majority: enough of it has room on its disks
   disk_level disk = disk_level::roomy;  ///< this node's own
   std::vector<traced_batch> traced;     ///< that others have told of since the last one
+  bool awaits_members = false;          ///< a member's first heartbeat is not overdue yet
 };
 QUORATE_LOCAL_MESSAGE(connectivity, node)
 
@@ -218,6 +219,7 @@ struct health_state {
   bool ok = false;
   std::string reason;          ///< one sentence where not ok
   errc why = errc::no_quorum;  ///< where not ok
+  bool provisional = false;    ///< with no_quorum: the node has just started, and may well have a majority
 };
 
 /// What a gateway is doing.

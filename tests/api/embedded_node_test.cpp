@@ -320,7 +320,9 @@ TEST_CASE("a program recovers its embedded node from a lost majority and from a 
   p.start(2);
   REQUIRE(p.call(1, Write{1, 5}) == "0");
   const auto backup = testing::http_client{p.spec.nodes[0].http_port}.get("/snapshot");
-  std::ofstream{p.directory / "backup"} << backup.value_or(testing::http_reply{}).body;
+  const auto reply = backup.value_or(testing::http_reply{});
+  REQUIRE_MESSAGE(reply.status == 200, reply.body);
+  std::ofstream{p.directory / "backup"} << reply.body;
   REQUIRE(p.call(1, Write{1, 6}) == "5");
   const auto directory = p.options(1).data_dir;
   CHECK_THROWS_AS(embedded_node::force_new_epoch(directory, "embedded"), std::runtime_error);
