@@ -14,6 +14,7 @@ constexpr std::size_t head_bytes = 1 + 4;
 // Beside a kind; from level 2 on:
 constexpr std::uint8_t idempotent_flag = 0x80;
 constexpr std::uint8_t known_flag = 0x40;  // somebody stands behind it
+constexpr std::uint8_t timed_flag = 0x20;  // from level 6 on
 // A principal's flags. A name of more than 255 bytes exists only from feature level 6 on.
 constexpr std::uint8_t direct_flag = 0x01;
 constexpr std::uint8_t long_name_flag = 0x02;  // adds 256 to the size
@@ -65,7 +66,7 @@ payload encode_commands(std::span<const command* const> commands) {
     ENSURE(c.who.name.size() <= principal_bytes_max,
            "a principal's name of " + std::to_string(c.who.name.size()) + " bytes");
     size += command_head_bytes + 2 + c.idempotency.size() + c.key.size() + c.body.size() +
-            (is_known(c.who) ? known_head_bytes + c.who.name.size() : 0);
+            (is_known(c.who) ? known_head_bytes + c.who.name.size() : 0) + (c.time_ms != 0 ? 8 : 0);
   }
   std::string out;
   out.reserve(size);
@@ -74,9 +75,9 @@ payload encode_commands(std::span<const command* const> commands) {
   for (const auto* one : commands) {
     const auto& c = *one;
     put_little(out, c.id.session.value, c.id.number.value, c.done_below,
-               static_cast<std::uint8_t>(static_cast<std::uint8_t>(c.kind) |
-                                         (c.idempotency.empty() ? 0 : idempotent_flag) |
-                                         (is_known(c.who) ? known_flag : 0)),
+               static_cast<std::uint8_t>(
+                   static_cast<std::uint8_t>(c.kind) | (c.idempotency.empty() ? 0 : idempotent_flag) |
+                   (is_known(c.who) ? known_flag : 0) | (c.time_ms != 0 ? timed_flag : 0)),
                static_cast<std::uint32_t>(c.key.size()), static_cast<std::uint32_t>(c.body.size()));
     if (!c.idempotency.empty()) {
       put_little(out, static_cast<std::uint16_t>(c.idempotency.size()));
@@ -84,6 +85,8 @@ payload encode_commands(std::span<const command* const> commands) {
     }
     if (is_known(c.who))
       put_principal(out, c.who);
+    if (c.time_ms != 0)
+      put_little(out, c.time_ms);
     out += c.key;
     out += c.body.view();
   }
@@ -112,7 +115,7 @@ std::optional<std::vector<command_view>> decode_commands(std::string_view bytes)
     c.id.number = sequence{in.little<std::uint64_t>()};
     c.done_below = in.little<std::uint64_t>();
     const auto how = in.little<std::uint8_t>();
-    const auto kind = how & ~(idempotent_flag | known_flag);
+    const auto kind = how & ~(idempotent_flag | known_flag | timed_flag);
     if (kind > static_cast<std::uint8_t>(command_kind::shard_map))
       return std::nullopt;
     c.kind = static_cast<command_kind>(kind);
@@ -128,6 +131,11 @@ std::optional<std::vector<command_view>> decode_commands(std::string_view bytes)
       if (!who)
         return std::nullopt;
       c.who = *who;
+    }
+    if ((how & timed_flag) != 0) {
+      c.time_ms = in.little<std::uint64_t>();
+      if (c.time_ms == 0)
+        return std::nullopt;
     }
     c.key = in.take(key_size);
     c.body = in.take(body_size);

@@ -36,10 +36,12 @@ struct command {
   /// Of a client that may send it again: a command under the same key is not executed twice. Empty: it has none.
   std::string idempotency = {};
   principal who = {};  ///< as the node that took it in has stamped it; from level 2 on
+  /// Milliseconds since 1970, or 0. The proposing replica sets it for replicated actors, from level 6 on.
+  std::uint64_t time_ms = 0;
 
   /// Bytes that it takes in a batch.
   [[nodiscard]] std::size_t size() const {
-    return key.size() + body.size() + idempotency.size() + who.name.size() + 32;
+    return key.size() + body.size() + idempotency.size() + who.name.size() + 32 + (time_ms != 0 ? 8 : 0);
   }
 };
 
@@ -68,6 +70,7 @@ struct command_view {
   std::string_view body;
   std::string_view idempotency = {};
   principal_view who = {};  ///< nobody, where nobody is judged
+  std::uint64_t time_ms = 0;
 };
 
 /// The value that a protocol orders. An empty body is a no-op: it is chosen like any other and never

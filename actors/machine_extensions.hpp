@@ -27,6 +27,11 @@ public:
     return std::nullopt;
   }
 
+  /// Whether the machine has replicated actors, whose timers and messages its replica must carry out.
+  [[nodiscard]] virtual bool runs_actors() const { return false; }
+  /// Whether the command is for them, and so needs command::time_ms.
+  [[nodiscard]] virtual bool needs_time(const command_view& /*command*/) const { return false; }
+
   /// Whether the machine consists of Quorate's own code only, which a change of the program does not affect.
   [[nodiscard]] virtual bool is_built_in() const { return false; }
 

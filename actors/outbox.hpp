@@ -176,6 +176,8 @@ public:
   [[nodiscard]] time_point now() const { return now_; }
   /// Unlike `now`, this goes on while the role's group is asleep.
   [[nodiscard]] time_point node_now() const { return node_now_; }
+  /// This node's calendar time since 1970. It may be wrong, and may jump in either direction.
+  [[nodiscard]] duration wall_time() const { return wall_time_; }
   /// Which role of its node has sent the message that is being taken: with the node, the address of an answer. \pre in
   /// the `on` of a message
   [[nodiscard]] const role_address& sender() const { return sender_; }
@@ -188,6 +190,7 @@ public:
   void set_now(time_point now) { now_ = node_now_ = now; }
   /// After `set_now`, for a group that can sleep.
   void set_node_now(time_point now) { node_now_ = now; }
+  void set_wall_time(duration since_1970) { wall_time_ = since_1970; }
   void set_prng(quorate::prng& source) { prng_ = &source; }
 
   void set_sender(const role_address& sender) { sender_ = sender; }
@@ -206,6 +209,7 @@ private:
   std::vector<effect> list_;
   time_point now_{};
   time_point node_now_{};
+  duration wall_time_{};
   role_address sender_{};
   quorate::prng own_{};
   quorate::prng* prng_ = &own_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace quorate {
 
@@ -15,6 +16,8 @@ public:
   /// The machine may divide its default limits by that number, and reject features that need a single order
   /// with errc::cross_shard.
   virtual void run_in_shard(std::uint32_t shards) = 0;
+  /// Called once, directly before `run_in_shard`, with the name of the keyspace and the number of the shard.
+  virtual void set_shard(std::string_view /*keyspace*/, std::uint32_t /*shard*/) {}
 };
 
 }  // namespace quorate

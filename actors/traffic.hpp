@@ -66,6 +66,8 @@ struct client_request {
   shard_selector shards = {};
   /// Not for the state machine: a write's `body` is a shards::Command, and a read returns the version of the shard map.
   bool about_keyspaces = false;
+  /// Of a write: a role of this node sends it, as command_kind::node. Gateways must not set it.
+  bool from_node = false;
 };
 
 /// All requests that one turn of the gateway's event loop has.

@@ -48,6 +48,26 @@ struct subscription_ended {
   caf::error reason = {};
 };
 
+/// Settings of one request to a replicated actor. See `with_options`.
+struct request_options {
+  /// Of a command: another one with the same key, sent by the same user to the same shard, gets the first one's result
+  /// and is not executed. This is the only safe way to retry after unknown_outcome. At most 255 bytes.
+  std::string idempotency_key = {};
+  /// Of a query: any one replica responds, also without a majority. Its state may be stale.
+  bool local = false;
+};
+
+/// The second argument of a handler for the events of a replicated actor.
+struct event_info {
+  std::optional<std::string> key = {};  ///< of the message whose handler published it
+  std::chrono::sys_time<std::chrono::milliseconds> time = {};
+  /// Unique in the cluster, and the same in every delivery: use it as an outside system's idempotency key.
+  std::string id = {};
+  std::uint32_t shard = 0;
+  /// For a worker: grows whenever another process takes over the shard, so it can serve as a fencing token.
+  std::uint64_t epoch = 0;
+};
+
 // The key-value store. Each write has a revision, one higher than the previous write's.
 
 struct kv_item {
@@ -207,6 +227,8 @@ CAF_ADD_TYPE_ID(quorate_builtin, (quorate::log_subscribe))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::log_changes))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::subscription))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::subscription_ended))
+CAF_ADD_TYPE_ID(quorate_builtin, (quorate::request_options))
+CAF_ADD_TYPE_ID(quorate_builtin, (quorate::event_info))
 CAF_END_TYPE_ID_BLOCK(quorate_builtin)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::kv_put)
@@ -230,3 +252,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::log_subscribe)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::log_changes)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::subscription)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::subscription_ended)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::request_options)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::event_info)

@@ -51,8 +51,12 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
   spec.protocol = options.protocol;
-  if (!options.handles.keyspace.empty())
-    spec.keyspaces.push_back({options.handles.keyspace, options.shards,
+  keyspaces_ = {options.handles.keyspace};
+  for (const auto& actor : actors)
+    keyspaces_.insert(actor.keyspace.value_or(""));
+  keyspaces_.erase("");
+  for (const auto& keyspace : keyspaces_)
+    spec.keyspaces.push_back({keyspace, options.shards,
                               std::min(keyspace_defaults::replicas, static_cast<std::uint32_t>(size_)),
                               spec.machine});
   // Never 0, which would ask for a random seed.
@@ -62,7 +66,7 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
                                           .nodes = spec.nodes.size(),
                                           .limits = {.deadline = options.handles.timeout},
                                           .seed = seed,
-                                          .awaited_keyspace = options.handles.keyspace});
+                                          .more_awaited_keyspaces = keyspaces_});
   connect(backend_, options.handles, seed);
   auto with_actors = internals;
   with_actors.make_machine = actor_machine(std::move(actors));

@@ -25,7 +25,8 @@ struct cluster_options {
   int nodes = 3;                     ///< 1 to 9; they are numbered from 1
   std::string protocol = "mencius";  ///< or "paxos" or "raft"
   handle_options handles = {};
-  std::uint32_t shards = 4;  ///< of `handles.keyspace`, which the cluster creates if it is named
+  std::uint32_t shards =
+      4;  ///< of `handles.keyspace` and of the actors' keyspaces, which the cluster creates
 };
 
 /// The functions that inject faults throw std::out_of_range for an unknown node. Call them, and the destructor,
@@ -53,10 +54,13 @@ protected:
   cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
           std::vector<replicated_actor> actors);
 
-private:
+  [[nodiscard]] const std::set<std::string>& keyspaces() const { return keyspaces_; }
+  /// Throws std::out_of_range for an unknown node.
   [[nodiscard]] node_id id_of(int node) const;
 
+private:
   int size_;
+  std::set<std::string> keyspaces_;
   std::unique_ptr<local_cluster> nodes_;
   std::shared_ptr<in_process_backend> backend_;
 };

@@ -2,15 +2,45 @@
 #include "quorate/cluster_access.hpp"
 
 #include "runtime/client/client_actor.hpp"
+#include "runtime/effects/effect_rows.hpp"
+#include "runtime/handle/event_reader.hpp"
 #include "runtime/handle/handle_actor.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <unistd.h>
 
+#include <future>
 #include <map>
 #include <mutex>
 #include <stdexcept>
 
 namespace quorate {
+
+namespace {
+
+shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint32_t> shard) {
+  if (keyspace.empty())
+    return {};
+  return {keyspace, shard ? shard_selector::scope::shard : shard_selector::scope::every, shard.value_or(0),
+          std::string{actor_machine_name}};
+}
+
+}  // namespace
+
+actor_request detail::apply_options(actor_request request, const caf::message& message) {
+  if (message.size() < 2)
+    return request;
+  const auto& options = message.get_as<request_options>(1);
+  if (options.local && !request.is_query)
+    throw std::invalid_argument{"request_options::local applies only to queries"};
+  if (options.idempotency_key.size() > 255)
+    throw std::invalid_argument{"request_options::idempotency_key may have 255 bytes"};
+  request.linearizable = !options.local;
+  if (!request.is_query)
+    request.idempotency = options.idempotency_key;
+  return request;
+}
 
 struct cluster_access::registry {
   std::shared_ptr<backend> connection;
@@ -75,16 +105,146 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
   const std::lock_guard lock{registry_->mutex};
   auto& handle = registry_->handles[{keyspace, name, signatures}];
   if (!handle)
-    handle = spawn_handle(system_, {.connection = registry_->connection,
-                                    .operations = std::move(operations),
-                                    .signatures = std::move(signatures),
-                                    .timeout = registry_->options.timeout,
-                                    .requests_max = registry_->options.requests_max,
-                                    .bytes_max = registry_->options.bytes_max,
-                                    .seed = registry_->seeds.next(),
-                                    .make_error = &detail::to_error,
-                                    .keyspace = keyspace});
+    handle = spawn_handle(
+        system_, {.connection = registry_->connection,
+                  .operations = std::move(operations),
+                  .signatures = std::move(signatures),
+                  .timeout = registry_->options.timeout,
+                  .requests_max = registry_->options.requests_max,
+                  .bytes_max = registry_->options.bytes_max,
+                  .seed = registry_->seeds.next(),
+                  .make_error = &detail::to_error,
+                  .keyspace = keyspace,
+                  .options_type = name.empty() ? caf::invalid_type_id : caf::type_id_v<request_options>});
   return handle;
+}
+
+caf::expected<std::string> cluster_access::exchange(payload body, bool is_query, const std::string& keyspace,
+                                                    std::optional<std::uint32_t> shard) {
+  const auto promised = std::make_shared<std::promise<backend::response>>();
+  auto pending = promised->get_future();
+  registry_->connection->submit(
+      {{is_query,
+        {},
+        std::move(body),
+        [promised](const backend::response& response) { promised->set_value(response); },
+        {},
+        true,
+        actor_shard(keyspace, shard)}});
+  if (drive_ &&
+      !drive_([&] { return pending.wait_for(std::chrono::seconds{0}) == std::future_status::ready; }))
+    return caf::error{caf::sec::request_timeout};
+  const auto response = pending.get();
+  if (response.code != errc::ok)
+    return detail::to_error({response.code, std::string{response.body.view()}});
+  return std::string{response.body.view()};
+}
+
+caf::expected<std::vector<std::string>> cluster_access::ask_groups(const std::string& keyspace,
+                                                                   std::string_view query) {
+  const auto body = exchange(to_service(actor_service, query), true, keyspace, std::nullopt);
+  if (!body)
+    return body.error();
+  const auto parts = keyspace.empty() ? std::vector<std::string_view>{*body} : split_responses(*body);
+  if (!parts)
+    return detail::to_error(unreadable_result());
+  return std::vector<std::string>{parts->begin(), parts->end()};
+}
+
+caf::expected<subscription> cluster_access::read_events(const std::string& keyspace, const std::string& actor,
+                                                        const std::optional<std::string>& consumer,
+                                                        event_type type, caf::actor receiver) {
+  if (!receiver)
+    return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
+  if (consumer && (consumer->empty() || consumer->size() > consumer_name_bytes_max))
+    return detail::to_error({errc::invalid_command, "a consumer's name must have 1 to 255 bytes"});
+  const auto ends = ask_groups(keyspace, last_event_query);
+  if (!ends)
+    return ends.error();
+  const auto make_request = [decode = type.decode, keyspace](const effect_wire::Event& event,
+                                                             std::uint32_t shard, std::uint64_t epoch) {
+    event_info info{event.from().has_key() ? std::optional{event.from().key()} : std::nullopt,
+                    {},
+                    keyspace + "/" + std::to_string(shard) + "/" + std::to_string(event.position()),
+                    shard,
+                    epoch};
+    info.time += std::chrono::milliseconds{event.time_ms()};
+    // The user's `inspect` may throw.
+    try {
+      return decode(event.body(), std::move(info));
+    } catch (const std::exception&) {
+      return caf::message{};
+    }
+  };
+  const auto make_end = [](caf::actor_id id, const failure& why) {
+    return caf::make_message(subscription_ended{id, detail::to_error(why)});
+  };
+  event_reader_setup setup{registry_->connection, {},           actor,    std::move(type.name),
+                           std::move(receiver),   make_request, make_end, consumer.value_or("")};
+  for (const auto& end : *ends) {
+    effect_wire::Head head;
+    if (!head.ParseFromString(end))
+      return detail::to_error(unreadable_result());
+    setup.groups.push_back(
+        {actor_shard(keyspace, static_cast<std::uint32_t>(setup.groups.size())), head.event_last()});
+  }
+  const std::lock_guard lock{registry_->mutex};
+  setup.holder = registry_->seeds.next();
+  const auto source = spawn_event_reader(system_, std::move(setup));
+  return subscription{source.id(), 0, source};
+}
+
+caf::expected<void> cluster_access::erase_cursors(const std::string& keyspace, const std::string& actor,
+                                                  const std::string& consumer) {
+  const auto groups = ask_groups(keyspace, last_event_query);
+  if (!groups)
+    return groups.error();
+  effect_wire::Request request;
+  request.mutable_consume()->set_actor(actor);
+  request.mutable_consume()->set_name(consumer);
+  request.mutable_consume()->set_remove(true);
+  for (std::uint32_t shard = 0; shard < groups->size(); ++shard)
+    if (const auto done = exchange(encode_effects_request(request), false, keyspace, shard); !done)
+      return done.error();
+  return {};
+}
+
+caf::expected<std::vector<actor_backlog>> cluster_access::backlog(const std::string& keyspace) {
+  const auto responses = ask_groups(keyspace, effects_head_query);
+  if (!responses)
+    return responses.error();
+  std::vector<actor_backlog> groups;
+  for (const auto& response : *responses) {
+    effect_wire::Head head;
+    if (!head.ParseFromString(response))
+      return detail::to_error(unreadable_result());
+    auto& group = groups.emplace_back(
+        actor_backlog{head.timers(),
+                      {},
+                      head.letters(),
+                      head.dead_next(),
+                      head.ticks() + head.acks() + head.inbox_next() + head.outbox_next()});
+    if (head.timers() > 0)
+      group.next_timer.emplace(std::chrono::milliseconds{effect_rows::number_in(head.first_timer())});
+  }
+  return groups;
+}
+
+caf::expected<std::vector<dead_letter>> cluster_access::dead_letters(const std::string& keyspace) {
+  const auto responses = ask_groups(keyspace, dead_letters_query);
+  if (!responses)
+    return responses.error();
+  std::vector<dead_letter> letters;
+  for (const auto& response : *responses) {
+    effect_wire::DeadLetters found;
+    if (!found.ParseFromString(response))
+      return detail::to_error(unreadable_result());
+    for (const auto& one : found.letters())
+      letters.push_back({one.to().actor(), one.to().has_key() ? std::optional{one.to().key()} : std::nullopt,
+                         one.type(), one.body(), one.reason(),
+                         one.has_timer() ? std::optional{one.timer()} : std::nullopt});
+  }
+  return letters;
 }
 
 }  // namespace quorate

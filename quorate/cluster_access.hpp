@@ -49,6 +49,27 @@ struct handle_options {
   std::string keyspace = {};
 };
 
+/// A timer or a message between actors whose handler threw, and that no sender took back.
+struct dead_letter {
+  std::string actor;
+  std::optional<std::string> key;
+  std::string message_name;
+  std::string message;  ///< for `decode_value`
+  std::string reason;
+  std::optional<std::string> timer;  ///< the name, if it was one
+};
+
+/// The timers and messages of one group.
+struct actor_backlog {
+  std::uint64_t timers = 0;
+  std::optional<std::chrono::sys_time<std::chrono::milliseconds>> next_timer = {};
+  std::uint64_t messages = 0;      ///< sent by its actors and not yet known to be executed
+  std::uint64_t dead_letters = 0;  ///< since the group began, including dropped ones
+  std::uint64_t progress = 0;      ///< grows whenever it runs a timer, or sends or finishes a message
+
+  bool operator==(const actor_backlog&) const = default;
+};
+
 namespace detail {
 
 template <class... Left, class... Right>
@@ -57,7 +78,8 @@ message_list<Left..., Right...> operator+(message_list<Left...>, message_list<Ri
 template <class Class, class... Messages>
 auto handled_of(message_list<Messages...>)
     -> decltype((message_list<>{} + ... +
-                 std::conditional_t<handles<Class, Messages>, message_list<Messages>, message_list<>>{}));
+                 std::conditional_t<handles<Class, Messages> && !is_internal<Class, Messages>,
+                                    message_list<Messages>, message_list<>>{}));
 
 template <class Class, int Block = 0>
 auto declared_messages() {
@@ -69,6 +91,9 @@ auto declared_messages() {
   else
     return declared_messages<Class, Block + 1>();
 }
+
+/// Adds the message's request_options, if it has any. Throws std::invalid_argument if they do not fit the request.
+[[nodiscard]] actor_request apply_options(actor_request request, const caf::message& message);
 
 template <class Class, class List>
 struct typed_handle;
@@ -94,7 +119,9 @@ struct typed_handle<Class, message_list<Messages...>> {
 
   static std::vector<handle_operation> operations(const std::string& name) {
     return {{caf::type_id_v<Messages>,
-             [name](const caf::message& m) { return encode_request<Class>(name, m.get_as<Messages>(0)); },
+             [name](const caf::message& m) {
+               return apply_options(encode_request<Class>(name, m.get_as<Messages>(0)), m);
+             },
              &decode<Messages>}...};
   }
 };
@@ -117,9 +144,16 @@ auto store_response(Result result) {
 }  // namespace detail
 
 /// The caf::typed_actor for these messages of Class. Without a list, it accepts all types in QUORATE_MESSAGES
-/// that Class handles.
+/// that Class handles, except its internal ones.
 template <class Class, class... Messages>
 using actor_handle = typename detail::handle_of<Class, Messages...>::type;
+
+/// Returns the same handle with a type that takes request_options after each message:
+///   self->request(quorate::with_options(book), caf::infinite, Place{...}, quorate::request_options{id});
+template <class... Responses, class... Messages>
+[[nodiscard]] auto with_options(const caf::typed_actor<caf::result<Responses>(Messages)...>& handle) {
+  return caf::actor_cast<caf::typed_actor<caf::result<Responses>(Messages, request_options)...>>(handle);
+}
 
 /// The source of handles, and the base of `cluster`, `remote_cluster`, `test_cluster` and the embedded node.
 /// Its functions may be called from any thread. The actor system must outlive it and all handles. When it is
@@ -130,10 +164,10 @@ public:
   cluster_access& operator=(const cluster_access&) = delete;
 
   /// Returns the handle of the replicated actor `name`; equal calls return the same handle. It does not contact
-  /// the cluster: if there is no such actor, requests are rejected.
+  /// the cluster: if there is no such actor, requests are rejected. It is for `Class::keyspace` if there is one.
   template <class Class, class... Messages>
   [[nodiscard]] actor_handle<Class, Messages...> actor(const std::string& name) {
-    return actor<Class, Messages...>(name, default_keyspace());
+    return actor<Class, Messages...>(name, keyspace_for<Class>());
   }
   /// The same in this keyspace, or in group 0 if it is empty, whatever handle_options::keyspace says.
   template <class Class, class... Messages>
@@ -149,14 +183,63 @@ public:
   /// Sends a request and blocks until its response or error. For `main` and other threads; not for actors.
   template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
   caf::expected<Response> call(const Handle& handle, Message message) {
-    caf::expected<Response> result{caf::error{caf::sec::request_timeout}};
-    const caf::scoped_actor self{system_};
-    auto pending = self->request(handle, caf::infinite, std::move(message));
-    if (!drive_ || drive_([&] { return self->has_next_message(); }))
-      pending.receive(detail::store_response<Response>(&result),
-                      [&](caf::error& error) { result = std::move(error); });
-    return result;
+    return await<Response>(handle, std::move(message));
   }
+  /// The same with options, for a replicated actor.
+  template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
+  caf::expected<Response> call(const Handle& handle, Message message, request_options options) {
+    return await<Response>(with_options(handle), std::move(message), std::move(options));
+  }
+
+  /// Sends a query without a key to each shard of the actor, and returns the responses in the order of the shards. Each
+  /// is linearizable on its own. It blocks like `call`.
+  template <class Class, class Query>
+  [[nodiscard]] caf::expected<std::vector<response_t<Class, Query>>> ask_every_shard(const std::string& name,
+                                                                                     const Query& query) {
+    static_assert(handles_query<Class, Query>, "quorate: only a query can go to every shard");
+    const auto responses =
+        ask_groups(keyspace_for<Class>(), encode_request<Class>(name, query).body.view().substr(1));
+    if (!responses)
+      return responses.error();
+    std::vector<response_t<Class, Query>> values;
+    for (const auto& bytes : *responses) {
+      auto value = decode_value<response_t<Class, Query>>(bytes);
+      if (!value)
+        return detail::to_error(unreadable_result());
+      values.push_back(std::move(*value));
+    }
+    return values;
+  }
+
+  /// Passes each Event that the actor `name` publishes from now on to `subscriber`, once and in order per shard, as a
+  /// request `(Event, event_info)` that returns void. Events of keys that the user may not read are left out. Flow control
+  /// and the end are as for the subscriptions of quorate/builtin.hpp. It blocks like `call` until it has begun.
+  template <class Class, class Event, class Receiver>
+  caf::expected<subscription> subscribe(const std::string& name, const Receiver& subscriber) {
+    return read_events(keyspace_for<Class>(), name, std::nullopt, event_type_of<Event>(),
+                       caf::actor_cast<caf::actor>(subscriber));
+  }
+
+  /// Like `subscribe`, but from the durable cursor of `consumer`; a new one starts at the oldest retained event. Any
+  /// number of processes may call it. For each shard one of them gets the events, and another takes over about 10 s
+  /// after that one has died. The worker's response moves the cursor, and an error repeats the event with a back-off.
+  /// Delivery is at least once. It needs `read` and `write` for all keys of the actor. Use a consumer for one Event type.
+  template <class Class, class Event, class Receiver>
+  caf::expected<subscription> consume(const std::string& name, const std::string& consumer,
+                                      const Receiver& worker) {
+    return read_events(keyspace_for<Class>(), name, consumer, event_type_of<Event>(),
+                       caf::actor_cast<caf::actor>(worker));
+  }
+  /// Erases a consumer's cursors, which otherwise keep its events for ever. Stop its workers first. It blocks like `call`.
+  template <class Class>
+  [[nodiscard]] caf::expected<void> remove_consumer(const std::string& name, const std::string& consumer) {
+    return erase_cursors(keyspace_for<Class>(), name, consumer);
+  }
+
+  /// These two inspect each shard of a keyspace, or group 0 if its name is empty. They block like `call`, and need an
+  /// administrator's rights. `dead_letters` returns the newest of each group, up to 1 MiB per group.
+  [[nodiscard]] caf::expected<std::vector<actor_backlog>> backlog(const std::string& keyspace);
+  [[nodiscard]] caf::expected<std::vector<dead_letter>> dead_letters(const std::string& keyspace);
 
   /// The actor system of the handles.
   [[nodiscard]] caf::actor_system& system() const { return system_; }
@@ -181,6 +264,46 @@ protected:
 private:
   struct registry;
 
+  struct event_type {
+    std::string name;
+    caf::message (*decode)(std::string_view bytes, event_info info) = nullptr;  ///< empty if it fails
+  };
+
+  template <class Event>
+  static event_type event_type_of() {
+    static_assert(caf::has_type_id_v<Event>, "quorate: add the event type to QUORATE_MESSAGES");
+    return {message_name<Event>(), [](std::string_view bytes, event_info info) {
+              auto event = decode_value<Event>(bytes);
+              return event ? caf::make_message(std::move(*event), std::move(info)) : caf::message{};
+            }};
+  }
+
+  template <class Class>
+  [[nodiscard]] std::string keyspace_for() const {
+    return keyspace_of_actor<Class>().value_or(default_keyspace());
+  }
+
+  template <class Response, class Handle, class... Parts>
+  caf::expected<Response> await(const Handle& handle, Parts... parts) {
+    caf::expected<Response> result{caf::error{caf::sec::request_timeout}};
+    const caf::scoped_actor self{system_};
+    auto pending = self->request(handle, caf::infinite, std::move(parts)...);
+    if (!drive_ || drive_([&] { return self->has_next_message(); }))
+      pending.receive(detail::store_response<Response>(&result),
+                      [&](caf::error& error) { result = std::move(error); });
+    return result;
+  }
+
+  caf::expected<subscription> read_events(const std::string& keyspace, const std::string& actor,
+                                          const std::optional<std::string>& consumer, event_type type,
+                                          caf::actor receiver);
+  caf::expected<void> erase_cursors(const std::string& keyspace, const std::string& actor,
+                                    const std::string& consumer);
+  /// Sends a request with the backend and waits for the body of its response. `shard` is ignored in group 0, and every
+  /// shard is asked without one.
+  [[nodiscard]] caf::expected<std::string> exchange(payload body, bool is_query, const std::string& keyspace,
+                                                    std::optional<std::uint32_t> shard);
+
   template <class Handle>
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved, which the check misses in a template
   Handle typed(const std::string& name, std::vector<handle_operation> operations,
@@ -191,6 +314,9 @@ private:
   caf::actor find_or_spawn(const std::string& name, std::set<std::string> signatures,
                            std::vector<handle_operation> operations, const std::string& keyspace);
   [[nodiscard]] const std::string& default_keyspace() const;
+  /// Returns each group's response to a query for the actors' service.
+  [[nodiscard]] caf::expected<std::vector<std::string>> ask_groups(const std::string& keyspace,
+                                                                   std::string_view query);
 
   caf::actor_system& system_;
   std::unique_ptr<registry> registry_;

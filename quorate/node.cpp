@@ -116,11 +116,13 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
   for (const auto& warning : setup.spec.warnings)
     logger->write(severity::warning, "node", warning);
 
-  const in_process_backend::options client{
+  in_process_backend::options client{
       .cluster = setup.spec.name,
       .limits = {.deadline = options.handles.timeout},
       .principal = std::string{user_prefix} + options.user,
       .on_warning = [logger](const std::string& line) { logger->write(severity::warning, "node", line); }};
+  for (const auto& keyspace : setup.spec.keyspaces)
+    client.more_awaited_keyspaces.insert(keyspace.name);
   supervised_node::events on;
   // The session runs in the node's actor system, so that no actor handle crosses from one system to the other.
   on.started = [connection, client](running_node& node) {

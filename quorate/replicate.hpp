@@ -7,11 +7,13 @@
 //     static std::string key(const Add& add);                       // optional, per message type
 //     static bool frees_space(const Reset& reset);                  // optional, per command type
 //     static constexpr std::uint32_t version = 1;                   // optional, see state::version
+//     static constexpr std::string_view keyspace = "pages";         // optional: it runs only there; "" is group 0
+//     using internal = quorate::messages<Expire>;                   // optional: only timers and actors send these
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
 //
 // Handlers run on every node and on several threads, so they are const and keep all data in `state`. A
-// command must be deterministic: no clock, randomness or I/O, and no iteration over a hash table or a
+// command must be deterministic: no clock or randomness but those of `state`, no I/O, and no iteration over a hash table or a
 // Protobuf map.
 //
 // A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB.
@@ -39,37 +41,13 @@
 
 namespace quorate {
 
-/// Class has a const `on` overload for Message.
-template <class Class, class Message>
-concept handles = requires(const Class& actor, const Message& message, state& writable) {
-  actor.on(message, writable);
-};
-
-/// That overload takes `const state&`, which makes Message a query. Otherwise it is a command.
-template <class Class, class Message>
-concept handles_query = requires(const Class& actor, const Message& message, const state& readable) {
-  actor.on(message, readable);
-};
-
-/// The type that the overload returns, which may be void.
-template <class Class, class Message>
-using response_t = std::remove_cvref_t<decltype(std::declval<const Class&>().on(
-    std::declval<const Message&>(), std::declval<state&>()))>;
-
-/// Returns `Class::key(message)` as a string, or nothing if Class defines no key for this type.
-template <class Class, class Message>
-[[nodiscard]] std::optional<std::string> message_key([[maybe_unused]] const Message& message) {
-  if constexpr (requires { std::string_view{Class::key(message)}; }) {
-    return std::string{Class::key(message)};
-  } else if constexpr (requires { std::to_string(Class::key(message) % 2); }) {
-    return std::to_string(Class::key(message));
-  } else {
-    static_assert(
-        !requires(Class & actor) { actor.key(message); },
-        "quorate: `key` must be static and return a string or an integer");
-    return std::nullopt;
-  }
-}
+namespace detail {
+// Defined in quorate/messages.hpp.
+template <class... Messages>
+struct message_list;
+template <int Number>
+struct message_block;
+}  // namespace detail
 
 /// Encodes a message to the actor of this name, for use with the byte API. Decode the body of a successful
 /// reply with `decode_value<response_t<Class, Message>>`; it is empty for void. Throws as `encode_value`
@@ -92,10 +70,74 @@ public:
     if constexpr (requires { std::uint32_t{Class::version}; })
       version = Class::version;
     const auto shared = std::make_shared<const Class>(std::move(instance));
-    (add<Messages>(shared), ...);
+    keyspace = keyspace_of_actor<Class>();
+    (add_unless_internal<Messages>(shared), ...);
+    add_internal(shared, detail::internal_messages<Class>());
+    [&]<int... Block>(std::integer_sequence<int, Block...>) {
+      (add_returns_of_block<Block>(shared), ...);
+    }
+    (std::make_integer_sequence<int, 16>{});
   }
 
 private:
+  using instance_ptr = std::shared_ptr<const Class>;
+
+  template <class Message>
+  void add_unless_internal([[maybe_unused]] const instance_ptr& instance) {
+    if constexpr (!detail::is_among<Message>(decltype(detail::internal_messages<Class>()){}))
+      add_any<Message>(instance);
+  }
+
+  template <class... Internal>
+  void add_internal([[maybe_unused]] const instance_ptr& instance, messages<Internal...>) {
+    static_assert((!handles_query<Class, Internal> && ...),
+                  "quorate: an internal message must be a command, which takes `state&`");
+    (add_any<Internal>(instance), ...);
+  }
+
+  template <class Message>
+  void add_any(const instance_ptr& instance) {
+    if constexpr (detail::is_undelivered<Message>)
+      add_return<decltype(Message::message)>(instance);
+    else
+      add<Message>(instance);
+  }
+
+  /// Finds the overloads for `undelivered` among the types of QUORATE_MESSAGES.
+  template <int Block>
+  void add_returns_of_block([[maybe_unused]] const instance_ptr& instance) {
+    if constexpr (requires { typename detail::message_block<Block>::types; })
+      add_returns(instance, typename detail::message_block<Block>::types{});
+  }
+
+  template <class... Sent>
+  void add_returns([[maybe_unused]] const instance_ptr& instance, const detail::message_list<Sent...>&) {
+    (add_return<Sent>(instance), ...);
+  }
+
+  template <class Sent>
+  void add_return([[maybe_unused]] const instance_ptr& instance) {
+    if constexpr (detail::takes_back<Class, Sent>) {
+      auto type = undelivered_name(message_name<Sent>());
+      if (find(type) != nullptr)
+        return;
+      auto& handler = handlers.emplace_back();
+      handler.name = std::move(type);
+      handler.response_name = "void";
+      handler.is_internal = true;
+      handler.run = [instance](const handler_call& call) -> std::optional<std::string> {
+        const auto returned = decode_returned(call.message);
+        auto message = decode_value<Sent>(returned.message);
+        if (!message)
+          return std::nullopt;
+        state rows{call};
+        static_cast<void>(
+            instance->on(undelivered<Sent>{std::move(*message), std::string{returned.reason}}, rows));
+        return std::string{};
+      };
+    }
+  }
+
   template <class Message>
   void add([[maybe_unused]] const std::shared_ptr<const Class>& instance) {
     static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
@@ -104,6 +146,7 @@ private:
       handler.name = message_name<Message>();
       handler.response_name = detail::response_name<response_t<Class, Message>>();
       handler.is_query = handles_query<Class, Message>;
+      handler.is_internal = detail::is_internal<Class, Message>;
       handler.run = [instance](const handler_call& call) { return run<Message>(*instance, call); };
       if constexpr (detail::protobuf_message<Message>)
         handler.prototype = &Message::default_instance();
@@ -137,7 +180,7 @@ private:
   static std::optional<std::string> run(const Class& instance, const handler_call& call) {
     const auto message = decode_value<Message>(call.message);
     // The grants were checked against the request's key. A request without one needed them for all keys.
-    if (!message || (call.key && message_key<Class>(*message) != call.key))
+    if (!message || (call.key && !call.is_local && message_key<Class>(*message) != call.key))
       return std::nullopt;
     state rows{call};
     std::conditional_t<handles_query<Class, Message>, const state&, state&> access = rows;

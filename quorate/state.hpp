@@ -13,10 +13,14 @@
 // std::runtime_error, which rejects the message.
 #pragma once
 
+#include "quorate/actor_traits.hpp"
 #include "quorate/codec.hpp"
 #include "runtime/replicated/collection.hpp"
+#include "runtime/replicated/handler_effects.hpp"
 #include "runtime/replicated/ordered_keys.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -150,7 +154,56 @@ public:
   void erase() { this->entry_.erase({}); }
 };
 
+/// Read access to the maps and values of one key. Their names are separate from the actor's own, and from other keys'.
+class const_entity_state {
+public:
+  /// \pre the call has a key
+  explicit const_entity_state(const handler_call& call) : call_(&call) {}
+
+  template <class Key, class Value>
+  [[nodiscard]] const_state_map<Key, Value> map(std::string_view name) const {
+    return const_state_map<Key, Value>{
+        detail::collection::of_entity(*call_, detail::collection::kind::map, name)};
+  }
+  template <class Value>
+  [[nodiscard]] const_state_value<Value> value(std::string_view name) const {
+    return const_state_value<Value>{
+        detail::collection::of_entity(*call_, detail::collection::kind::value, name)};
+  }
+
+private:
+  const handler_call* call_;
+};
+
+/// Read and write access to the maps and values of one key.
+class entity_state {
+public:
+  /// \pre the call is a command, and has a key
+  explicit entity_state(const handler_call& call) : call_(&call) {}
+
+  template <class Key, class Value>
+  [[nodiscard]] state_map<Key, Value> map(std::string_view name) const {
+    return state_map<Key, Value>{detail::collection::of_entity(*call_, detail::collection::kind::map, name)};
+  }
+  template <class Value>
+  [[nodiscard]] state_value<Value> value(std::string_view name) const {
+    return state_value<Value>{detail::collection::of_entity(*call_, detail::collection::kind::value, name)};
+  }
+  /// Erases all of them, and cancels the key's timers.
+  void clear() const {
+    detail::collection::clear_entity(*call_);
+    effects_of(*call_).cancel_all(*call_);
+  }
+
+private:
+  const handler_call* call_;
+};
+
 /// The second argument of a handler. A command gets `state&` and a query `const state&`.
+///
+/// Entities, time, timers, messages and events need feature level 6; below it, they reject the command with not_spoken.
+/// The last three are stored with the handler's other writes, and undone with them. A handler may have 1,000 of
+/// them, of 1 MiB in all. An invalid argument throws `rejection`.
 class state {
 public:
   explicit state(const handler_call& call) : call_(call) {}
@@ -178,6 +231,74 @@ public:
   /// The lowest `version` of this actor's class among the programs of the voting members. It changes at the
   /// same log position on every node, so use it to switch to new behaviour after a rolling upgrade.
   [[nodiscard]] std::uint32_t version() const { return call_.version; }
+
+  /// The key of the message. For a timer or an `undelivered`, the key of the handler that caused it. Rejects a
+  /// message that has none.
+  [[nodiscard]] std::string_view key() const {
+    if (!call_.key)
+      throw rejection{"The message has no key; define key() for it in the actor's class."};
+    return *call_.key;
+  }
+  /// The state that belongs to `key()`.
+  [[nodiscard]] entity_state entity() {
+    static_cast<void>(key());
+    effects_of(call_).require_level();
+    return entity_state{call_};
+  }
+  [[nodiscard]] const_entity_state entity() const {
+    static_cast<void>(key());
+    return const_entity_state{call_};
+  }
+
+  /// The latest time that a majority of the members' clocks had reached. For the commands of one group it never
+  /// decreases, and is equal on all replicas. A query sees at least the time of the last command.
+  [[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> now() const {
+    return std::chrono::sys_time<std::chrono::milliseconds>{
+        std::chrono::milliseconds{effects_of(call_).now_ms()}};
+  }
+  /// A generator that differs for each message, and is equal on all replicas. It is predictable: not for secrets.
+  [[nodiscard]] prng& random() { return effects_of(call_).random(); }
+
+  /// Has this actor receive `message` with the current key, exactly once and not before `delay` has passed. It replaces
+  /// the key's timer of the same name, which may have 255 bytes. The delay may be 10 years. Message must be a command or
+  /// an internal message of this actor.
+  template <class Message>
+  void schedule(std::string_view name, std::chrono::duration<double, std::milli> delay,
+                const Message& message) {
+    schedule(name, std::chrono::time_point_cast<decltype(delay)>(now()) + delay, message);
+  }
+  /// The same for a point in time. One in the past is due at once.
+  template <class Message>
+  void schedule(std::string_view name, std::chrono::sys_time<std::chrono::duration<double, std::milli>> due,
+                const Message& message) {
+    // Far beyond the limit, and safe to convert. NaN becomes this too.
+    constexpr double never_ms = 1e18;
+    const auto bounded =
+        decltype(due)::duration{std::max(0.0, std::min(never_ms, due.time_since_epoch().count()))};
+    effects_of(call_).schedule(call_, name, std::chrono::ceil<std::chrono::milliseconds>(bounded).count(),
+                               {message_name<Message>(), encode_value(message)});
+  }
+  /// Returns whether the current key had a timer of this name.
+  bool cancel(std::string_view name) { return effects_of(call_).cancel(call_, name); }
+
+  /// Sends `message` to the actor of this name, which is a Class: in `Class::keyspace`, or else in the sender's keyspace.
+  /// It takes effect exactly once, after this group's earlier messages to the same key. Its response is dropped. See
+  /// `undelivered` for a message that is rejected. A client's command gets `overloaded` if 100,000 messages or 64 MiB wait.
+  template <class Class, class Message>
+  void send(std::string_view actor, const Message& message) {
+    static_assert(handles<Class, Message>, "quorate: the target has no `on(const Message&, state&) const`");
+    static_assert(!handles_query<Class, Message>,
+                  "quorate: an actor cannot send a query; send a command that replies with `send`");
+    effects_of(call_).send(call_, {message_name<Message>(), encode_value(message), actor,
+                                   message_key<Class>(message), keyspace_of_actor<Class>()});
+  }
+
+  /// Appends an event with the current key to the group's stream, for `cluster_access::subscribe` and `consume`. A client's
+  /// command gets `overloaded` if a consumer is a million events or 1 GiB behind.
+  template <class Event>
+  void publish(const Event& event) {
+    effects_of(call_).publish(call_, {message_name<Event>(), encode_value(event)});
+  }
 
 private:
   const handler_call& call_;

@@ -53,7 +53,7 @@ protected:
 }  // namespace detail
 
 /// `crash`, `restart`, `partition` and `heal` are those of `cluster`. If a node fails, for example on a broken
-/// invariant, the function that runs the cluster throws std::runtime_error.
+/// invariant, or replicas find that their states differ, the function that runs the cluster throws std::runtime_error.
 class test_cluster : private detail::simulation_owner, public cluster {
 public:
   /// The future response to `request`. It must not outlive the fixture.
@@ -100,11 +100,32 @@ public:
     return request(handle, std::move(message)).get();
   }
 
+  template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
+  caf::expected<Response> call(const Handle& handle, Message message, request_options options) {
+    return cluster::call(handle, std::move(message), std::move(options));
+  }
+
   /// Runs the cluster for this much simulated time.
   void run_for(std::chrono::nanoseconds time);
   /// Runs the cluster until `done` returns true. Returns false if `time_max` passes first.
   [[nodiscard]] bool run_until(const std::function<bool()>& done,
                                std::chrono::nanoseconds time_max = std::chrono::seconds{30});
+
+  /// Runs the cluster until no message between actors is on its way and no timer is due. Throws std::runtime_error if
+  /// that takes longer than `time_max`, or a group has no majority.
+  void run_until_idle(std::chrono::nanoseconds time_max = std::chrono::seconds{60});
+
+  /// The calendar time of a node whose clock is right. It begins at 2030-01-01 00:00 UTC.
+  [[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> now() const;
+  /// Sets a node's calendar clock ahead of `now()`, or behind it.
+  void set_wall_clock(int node, std::chrono::milliseconds offset);
+  /// Moves all calendar clocks forward at once, and calls `run_until_idle`. Timers run as after an outage of this length,
+  /// so a periodic one runs once. Leases and timeouts are not affected.
+  void skip(std::chrono::milliseconds time);
+
+  using cluster::dead_letters;
+  /// Those of all groups. Throws std::runtime_error if a group has no majority.
+  [[nodiscard]] std::vector<dead_letter> dead_letters();
 
   /// Applies these faults from now on; `{}` ends them.
   void set_network_faults(const network_faults& faults);

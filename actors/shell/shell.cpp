@@ -111,6 +111,8 @@ void shell_core::before() {
   role_->out().set_now(role_now());
   if (clock_)
     role_->out().set_node_now(now());
+  role_->out().set_wall_time(environment_->wall_clock ? environment_->wall_clock(role_->out().node_now())
+                                                      : std::chrono::system_clock::now().time_since_epoch());
 }
 
 void shell_core::after() {

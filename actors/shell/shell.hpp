@@ -63,6 +63,8 @@ public:
   std::function<void(const measure_effect&)> measure = {};
   /// How far batches are. Null: nobody wants to know.
   std::function<void(const mark_effect&, time_point now)> mark = {};
+  /// Returns the calendar time since 1970 for a value of the actor system's clock. Null: the system's clock.
+  std::function<duration(time_point now)> wall_clock = {};
   /// A role cannot go on: ends the process with this message. Crash is the only recovery there is.
   std::function<void(const std::string& message)> fatal;
   std::uint64_t seed = 1;        ///< for the roles' randomness

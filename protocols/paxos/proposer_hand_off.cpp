@@ -19,7 +19,8 @@ command command_of(const command_view& view) {
           std::string{view.key},
           payload{std::string{view.body}},
           std::string{view.idempotency},
-          {std::string{view.who.name}, view.who.generation, view.who.token, view.who.direct}};
+          {std::string{view.who.name}, view.who.generation, view.who.token, view.who.direct},
+          view.time_ms};
 }
 
 }  // namespace

@@ -40,6 +40,14 @@ public:
   /// Streams the service's event rows, starting with the row that holds position `from`. The stream pauses while
   /// more than a fixed number of bytes is unacknowledged. \returns the stream's ID
   virtual std::uint64_t follow(service_id service, std::uint64_t from, follower receive) = 0;
+  /// The same in one shard, or in group 0 if no keyspace is named. By default only group 0 is supported.
+  virtual std::uint64_t follow_shard(const shard_selector& shard, service_id service, std::uint64_t from,
+                                     follower receive) {
+    if (shard.keyspace.empty())
+      return follow(service, from, std::move(receive));
+    receive({{}, {}, errc::invalid_command, payload{"this connection has no streams in keyspaces"}});
+    return 0;
+  }
   /// Reports that rows with this many bytes (the sum of `feed_row::bytes.size()`) were consumed.
   virtual void acknowledge(std::uint64_t stream, std::size_t bytes) = 0;
   virtual void unfollow(std::uint64_t stream) = 0;

@@ -34,7 +34,7 @@ struct client_actor {
         core_(setup_.nodes, setup_.limits, setup_.seed), reads_(setup_.nodes, setup_.limits.retry_after),
         streams_(setup_.nodes, setup_.limits.retry_after),
         keyspaces_({number_, setup_.limits, setup_.seed, setup_.connections == nullptr && setup_.nodes == 1,
-                    setup_.awaited_keyspace}),
+                    setup_.awaited_keyspace, setup_.more_awaited_keyspaces}),
         why_(setup_.nodes), services_(setup_.nodes), attempts_(setup_.nodes) {}
 
   answerer_actor::behavior_type make_behavior() {
@@ -308,6 +308,7 @@ private:
       streams_.begin(s.owner, *s.begins, at);
     } else if (s.acknowledged) {
       streams_.acknowledge(s.owner, *s.acknowledged);
+      keyspaces_.acknowledge(s.owner, *s.acknowledged);
     } else {
       streams_.stop(s.owner);
       keyspaces_.stop(s.owner);

@@ -6,6 +6,8 @@
 
 #include <caf/fwd.hpp>
 
+#include <set>
+
 namespace quorate {
 
 /// A connection attempt's number is the node's number plus a multiple of this.
@@ -41,6 +43,7 @@ struct client_actor_setup {
   caf::execution_unit* loop = nullptr;  ///< runs the actor; null: the scheduler does
   std::string principal = {};           ///< only for nodes in this process; others use the TLS identity
   std::string awaited_keyspace = {};    ///< see client_keyspaces::setup
+  std::set<std::string> more_awaited_keyspaces = {};
 };
 
 /// Spawns an `answerer_actor`, which carries out the decisions of client_core, client_reads, client_streams

@@ -126,10 +126,18 @@ void client_keyspaces::follow(token owner, const client_streams::wish& wanted, s
   }
   feed_subscribe request{owner, wanted.from, keyspace_stream_credits, wanted.service, wanted.only_new};
   request.shards = std::move(shard);
+  if (wanted.paced)
+    paced_.insert(owner);
   router_.subscribe(std::move(request), now);
 }
 
+void client_keyspaces::acknowledge(token owner, std::size_t bytes) {
+  if (paced_.contains(owner))
+    router_.credit({owner, bytes});
+}
+
 void client_keyspaces::stop(token owner) {
+  paced_.erase(owner);
   router_.credit({owner, 0, true});
 }
 
@@ -213,7 +221,8 @@ void client_keyspaces::on(const routes_reply& reply, time_point now) {
     fail_all(reply.code, reply.why);
     return;
   }
-  if (reply.code != errc::ok && (reply.code != errc::no_such_keyspace || keyspace == setup_.awaited)) {
+  if (reply.code != errc::ok && (reply.code != errc::no_such_keyspace || keyspace == setup_.awaited ||
+                                 setup_.more_awaited.contains(keyspace))) {
     state.ask_at = std::min(state.ask_at, now + lookup_pause);
     return;
   }
@@ -273,7 +282,9 @@ void client_keyspaces::collect(std::size_t responder, time_point now) {
   for (auto& part : todo.parts) {
     std::size_t taken = 0;
     for (const auto& row : part.rows)
-      taken += credit_cost(row);
+      taken += credit_cost(row) - (paced_.contains(part.id) ? row.bytes.size() : 0);
+    if (part.code != errc::ok)
+      paced_.erase(part.id);
     if (taken > 0)
       router_.credit({part.id, taken});
     if (!part.rows.empty() || part.code != errc::ok)

@@ -28,6 +28,7 @@ public:
     /// The only connection is to a node in this process, which passes calls on to the other nodes.
     bool relayed = false;
     std::string awaited = {};  ///< a keyspace that is being created, so that requests wait for it
+    std::set<std::string> more_awaited = {};
   };
   using description_callback = std::function<void(const keyspace_description&)>;
 
@@ -56,7 +57,8 @@ public:
   void submit(token id, backend::request& request, time_point now);
   void describe(const std::string& keyspace, description_callback done, time_point now);
   void follow(token owner, const client_streams::wish& wanted, shard_selector shard, time_point now);
-  /// Does nothing if the stream is not one of these.
+  /// These two do nothing if the stream is not one of these.
+  void acknowledge(token owner, std::size_t bytes);
   void stop(token owner);
   /// Whatever waits fails with this code, or with unknown_outcome if it may have been executed.
   void fail_all(errc code, const std::string& why);
@@ -110,6 +112,7 @@ private:
   std::uint64_t lookups_begun_ = 0;
   std::deque<open_write> writes_;                      ///< from the oldest without a response on
   std::unordered_map<token, open_write*> unfinished_;  ///< point into `writes_`
+  std::set<token> paced_;  ///< streams whose owners return the credit for their rows' bytes
   effects effects_;
 };
 

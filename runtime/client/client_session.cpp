@@ -121,6 +121,11 @@ std::uint64_t client_session::follow(service_id service, std::uint64_t from, fol
   return follow({.service = service, .from = from, .paced = true}, std::move(receive));
 }
 
+std::uint64_t client_session::follow_shard(const shard_selector& shard, service_id service,
+                                           std::uint64_t from, follower receive) {
+  return follow({.service = service, .from = from, .paced = true}, std::move(receive), shard);
+}
+
 void client_session::describe(const std::string& keyspace,
                               std::function<void(const keyspace_description&)> done) {
   std::unique_lock lock{inbox_->mutex};

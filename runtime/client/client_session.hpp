@@ -23,6 +23,8 @@ public:
   /// Returns 0 after `close`.
   std::uint64_t follow(client_streams::wish wanted, follower receive, shard_selector shards = {});
   std::uint64_t follow(service_id service, std::uint64_t from, follower receive) override;
+  std::uint64_t follow_shard(const shard_selector& shard, service_id service, std::uint64_t from,
+                             follower receive) override;
   void acknowledge(std::uint64_t stream, std::size_t bytes) override;
   /// Waits for a running callback of the stream, unless it is called from it.
   void unfollow(std::uint64_t stream) override;

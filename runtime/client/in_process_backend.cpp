@@ -14,7 +14,8 @@ in_process_backend::in_process_backend(caf::actor_system& system, options settin
                  .seed = settings.seed != 0 ? settings.seed : random_seed(),
                  .warn = std::move(settings.on_warning),
                  .principal = std::move(settings.principal),
-                 .awaited_keyspace = std::move(settings.awaited_keyspace)});
+                 .awaited_keyspace = std::move(settings.awaited_keyspace),
+                 .more_awaited_keyspaces = std::move(settings.more_awaited_keyspaces)});
 }
 
 in_process_backend::~in_process_backend() {

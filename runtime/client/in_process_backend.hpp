@@ -20,6 +20,7 @@ public:
     /// Receives a message when a subscription is interrupted. By default it is dropped.
     std::function<void(const std::string&)> on_warning = {};
     std::string awaited_keyspace = {};  ///< one that is being created: its requests wait until it exists
+    std::set<std::string> more_awaited_keyspaces = {};
   };
 
   /// Spawns one actor in `system`, which should be that of the nodes. Call `close` before `system` is destroyed.

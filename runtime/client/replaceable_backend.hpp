@@ -19,6 +19,8 @@ public:
 
   void submit(std::vector<request> requests) override;
   std::uint64_t follow(service_id service, std::uint64_t from, follower receive) override;
+  std::uint64_t follow_shard(const shard_selector& shard, service_id service, std::uint64_t from,
+                             follower receive) override;
   void acknowledge(std::uint64_t stream, std::size_t bytes) override;
   void unfollow(std::uint64_t stream) override;
   void close() override;

@@ -61,6 +61,9 @@ errc edge::in_vain() const {
 
 void edge::flush(client_replies& replies, node_id self, out& o) const {
   // send_now, as everywhere here: an edge saves nothing.
+  // Otherwise the router does it, because an edge cannot reach the replica of a shard.
+  if (!has_shard_roles_)
+    return_to_couriers(replies.list, self, o);
   router_replies for_router;
   planner_replies for_planner;
   if (has_shard_roles_)
@@ -134,6 +137,7 @@ void edge::on(node_id, const client_requests& msg, out& o) {
       w.what.who = r.who;
       w.what.kind = r.about_keyspaces ? command_kind::shard_map
                     : r.about_users   ? command_kind::access
+                    : r.from_node     ? command_kind::node
                                       : command_kind::machine;
       w.line = r.line;
       writes_.queue(std::move(w));

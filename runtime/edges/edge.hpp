@@ -31,7 +31,7 @@ namespace quorate {
 class edge {
 public:
   using out = outbox<submission, withdraw, queries, drop_queries, client_replies, router_replies,
-                     planner_replies, route, feedback>;
+                     planner_replies, courier_replies, route, feedback>;
   using handles = messages<client_requests, ready, outcomes, withdrawn, query_results, routed, route_mode,
                            route_again, nodes_lost, admission, quarantined, not_a_member>;
   static constexpr role_kind kind = role_kind::edge;

@@ -147,6 +147,8 @@ void local_cluster::start(site& s) {
   h.threads = !options_.deterministic;
   h.trace = options_.trace;
   h.verify = options_.verify;
+  if (options_.wall_clock)
+    h.wall_clock = std::bind_front(options_.wall_clock, s.spec.id);
   h.log = [logger = options_.logger, id = s.spec.id](severity level, std::string_view log_prefix,
                                                      const std::string& line) {
     logger(level, id, log_prefix, line);

@@ -56,6 +56,8 @@ struct local_options {
   std::vector<machine_row> machines = {};
   /// Whether the nodes can hold keyspaces. Implied if the spec has keyspaces or `machines` is not empty.
   bool keyspaces = false;
+  /// Returns a node's calendar time since 1970 for a value of the actor system's clock. Empty: the system's clock.
+  std::function<duration(node_id, time_point now)> wall_clock = {};
 };
 
 namespace detail {

@@ -61,9 +61,10 @@ private:
   }
 
   caf::skippable_result accept(const caf::message& request) {
-    const auto operation =
-        std::ranges::find(setup_.operations, request.size() == 1 ? request.type_at(0) : caf::invalid_type_id,
-                          &handle_operation::type);
+    const auto has_options = request.size() == 2 && request.type_at(1) == setup_.options_type;
+    const auto operation = std::ranges::find(
+        setup_.operations, request.size() == 1 || has_options ? request.type_at(0) : caf::invalid_type_id,
+        &handle_operation::type);
     if (operation == setup_.operations.end())
       return caf::make_error(caf::sec::unexpected_message);
     const auto count = open_.size() - free_.size();
@@ -100,8 +101,8 @@ private:
       deadline_ = current_time() + setup_.timeout;
       send(this, caf::tick_atom_v);
     }
-    pipeline_.add(sender,
-                  {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body), deadline_});
+    pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body), deadline_,
+                           std::move(encoded.idempotency), encoded.linearizable});
     return caf::delegated<caf::message>{};
   }
 
@@ -129,8 +130,8 @@ private:
            [this, self = caf::actor{this}, ticket = one.id](const backend::response& response) {
              arrivals_.push(self, {ticket, response});
            },
-           {},
-           true,
+           std::move(one.idempotency),
+           one.linearizable,
            {.keyspace = setup_.keyspace,
             .machine = setup_.keyspace.empty() ? std::string{} : std::string{actor_machine_name}}});
     setup_.connection->submit(std::move(requests));

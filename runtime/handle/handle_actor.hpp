@@ -20,7 +20,8 @@ struct handle_setup {
   std::size_t bytes_max = 0;
   std::uint64_t seed = 0;  ///< see request_pipeline
   caf::error (*make_error)(const failure&) = nullptr;
-  std::string keyspace = {};  ///< empty: group 0
+  std::string keyspace = {};                           ///< empty: group 0
+  caf::type_id_t options_type = caf::invalid_type_id;  ///< of the optional second element of a request
 };
 
 /// Spawns an actor that encodes its messages, sends them through a request_pipeline and responds to each once.

@@ -29,7 +29,7 @@ struct completed_request {
 using message_or_failure = std::variant<caf::message, failure>;
 
 struct handle_operation {
-  caf::type_id_t type = 0;  ///< of the request's only element
+  caf::type_id_t type = 0;  ///< of the request's first element
   /// A std::exception rejects the request.
   std::function<actor_request(const caf::message&)> encode;
   message_or_failure (*decode)(const completed_request&) = nullptr;

@@ -22,7 +22,9 @@ bool cannot_sequence(const backend::response& response) {
 }
 
 bool fits_sequence_header(const request_pipeline::request& r) {
-  return r.routing_key.size() + r.body.size() + sequence_header_bytes <= limits::command_bytes_max;
+  // The header differs in a retry, which would then not match its idempotency key.
+  return r.idempotency.empty() &&
+         r.routing_key.size() + r.body.size() + sequence_header_bytes <= limits::command_bytes_max;
 }
 
 }  // namespace
@@ -147,8 +149,12 @@ void request_pipeline::send(sender_id sender, queue& q, entry& e, time_point now
     body = sequenced({prng{seed_ + sender}.next(), q.next_number++, first}, body.view());
     ++numbers_used_;
   }
-  effects_.transmissions.push_back(
-      {{sender, q.front + q.sent}, e.what.is_query, e.what.routing_key, std::move(body)});
+  effects_.transmissions.push_back({{sender, q.front + q.sent},
+                                    e.what.is_query,
+                                    e.what.routing_key,
+                                    std::move(body),
+                                    e.what.idempotency,
+                                    e.what.linearizable});
 }
 
 }  // namespace quorate

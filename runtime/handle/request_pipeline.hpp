@@ -33,6 +33,8 @@ public:
     std::string routing_key;
     payload body;
     time_point deadline{};  ///< it is not sent after this
+    std::string idempotency = {};
+    bool linearizable = true;
   };
   /// Identifies a transmission to `on_response`.
   struct ticket {
@@ -44,6 +46,8 @@ public:
     bool is_query = false;
     std::string routing_key;
     payload body;
+    std::string idempotency = {};
+    bool linearizable = true;
   };
   struct result {
     token id;

@@ -2,8 +2,11 @@
 // The service that runs a program's replicated actors.
 #pragma once
 
+#include "actors/admission_hooks.hpp"
 #include "actors/machine_extensions.hpp"
+#include "actors/partial_access.hpp"
 #include "actors/program_features.hpp"
+#include "actors/shard_aware.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/replicated/actor_request.hpp"
 
@@ -17,10 +20,15 @@ namespace quorate {
 ///
 /// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR"
 /// with the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1
-/// otherwise.
+/// otherwise. "ACTOR//MESSAGE" is an internal message, and "ACTOR@KEYSPACE" binds the actor to a keyspace.
 /// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and
 /// the state, never on this program's actors.
-class actor_host final : public state_machine, public program_features, public machine_extensions {
+class actor_host final : public state_machine,
+                         public program_features,
+                         public machine_extensions,
+                         public shard_aware,
+                         public admission_hooks,
+                         public partial_access {
 public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
 
@@ -42,6 +50,23 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
 
+  /// A consumer's rights are here and not in `needs`, whose result must stay that of earlier releases.
+  [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
+                                                        const store_view& state) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  revised_needs_in_state(const command_view& command, const store_view& state,
+                         std::uint32_t level) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  alternative_needs_to_ask(std::string_view, const principal_view&, const store_view&) const override {
+    return std::nullopt;
+  }
+
+  [[nodiscard]] std::vector<event_rows> events() const override;
+  [[nodiscard]] event_redactor redactor_of(service_id service) const override;
+  void skip_past(machine_state& state, std::uint64_t floor) const override;
+  void set_shard(std::string_view keyspace, std::uint32_t shard) override;
+  void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
+
   [[nodiscard]] bool is_built_in() const override { return actors_->empty(); }
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
 
@@ -55,6 +80,9 @@ private:
   [[nodiscard]] const message_handler* find_handler(const actor_envelope& envelope) const;
 
   actor_list actors_;
+  std::string keyspace_;
+  std::uint32_t shard_ = 0;
+  std::uint32_t shards_ = 1;
 };
 
 }  // namespace quorate

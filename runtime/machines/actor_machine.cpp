@@ -19,6 +19,11 @@ public:
 
   [[nodiscard]] const actor_host& host() const { return host_; }
 
+  [[nodiscard]] bool runs_actors() const override { return !host_.actors().empty(); }
+  [[nodiscard]] bool needs_time(const command_view& command) const override {
+    return unwrapped(command).body.starts_with(static_cast<char>(actor_service));
+  }
+
   [[nodiscard]] feature_set features() const override { return host_.features(); }
   void enable(const feature_set& common, machine_state& state) const override {
     host_.enable(common, *state_of_service(state, actor_service));

@@ -157,6 +157,12 @@ void services::run_in_shard(std::uint32_t shards) {
       aware->run_in_shard(shards);
 }
 
+void services::set_shard(std::string_view keyspace, std::uint32_t shard) {
+  for (const auto& [id, machine] : machines_)
+    if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
+      aware->set_shard(keyspace, shard);
+}
+
 void services::go_on_from_earlier(machine_state& state) const {
   for (const auto& [id, machine] : machines_) {
     service_state part{id, state};

@@ -49,6 +49,7 @@ public:
   [[nodiscard]] event_redactor redactor_of(service_id service) const override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
   void run_in_shard(std::uint32_t shards) override;
+  void set_shard(std::string_view keyspace, std::uint32_t shard) override;
 
   [[nodiscard]] bool is_built_in() const override;
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;

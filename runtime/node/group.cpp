@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/role_host.hpp"
+#include "actors/shard_aware.hpp"
 #include "actors/wording.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/feed.hpp"
@@ -71,7 +72,10 @@ std::shared_ptr<state_machine> group::make_machine() const {
   if (!setup_.shard)
     return node_.make_machine();
   const auto& row = *setup_.shard->row;
-  return make_scoped_machine(node_.shards.machines.at(row.machine())(), row.shard(), row.shards());
+  auto machine = node_.shards.machines.at(row.machine())();
+  if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
+    aware->set_shard(row.keyspace(), row.shard());
+  return make_scoped_machine(std::move(machine), row.shard(), row.shards());
 }
 
 role_limits group::memory() const {

@@ -249,8 +249,8 @@ health_state health_of(const status_board::contents& board, node_id self) {
   for (const auto& m : board.members)
     if (const auto p = board.peers.peers.find(m.id); p != board.peers.peers.end() && !p->second.reachable)
       silent += (silent.empty() ? "" : ", ") + m.name;
-  return {false, "this node cannot reach a majority of the members; unreachable: " + silent,
-          errc::no_quorum, board.peers.awaits_members || board.peers.peers.empty()};
+  return {false, "this node cannot reach a majority of the members; unreachable: " + silent, errc::no_quorum,
+          board.peers.awaits_members || board.peers.peers.empty()};
 }
 
 }  // namespace quorate

@@ -7,6 +7,7 @@
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
+#include "runtime/effects/majority_clock.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/log_rows.hpp"
 #include "runtime/replica/state_restore.hpp"
@@ -139,6 +140,7 @@ void replica::start(out& o) {
       o.erase(log_rows::key(log_.next()), std::string{log_rows::end});
   }
   replay_.start(o);
+  start_effects(o);
   peers_.begin(next(), o.now());
   flushes_.begin(setup_.state->flushed().value_or(log_index{0}), o.now());
   for (auto i = std::max(log_.first(), setup_.state->flushed().value_or(log_index{0})); i < next();
@@ -190,6 +192,7 @@ void replica::on(node_id, const delivered& msg, out& o) {
   take_in(msg.value, epoch(), msg.at, o);
   mind_seal(o);
   serve_clocks(o);
+  serve_effects(o);
 }
 
 void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
@@ -233,6 +236,9 @@ void replica::answer(waiters::answers results, out& o) {
 void replica::answer_from_sessions(out& o) {
   const auto& sessions = executor_.open_sessions();
   answer(waiting_.take_known([&](const command& c) -> std::optional<outcome> {
+    // A node's command leaves no outcome in a session. Its sender repeats it.
+    if (c.kind == command_kind::node)
+      return outcome{c.id, errc::unknown_outcome, {}};
     const auto others = executor_.checks_owners() && sessions.is_others(c.id.session, c.who);
     if (const auto* done = others ? nullptr : sessions.find(c.id))
       return done->again(c.id);
@@ -254,6 +260,10 @@ void replica::on(timer_tag tag, out& o) {
       keep_awake(shard_sleep::work::local, o);
     return;
   }
+  if (tag == effects_timer)
+    return serve_effects(o);
+  if (tag == effects_alarm)
+    return watch_timers(o);
   if (tag == next_barrier_timer) {
     ask_for_barrier(reads_.open(o.now()), o);
     return;
@@ -287,6 +297,8 @@ void replica::on(timer_tag tag, out& o) {
   if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
+  ask_for_clocks(o);
+  serve_effects(o);
   sleep_when_idle(o);
 }
 
@@ -349,6 +361,8 @@ void replica::tell_progress(std::vector<node_id> to, wire::Applied msg, out& o) 
   if (next() > marked_)
     o.save(std::string{replica_rows::mark}, ordered_key(next().value));
   marked_ = next();
+  if (effects_)
+    msg.set_wall_ms(majority_clock::to_ms(o.wall_time()));
   o.send(to, std::move(msg));
 }
 
@@ -362,6 +376,7 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
   if (from == setup_.self)
     return;
   hear_shard_peer(from, msg, o);
+  hear_clock(from, msg, o);
   divergence_.heard(from, msg);
   compare_states(o);
   if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !quarantine_.active() &&

@@ -36,6 +36,7 @@
 #include "runtime/replica/shard_duties.hpp"
 #include "runtime/replica/waiters.hpp"
 #include "runtime/replica/watch_currency.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
 #include "sync/messages.hpp"
 
@@ -43,6 +44,8 @@
 #include <set>
 
 namespace quorate {
+
+class effects_driver;
 
 template <>
 inline constexpr role_kind destination_of<wire::Applied> = role_kind::replica;
@@ -95,12 +98,12 @@ public:
                      log_gone, came_to, other_begun, peer_lags, hash_state, replica_stats, replica_load,
                      ready, client_outcomes, quarantined, stop_serving, serve_again, state_moved, clock_moved,
                      handover, epoch_began, record_changed, epochs_retired, not_a_member, client_replies,
-                     cluster_changed, shard_progress, shard_sleeps>;
-  using handles =
-      messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries, delivered,
-               reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log, apply_entries, begin_other,
-               other_whole, state_hashed, watch_state, watch_clock, node_command, client_submission, newcomer,
-               change_requests, node_stops, stepped_aside, shard_assignment, coordinator_view>;
+                     cluster_changed, shard_progress, shard_sleeps, client_requests, keyspace_requests>;
+  using handles = messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries,
+                           delivered, reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log,
+                           apply_entries, begin_other, other_whole, state_hashed, watch_state, watch_clock,
+                           node_command, client_submission, newcomer, change_requests, node_stops,
+                           stepped_aside, shard_assignment, coordinator_view, courier_replies>;
   static constexpr role_kind kind = role_kind::replica;
 
   explicit replica(replica_setup setup);
@@ -151,6 +154,7 @@ public:
   void on(node_id from, const stepped_aside& msg, out& o);
   void on(node_id from, const shard_assignment& msg, out& o);
   void on(node_id from, const coordinator_view& msg, out& o);
+  void on(node_id from, const courier_replies& msg, out& o);
   void on(journal_rows rows, out& o);
   void on(timer_tag tag, out& o);
 
@@ -161,12 +165,15 @@ private:
 
   static constexpr timer_tag next_barrier_timer{2};
   static constexpr timer_tag wake_up_alarm{40};
+  static constexpr timer_tag effects_timer{41};
+  static constexpr timer_tag effects_alarm{42};
 
   struct question {
     node_id from;
     token id;  ///< the edge's; none: an external client asks
     std::vector<command_id> ids;
-    std::string by = {};  ///< the external client
+    std::string by = {};                     ///< the external client
+    std::vector<command_id> unstamped = {};  ///< of `ids`: withdrawn before the proposer got them
   };
   /// To who has asked: these could be taken back.
   static void tell_taken(const question& asked, std::vector<command_id> taken, out& o);
@@ -221,6 +228,20 @@ private:
   void serve_clocks(out& o);
   /// Before sleeping: sets the alarm for the next skip.
   void set_wake_up(out& o);
+
+  // --- time, timers and messages of replicated actors (replica_effects.cpp)
+  void start_effects(out& o);
+  [[nodiscard]] bool has_effects() const;
+  /// Gives the commands for actors their time. While that is unknown, it moves them to `unstamped_`.
+  void stamp(propose& fresh, out& o);
+  void ask_for_clocks(out& o);
+  void hear_clock(node_id from, const wire::Applied& msg, out& o);
+  /// Proposes commands that have waited for the time, runs due timers, and delivers messages.
+  void serve_effects(out& o);
+  /// While the shard sleeps: wakes it if a timer is due soon, and sets the alarm otherwise.
+  void watch_timers(out& o);
+  /// Returns the state for queries, with the time that they see.
+  [[nodiscard]] std::shared_ptr<const store_view> view_for_queries(const out& o);
 
   void take_in(const batch& value, epoch_id epoch, cursor at, out& o);
   /// Whether it has to be proposed: not known here, neither waiting nor executed; what is known goes to
@@ -332,7 +353,9 @@ private:
   std::vector<query> held_reads_;  ///< see hold_for_clocks
   time_point held_until_{};
   std::optional<shard_duties> shard_;
-  std::uint64_t shard_changes_ = 0;  ///< proposed since the start
+  std::uint64_t shard_changes_ = 0;          ///< proposed since the start
+  std::shared_ptr<effects_driver> effects_;  ///< null unless the machine runs actors
+  std::vector<command> unstamped_;           ///< in the order of arrival; see `stamp`
 };
 
 }  // namespace quorate

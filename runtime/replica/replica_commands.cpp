@@ -13,6 +13,9 @@ std::optional<outcome> replica::refuse(const command& c) const {
         payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
   if (c.kind == command_kind::shard_map && executor_.record().level() < shards_level)
     return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
+  // Another machine might take an actor's message for a command of its own.
+  if (c.kind == command_kind::node && !has_effects())
+    return outcome{c.id, errc::not_spoken, payload{"this group runs no replicated actors"}};
   const auto counts =
       c.kind == command_kind::machine || c.kind == command_kind::access || c.kind == command_kind::shard_map;
   // Command IDs can be guessed, so only a session's owner may learn its outcomes.
@@ -101,6 +104,7 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 }
 
 void replica::propose_now(propose fresh, out& o) {
+  stamp(fresh, o);
   if (!fresh.commands.empty() && fresh.commands.front().kind != command_kind::node)
     resume_clocks(fresh, o);
   if (!fresh.commands.empty())
@@ -123,6 +127,16 @@ void replica::on(node_id from, const client_withdrawal& msg, out& o) {
 }
 
 void replica::take_back(question asked, out& o) {
+  if (!unstamped_.empty()) {
+    const std::set<command_id> ids{asked.ids.begin(), asked.ids.end()};
+    std::erase_if(unstamped_, [&](const command& c) {
+      if (!ids.contains(c.id))
+        return false;
+      waiting_.drop(c.id);
+      asked.unstamped.push_back(c.id);
+      return true;
+    });
+  }
   if (epochs_.is_open()) {
     const token id{++questions_};
     o.send_now(to_epoch(), setup_.self, withdraw_proposal{asked.ids, id});
@@ -140,6 +154,7 @@ void replica::take_back(question asked, out& o) {
 }
 
 void replica::tell_taken(const question& asked, std::vector<command_id> taken, out& o) {
+  taken.insert(taken.end(), asked.unstamped.begin(), asked.unstamped.end());
   if (asked.id != token{}) {
     o.send_now(asked.from, withdrawn{std::move(taken), asked.id});
     return;

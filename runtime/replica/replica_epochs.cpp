@@ -83,6 +83,7 @@ void replica::adopt(const epoch_view& newest, out& o) {
   if (generation_ > 0)
     o.send_now(to_epoch(), setup_.self, fast_forward{here(), generation_});
   // Under their old ids: whatever the last epoch has ordered behind its end is void.
+  unstamped_.clear();
   propose_now(propose{waiting_.commands()}, o);
   const auto questions = std::exchange(withdrawing_, {});
   for (const auto& [id, asked] : questions) {
@@ -103,6 +104,7 @@ void replica::turn_away(out& o) {
   // Nothing of this node is ever proposed again: they never will be executed.
   auto left = waiting_.take_all(errc::moved, why);
   answer(std::move(left), o);
+  unstamped_.clear();
   for (const auto& [id, asked] : std::exchange(withdrawing_, {}))
     tell_taken(asked, {}, o);
   // The edge asks those again that can be answered here.

@@ -143,7 +143,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
   if (list.empty())
     return;
   o.send_now(setup_.self,
-             read_job{with_rules(setup_.state->view(), executor_.access()), next(), std::move(list)});
+             read_job{with_rules(view_for_queries(o), executor_.access()), next(), std::move(list)});
 }
 
 }  // namespace quorate

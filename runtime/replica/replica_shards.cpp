@@ -149,6 +149,7 @@ void replica::sleep_when_idle(out& o) {
   executor_.row_cache().clear();
   set_wake_up(o);
   o.send_now(setup_.self, shard_sleeps{true});
+  watch_timers(o);
 }
 
 }  // namespace quorate

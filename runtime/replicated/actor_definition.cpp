@@ -33,6 +33,11 @@ status check_actor(const replicated_actor& actor) {
         "needs a name of 1 to 64 letters, digits, '-', '_' and '.' that starts with a letter or a digit");
   if (actor.version == 0)
     return fail("has version 0; versions start at 1");
+  if (actor.keyspace &&
+      (actor.keyspace->size() > 32 ||
+       actor.keyspace->find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos))
+    return fail("has the keyspace " + quoted(*actor.keyspace) +
+                "; use up to 32 characters from a-z, 0-9, - and _");
   for (const auto& handler : actor.handlers) {
     if (!is_message_name(handler.name))
       return fail("has a message named " + quoted(handler.name) +

@@ -36,6 +36,8 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+class handler_effects;
+
 /// One invocation of a handler.
 struct handler_call {
   std::string_view actor;
@@ -43,8 +45,10 @@ struct handler_call {
       key;                   ///< as the request states it; the handler checks it against the message
   std::string_view message;  ///< encoded
   const store_view& rows;
-  machine_state* writable = nullptr;  ///< the same object as `rows`; null for a query
-  std::uint32_t version = 1;          ///< see state::version
+  machine_state* writable = nullptr;   ///< the same object as `rows`; null for a query
+  std::uint32_t version = 1;           ///< see state::version
+  handler_effects* effects = nullptr;  ///< time, timers and messages
+  bool is_local = false;  ///< a timer or a returned message: `key` is that of the handler which caused it
 };
 
 /// One `on` overload of an actor's class.
@@ -62,6 +66,7 @@ struct message_handler {
   /// Whether an encoded command is accepted while the disks are full. Unset if the class defines no
   /// `frees_space` for this type.
   std::function<bool(std::string_view message)> frees_space = {};
+  bool is_internal = false;  ///< only timers and other actors can send it
 };
 
 /// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.
@@ -69,6 +74,7 @@ struct replicated_actor {
   std::string name;
   std::uint32_t version = 1;
   std::vector<message_handler> handlers = {};
+  std::optional<std::string> keyspace = {};  ///< the only one that it runs in; an empty name means group 0
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;

@@ -33,8 +33,10 @@ struct actor_envelope {
 /// With the last two, the state is unchanged.
 struct actor_request {
   bool is_query = false;
-  std::string key;  ///< the routing key: "ACTOR/KEY", or "ACTOR/" for a message without a key
-  payload body;     ///< starts with `actor_service`
+  std::string key;               ///< the routing key: "ACTOR/KEY", or "ACTOR/" for a message without a key
+  payload body;                  ///< starts with `actor_service`
+  std::string idempotency = {};  ///< of a command
+  bool linearizable = true;      ///< of a query
 };
 
 /// Encodes a request. Names and keys above their limits give a request that every node rejects.

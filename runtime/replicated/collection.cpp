@@ -27,13 +27,44 @@ std::string just_before(std::string key) {
   return key;
 }
 
+std::string entity_prefix(const handler_call& call) {
+  std::string prefix{call.actor};
+  prefix.push_back('\0');
+  prefix.push_back('e');
+  append_key_string(prefix, call.key.value());
+  return prefix;
+}
+
 }  // namespace
 
 collection::collection(const handler_call& call, kind what, std::string_view name)
-    : call_(&call), prefix_(call.actor) {
+    : call_(&call), prefix_(call.actor), name_at_(call.actor.size() + 2) {
   prefix_.push_back('\0');
   prefix_.push_back(static_cast<char>(what));
   append_key_string(prefix_, name);
+}
+
+collection collection::of_entity(const handler_call& call, kind what, std::string_view name) {
+  collection rows{call, what, name};
+  const auto prefix = entity_prefix(call);
+  rows.prefix_.replace(0, call.actor.size() + 1, prefix);
+  rows.name_at_ = prefix.size() + 1;
+  return rows;
+}
+
+void collection::clear_entity(const handler_call& call) {
+  // Most entities are small, and each range deletion slows down the store's later reads.
+  constexpr std::size_t single_erasures_max = 64;
+  const auto prefix = entity_prefix(call);
+  std::vector<std::string> keys;
+  call.rows.scan(prefix, after_all_with(prefix), [&](std::string_view key, std::string_view) {
+    keys.emplace_back(key);
+    return keys.size() <= single_erasures_max;
+  });
+  if (keys.size() > single_erasures_max)
+    return call.writable->erase_range(prefix, after_all_with(prefix));
+  for (auto& key : keys)
+    call.writable->erase(std::move(key));
 }
 
 std::string collection::row(std::string_view key) const {
@@ -91,7 +122,7 @@ void collection::erase_range(std::string_view from, const std::optional<std::str
 }
 
 void collection::throw_wrong_type() const {
-  auto name = std::string_view{prefix_}.substr(call_->actor.size() + 2);
+  auto name = std::string_view{prefix_}.substr(name_at_);
   throw std::runtime_error{"the data in " + quoted(take_key_string(name)) + " of the actor " +
                            quoted(call_->actor) + " does not have the requested type"};
 }

@@ -20,6 +20,11 @@ public:
   using entries = std::vector<std::pair<std::string, std::string>>;
 
   collection(const handler_call& call, kind what, std::string_view name);
+  /// One of the call's entity. Its rows have 'e' and the encoded key of the message in front of the kind.
+  /// \pre the call has a key
+  [[nodiscard]] static collection of_entity(const handler_call& call, kind what, std::string_view name);
+  /// Erases all collections of the call's entity. \pre the call is a command, and has a key
+  static void clear_entity(const handler_call& call);
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).
@@ -39,6 +44,7 @@ private:
 
   const handler_call* call_;
   std::string prefix_;
+  std::size_t name_at_;  ///< in `prefix_`
 };
 
 }  // namespace quorate::detail

@@ -55,7 +55,10 @@ router::router(const router_setup& setup)
 
 void router::on(node_id, const keyspace_requests& msg, out& o) {
   for (const auto& request : msg.list)
-    core_.submit(request, o.now());
+    if (request.from_node && request.shards.keyspace.empty())
+      o.send_now(self_, client_requests{{request}});  // from a shard to an actor in group 0
+    else
+      core_.submit(request, o.now());
   renew_rules(o.now());
   finish_turn(o);
 }
@@ -237,7 +240,9 @@ void router::begin_barrier(out& o) {
 }
 
 void router::on(node_id, const router_replies& msg, out& o) {
-  for (const auto& reply : msg.list) {
+  auto replies = msg.list;
+  return_to_couriers(replies, self_, o);
+  for (const auto& reply : replies) {
     if (!barrier_ || reply.id != barrier_->id)
       continue;
     byte_reader in{reply.body.view()};
@@ -330,6 +335,7 @@ void router::finish_turn(out& o) {
   auto effects = core_.take(now);
   for (auto& [node, calls] : effects.calls)
     o.send_now(node, std::move(calls));
+  return_to_couriers(effects.replies, self_, o);
   if (!effects.replies.empty())
     o.send_now(self_, client_replies{std::move(effects.replies)});
   if (!effects.parts.empty())

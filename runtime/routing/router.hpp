@@ -29,7 +29,7 @@ struct router_setup {
 class router {
 public:
   using out = outbox<shard_calls, client_replies, feed_parts, client_requests, external_replies, routes_reply,
-                     routing_stats>;
+                     routing_stats, courier_replies>;
   using handles = messages<keyspace_requests, keyspace_subscribe, keyspace_credit, shard_replies, router_view,
                            router_replies, external_calls, external_gone, routes_request>;
   static constexpr role_kind kind = role_kind::router;

@@ -138,6 +138,8 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
   if (where.part == selector_scope::every && (r.is_stream || r.request.kind == request_kind::write))
     return {errc::cross_shard,
             "only a read can span shards; use a key, a prefix with a whole tag, or shard=N"};
+  if (r.request.from_node)
+    return {};
   auto* stream = r.is_stream ? waiting_stream(r.request.id) : nullptr;
   if (stream == nullptr)
     return policy.admit(r.request, *routes, now);
@@ -155,7 +157,9 @@ void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, t
     return;
   }
   const auto by_key = request.shards.part == selector_scope::key;
-  auto body = with_scope(by_key ? shard_scope{request.key} : shard_scope{}, request.body.view());
+  auto body = request.from_node
+                  ? request.body
+                  : with_scope(by_key ? shard_scope{request.key} : shard_scope{}, request.body.view());
   if (!fits_in_batch(request.key, body, request.idempotency)) {
     context_.fail(r, errc::too_large, routed_request_too_large());
     return;

@@ -198,7 +198,8 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
   auto* waiting = status.serving ? &replicas_.at(calls.group).commands : nullptr;
   const auto take = [&](const command_call& call) {
     const auto& c = call.what;
-    if (c.kind != command_kind::machine && c.kind != command_kind::open_session)
+    if (c.kind != command_kind::machine && c.kind != command_kind::open_session &&
+        (c.kind != command_kind::node || from.external))
       return errc::invalid_command;
     // No replica could read a batch with such a command.
     if (!fits_in_batch(c.key, c.body, c.idempotency))

@@ -93,9 +93,10 @@ void shard_writes::send(entry& e, node_id node, time_point now) {
   wake(e.attempts.send(context_, node, now));
   auto& calls = context_.calls.entry(node, holders_.route().group, request.key.size() + e.what.body.size());
   calls.timeout = std::max(calls.timeout, e.routed.deadline - now);
-  calls.commands.push_back({{e.what.id, window_.done_below(), command_kind::machine, request.key, e.what.body,
-                             request.idempotency, request.who},
-                            request.frees_space});
+  const auto kind = request.from_node ? command_kind::node : command_kind::machine;
+  calls.commands.push_back(
+      {{e.what.id, window_.done_below(), kind, request.key, e.what.body, request.idempotency, request.who},
+       request.frees_space});
 }
 
 void shard_writes::send_queued(time_point now) {

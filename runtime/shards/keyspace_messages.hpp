@@ -27,6 +27,31 @@ struct planner_replies {
 };
 QUORATE_LOCAL_MESSAGE(planner_replies, planner)
 
+/// edge, router -> replica: the replies to requests with a `courier_token`.
+struct courier_replies {
+  static constexpr std::string_view name = "courier_replies";
+  std::vector<client_reply> list;
+};
+QUORATE_LOCAL_MESSAGE(courier_replies, replica)
+
+/// The token of a request by which the replica of `group` carries out timers or messages. Only the low 23 bits of
+/// `number` are used.
+[[nodiscard]] constexpr token courier_token(group_id group, std::uint64_t number) {
+  return request_token(router_edge,
+                       std::uint64_t{1} << 55 | std::uint64_t{group.value} << 23 | (number & 0x7f'ffff));
+}
+
+/// Removes the replies with such tokens from `replies`, and sends them to their replicas.
+template <class Out>
+void return_to_couriers(std::vector<client_reply>& replies, node_id self, Out& o) {
+  std::erase_if(replies, [&](const client_reply& one) {
+    if (one.id.value >> 55 != courier_token({}, 0).value >> 55)
+      return false;
+    o.send_now(aim{group_id{static_cast<std::uint32_t>(one.id.value >> 23)}}, self, courier_replies{{one}});
+    return true;
+  });
+}
+
 /// gateway -> router: requests whose `shards` names a keyspace, with bodies as the keyspace's machine takes them. Each gets
 /// one `client_replies` entry by its deadline.
 struct keyspace_requests {

@@ -102,6 +102,11 @@ public:
     return hooks_ != nullptr ? hooks_->redactor_of(service) : nullptr;
   }
 
+  [[nodiscard]] bool runs_actors() const override { return extensions_.runs_actors(); }
+  [[nodiscard]] bool needs_time(const command_view& command) const override {
+    const auto own = without_scope(command);
+    return own && extensions_.needs_time(*own);
+  }
   [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override {
     const auto parts = split_scope(request);

@@ -78,6 +78,7 @@ std::size_t wire_size(const keyspace_requests& m) {
 
 QUORATE_TEXT_OF(router_replies, reply_list_text(m.list))
 QUORATE_TEXT_OF(planner_replies, reply_list_text(m.list))
+QUORATE_TEXT_OF(courier_replies, reply_list_text(m.list))
 QUORATE_TEXT_OF(keyspace_subscribe, text(m.request) + " " + m.request.shards.keyspace)
 QUORATE_TEXT_OF(keyspace_credit, text(m.credit))
 QUORATE_TEXT_OF(keyspace_admin, admin_text(m))

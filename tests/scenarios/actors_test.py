@@ -138,6 +138,52 @@ def deposit(node, actor="bank"):
                         {"account": "a", "amount": 1})
 
 
+class TimerTest(unittest.TestCase):
+    def test_timers_and_messages_run_once_although_nodes_are_killed(self):
+        def balances():
+            return [n1.request("POST", BALANCE, {"account": name}).json().get("amount") for name in accounts]
+
+        def is_idle():
+            shards = n1.request("GET", "/keyspaces/orders/actors/backlog").json().get("shards", [])
+            return len(shards) == 3 and all(shard["timers"] + shard["messages"] == 0 for shard in shards)
+
+        def drip(account, left):
+            n1.ok("POST", "/keyspaces/orders/actors/orders/Drip?wait=true&timeout_ms=60000",
+                  {"account": account, "left": left})
+
+        accounts = [f"a{number}" for number in range(6)]
+        with Cluster(3) as cluster:
+            n1, n2, n3 = cluster.start(program=PROGRAM, BANK_TIMERS="1")
+            n1.ok("PUT", "/keyspaces/orders?wait=true&timeout_ms=60000", {"shards": 3, "machine": "services"})
+            n1.wait_until_stable("orders")
+            drip("overdrawn\x1b", 0)
+            for account in accounts:
+                drip(account, 120)
+            for progress, victims in (5, [n2]), (25, [n1]), (45, [n3]), (65, [n1, n2, n3]):
+                wait_until("deposits", lambda: (balances()[0] or 0) >= progress)
+                for node in victims:
+                    node.kill()
+                for node in victims:
+                    node.start(program=PROGRAM, BANK_TIMERS="1")
+                for node in victims:
+                    node.wait_until_ready()
+            wait_until("all timers and messages", is_idle)
+            wait_until("all deposits, once each", lambda: balances() == [120] * len(accounts))
+
+            self.assertIn(b"/keyspaces/orders/", n1.request("POST", "/actors/orders/Drip").body)
+            listed = cluster.cli("actor", "dead-letters").stdout.decode()
+            self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.", listed)
+            self.assertNotIn("\x1b", listed)
+            backlog = cluster.cli("actor", "backlog", "--keyspace=orders").stdout.decode()
+            self.assertIn("2\t0\t0\t0\t0", backlog.splitlines())
+            n1.ok("PUT", "/access/roles/all", {"grants": [{"verbs": ["read", "write"], "service": "actors"}]})
+            n1.ok("PUT", "/access/users/clerk", {"roles": ["all"]})
+            token = n1.ok("POST", "/access/tokens", {"user": "clerk"}).json()["token"]
+            for path in "/actors/dead_letters", "/keyspaces/orders/actors/backlog":
+                response = n1.request("GET", path, None, {"Authorization": "Bearer " + token}, identity=None)
+                self.assertEqual(response.status, 403, path)
+
+
 class UpgradeTest(unittest.TestCase):
     def test_programs_with_different_actors_never_diverge(self):
         def is_enabled(node):

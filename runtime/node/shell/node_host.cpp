@@ -90,6 +90,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
   environment_->trace = setup.trace;
   environment_->measure = setup.measure;
   environment_->mark = setup.mark;
+  environment_->wall_clock = setup.wall_clock;
   environment_->verify = setup.verify;
   environment_->fatal = setup.fatal;
   environment_->seed = setup.seed;

@@ -63,6 +63,7 @@ struct node_host_setup {
   std::shared_ptr<access_control> access = {};  ///< see client_service_setup
   /// The stores of this node's shards. Null: the node neither holds shards nor routes to them.
   std::shared_ptr<shard_stores> shards = {};
+  std::function<duration(time_point now)> wall_clock = {};  ///< see shell_environment
 };
 
 /// A node's actors: node, gateway, journal and all roles. Destroying it ends them; where one of them ends

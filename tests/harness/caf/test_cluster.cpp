@@ -1,13 +1,34 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/test_cluster.hpp"
 
+#include "actors/wording.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <stdexcept>
 
 namespace quorate {
+
+namespace {
+
+/// Joins the results of `inspect` for group 0 and each keyspace.
+template <class Inspect>
+auto of_all_groups(std::set<std::string> keyspaces, std::uint64_t seed, Inspect inspect) {
+  keyspaces.insert("");
+  std::remove_cvref_t<decltype(*inspect(""))> all;
+  for (const auto& keyspace : keyspaces) {
+    const auto found = inspect(keyspace);
+    if (!found)
+      throw std::runtime_error{"the actors cannot be inspected with seed " + std::to_string(seed) + ": " +
+                               error_message(found.error())};
+    all.insert(all.end(), found->begin(), found->end());
+  }
+  return all;
+}
+
+}  // namespace
 
 struct detail::simulation_owner::parts {
   explicit parts(std::uint64_t initial_seed) : seed(initial_seed), scheduler(initial_seed) {
@@ -23,7 +44,15 @@ struct detail::simulation_owner::parts {
     local_options options;
     options.deterministic = true;
     options.seed = seed;
-    options.logger = [](severity, node_id, std::string_view, const std::string&) {};
+    options.logger = [this](severity level, node_id, std::string_view role, const std::string& line) {
+      const auto reports_divergence =
+          level == severity::error && (line.find("state diverged") != std::string::npos ||
+                                       line.find("states differ") != std::string::npos);
+      if (reports_divergence && failure.empty())
+        failure = "replicas differ with seed " + std::to_string(seed) + ", so a command of an actor" +
+                  actor_names + " is not deterministic; use state.now() and state.random(). " +
+                  std::string{role} + ": " + line;
+    };
     options.fatal = [this](node_id node, const std::string& why) {
       if (failure.empty())
         failure =
@@ -32,10 +61,19 @@ struct detail::simulation_owner::parts {
     options.between = [this](node_id, node_id, const role_address&, const caf::strong_actor_ptr& handle) {
       return testing::spawn_faulty_link(scheduler, handle, faults);
     };
+    options.wall_clock = [this](node_id node, time_point) { return calendar_time() + clock_offsets[node]; };
     return options;
   }
 
+  [[nodiscard]] duration calendar_time() const {
+    constexpr std::chrono::sys_days start{std::chrono::year{2030} / 1 / 1};
+    return start.time_since_epoch() + scheduler.passed() + skipped;
+  }
+
   std::uint64_t seed;
+  std::string actor_names;  ///< in parentheses, after a space
+  duration skipped{};
+  std::map<node_id, duration> clock_offsets;
   std::string failure;  ///< of the first node that failed
   std::shared_ptr<testing::link_faults> faults = std::make_shared<testing::link_faults>();
   testing::deterministic_system scheduler;
@@ -62,8 +100,12 @@ test_cluster::test_cluster(const test_options& options, std::vector<replicated_a
     : simulation_owner(options.seed), quorate::cluster(
                                           parts_->node_options(), parts_->scheduler.system(),
                                           {options.nodes, options.protocol, options.handles, options.shards},
-                                          std::move(actors)),
+                                          actors),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
+  std::vector<std::string> names;
+  for (auto& actor : actors)
+    names.push_back(std::move(actor.name));
+  parts_->actor_names = " (" + listed(names) + ")";
   drive_ = [this](const std::function<bool()>& done) { return run_until(done, response_time_max_); };
 }
 
@@ -77,6 +119,43 @@ bool test_cluster::run_until(const std::function<bool()>& done, std::chrono::nan
   if (!parts_->failure.empty())
     throw std::runtime_error{parts_->failure};
   return reached;
+}
+
+void test_cluster::run_until_idle(std::chrono::nanoseconds time_max) {
+  const auto deadline = parts_->scheduler.passed() + time_max;
+  // The groups are read one after the other, so only two equal results show one moment.
+  for (std::vector<actor_backlog> before;; run_for(std::chrono::milliseconds{20})) {
+    auto groups = of_all_groups(keyspaces(), parts_->seed,
+                                [&](const std::string& keyspace) { return backlog(keyspace); });
+    const auto has_work = [&](const actor_backlog& group) {
+      return group.messages > 0 || (group.next_timer && *group.next_timer <= now());
+    };
+    if (groups == before && std::ranges::none_of(groups, has_work))
+      return;
+    if (parts_->scheduler.passed() > deadline)
+      throw std::runtime_error{"the actors still have messages or due timers with seed " +
+                               std::to_string(parts_->seed)};
+    before = std::move(groups);
+  }
+}
+
+std::chrono::sys_time<std::chrono::milliseconds> test_cluster::now() const {
+  return std::chrono::sys_time<std::chrono::milliseconds>{
+      std::chrono::floor<std::chrono::milliseconds>(parts_->calendar_time())};
+}
+
+void test_cluster::set_wall_clock(int node, std::chrono::milliseconds offset) {
+  parts_->clock_offsets[id_of(node)] = offset;
+}
+
+void test_cluster::skip(std::chrono::milliseconds time) {
+  parts_->skipped += time;
+  run_until_idle();
+}
+
+std::vector<dead_letter> test_cluster::dead_letters() {
+  return of_all_groups(keyspaces(), parts_->seed,
+                       [&](const std::string& keyspace) { return dead_letters(keyspace); });
 }
 
 void test_cluster::set_network_faults(const network_faults& faults) {

@@ -38,6 +38,10 @@ public:
                                        node_id by) const override {
     return whole_->move_clock(from, ms, by);
   }
+  [[nodiscard]] bool runs_actors() const override { return of(*whole_).runs_actors(); }
+  [[nodiscard]] bool needs_time(const command_view& command) const override {
+    return of(*whole_).needs_time(command);
+  }
   [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
                                        std::uint32_t level) const override {
     return of(*whole_).awaits_conversion(service, state, level);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
+// With BANK_TIMERS set, it has timers and messages between a keyspace and group 0.
 #include "quorate/replicate.hpp"
 #include "runtime/process.hpp"
 #include "runtime/process_start.hpp"
@@ -37,13 +38,35 @@ struct accounts {
   [[nodiscard]] std::string on(const std::string& text, const quorate::state&) const { return text; }
 };
 
+struct savings_in_group_0 : accounts<1> {
+  static constexpr std::string_view keyspace{};
+};
+
+struct standing_orders {
+  static constexpr std::string_view keyspace = "orders";
+  static std::string key(const bank::Drip& drip) { return drip.account(); }
+
+  void on(bank::Drip drip, quorate::state& state) const {
+    bank::Deposit deposit;
+    deposit.set_account(drip.account());
+    deposit.set_amount(drip.left() > 0 ? 1 : -1);
+    state.send<savings_in_group_0>("bank", deposit);
+    drip.set_left(drip.left() - 1);
+    if (drip.left() > 0)
+      state.schedule("next", std::chrono::milliseconds{20}, drip);
+  }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
   using namespace bank;
   quorate::begin_process();
   quorate::program_parts parts;
-  if (std::getenv("BANK_UPGRADED") == nullptr)
+  if (std::getenv("BANK_TIMERS") != nullptr)
+    parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
+                    quorate::replicate<standing_orders, Drip>("orders")};
+  else if (std::getenv("BANK_UPGRADED") == nullptr)
     parts.actors = {quorate::replicate<accounts<1>, Deposit, GetBalance, Count, std::string>("bank")};
   else
     parts.actors = {quorate::replicate<accounts<2>, Wipe, Count, GetBalance, Deposit>("bank"),

@@ -95,12 +95,13 @@ page_result get_actors(const page_request&, const edge_backend& node) {
   for (const auto& actor : actors) {
     auto messages = nlohmann::ordered_json::array();
     for (const auto& handler : actor.handlers)
-      messages.push_back(
-          {{"name", handler.name},
-           {"kind", handler.is_query ? "query" : "command"},
-           {"response", handler.response_name},
-           {"json", is_json_callable(handler)},
-           {"enabled", handler.is_query || actor_host::is_enabled(*rows, actor.name, handler.name)}});
+      if (!handler.is_internal)
+        messages.push_back(
+            {{"name", handler.name},
+             {"kind", handler.is_query ? "query" : "command"},
+             {"response", handler.response_name},
+             {"json", is_json_callable(handler)},
+             {"enabled", handler.is_query || actor_host::is_enabled(*rows, actor.name, handler.name)}});
     list.push_back({{"name", actor.name},
                     {"version", actor.version},
                     {"enabled_version", actor_host::enabled_version(*rows, actor.name).value_or(0)},
@@ -125,6 +126,10 @@ page_result post_actor_message(const page_request& asked, const edge_backend& no
     return error_answer(http_error::not_found, "Unknown or ambiguous message " + in_quotes(message_name) +
                                                    "; the actor " + in_quotes(actor->name) + " handles: " +
                                                    listed_names(std::span{actor->handlers}) + ".");
+  if (handler->is_internal)
+    return error_answer(http_error::invalid_command,
+                        "The message " + in_quotes(handler->name) +
+                            " is internal: only timers and other actors can send it.");
   if (!is_json_callable(*handler))
     return error_answer(http_error::invalid_command,
                         "The message " + in_quotes(handler->name) +

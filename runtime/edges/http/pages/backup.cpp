@@ -39,7 +39,8 @@ page_result get_snapshot(const page_request& asked, const edge_backend& backend)
     return std::move(*wrong);
   if (barrier.kind == request_kind::read_local)
     return stream_backup(backend, false);
-  if (const auto health = backend.health(); !health.ok && health.why == errc::no_quorum && !health.provisional)
+  if (const auto health = backend.health();
+      !health.ok && health.why == errc::no_quorum && !health.provisional)
     return error_answer(health.why,
                         "A current backup is not possible: " + health.reason +
                             ". Use consistency=local for this node's own state, which may be stale.");

@@ -27,6 +27,7 @@ enum class shard_choice : std::uint8_t {
   by_transaction,    ///< the first key of the transaction
   by_range,          ///< the tag of the range, or else all shards
   by_watched_keys,   ///< the key, or the tag of the prefix
+  every,             ///< all shards; the handler answers for one
   none,              ///< `shard` is required
   refused,           ///< leases
 };
@@ -55,6 +56,8 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {post_command, shard_choice::by_key_parameter},
     {post_query, shard_choice::by_key_parameter},
     {post_actor_message, shard_choice::by_key, "services"},
+    {get_actor_backlog, shard_choice::every, "services"},
+    {get_dead_letters, shard_choice::every, "services"},
     {post_lease, shard_choice::refused},
     {get_leases, shard_choice::refused},
     {renew_lease, shard_choice::refused},
@@ -178,6 +181,30 @@ own_request with_identity_in_page(client_request read, const shards::Keyspace& k
           }};
 }
 
+/// Responds with {"shards": [...]}: the JSON object that `read` makes of each shard's response, with its number.
+own_request answer_per_shard(own_request read, std::optional<std::uint32_t> only) {
+  if (!only)
+    read.request.shards.part = shard_selector::scope::every;
+  read.answer = [one = std::move(read.answer), only](std::string_view body) {
+    const auto responses = only ? std::vector{body} : split_responses(body);
+    if (!responses)
+      return unreadable_answer();
+    std::string list;
+    for (auto shard = only.value_or(0); const auto response : *responses) {
+      auto page = one(response);
+      if (page.status != 200)
+        return page;
+      list.append(list.empty() ? "" : ",")
+          .append(R"({"shard":)")
+          .append(std::to_string(shard++))
+          .append(",")
+          .append(page.body, 1);
+    }
+    return http_answer{.body = R"({"shards":[)" + list + "]}"};
+  };
+  return read;
+}
+
 page_result route_in_keyspace(const keyspace_row& row, const page_request& asked, const keyspace_entry& entry,
                               const edge_backend& node) {
   const auto& keyspace = entry.settings;
@@ -195,7 +222,7 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
 
   const auto& machine = backend_of_keyspace(keyspace.machine());
   // Actors are the program's, and the same in a keyspace as outside.
-  auto result = row.plain(asked, row.plain == post_actor_message ? node : machine);
+  auto result = row.plain(asked, row.machine == "services" ? node : machine);
   shard_selector part{keyspace.name(), shard ? shard_selector::scope::shard : shard_selector::scope::key,
                       shard.value_or(0), keyspace.machine()};
   if (auto* stream = std::get_if<stream_wish>(&result))
@@ -205,6 +232,8 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   if (request == nullptr)
     return result;
   request->shards = std::move(part);
+  if (own != nullptr && row.choice == shard_choice::every)
+    return answer_per_shard(std::move(*own), shard);
   if (shard || row.choice == shard_choice::by_key)
     return result;
   if (row.choice == shard_choice::by_range)

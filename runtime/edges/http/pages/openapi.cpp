@@ -25,6 +25,8 @@ constexpr sentence sentences[] = {
     {http_method::post, "/command", "Execute the request body as a state machine command."},
     {http_method::post, "/query", "Run a read-only state machine query."},
     {http_method::get, "/actors", "List the replicated actors and their message types."},
+    {http_method::get, "/actors/backlog", "Count the actors' timers, messages, events and dead letters."},
+    {http_method::get, "/actors/dead_letters", "List the newest timers and messages whose handlers failed."},
     {http_method::post, "/actors/{name}/{message}",
      "Send a command or a query to a replicated actor, as JSON."},
     {http_method::get, "/livez", "Check liveness; restart the process if this fails."},

@@ -193,6 +193,8 @@ constexpr auto table = std::to_array<http_page>({
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
     {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
+    {{get}, "/actors/backlog", read, lease_parameters, get_actor_backlog, bytes_answer},
+    {{get}, "/actors/dead_letters", read, lease_parameters, get_dead_letters, bytes_answer},
     {{post}, "/actors/{name}/{message}", write, txn_parameters, post_actor_message, bytes_answer},
     {{get},
      "/access",

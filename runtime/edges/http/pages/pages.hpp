@@ -79,6 +79,8 @@ answerer bytes_answer;
 handler get_actors;
 /// `page_request::name` is "ACTOR/MESSAGE".
 handler post_actor_message;
+handler get_actor_backlog;
+handler get_dead_letters;
 handler post_node;
 handler replace_node;
 handler delete_node;

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What the class of a replicated actor declares. quorate/replicate.hpp describes such a class.
+#pragma once
+
+#include "actors/message.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+namespace quorate {
+
+class state;
+
+/// Class has a const `on` overload for Message.
+template <class Class, class Message>
+concept handles = requires(const Class& actor, const Message& message, state& writable) {
+  actor.on(message, writable);
+};
+
+/// That overload takes `const state&`, which makes Message a query. Otherwise it is a command.
+template <class Class, class Message>
+concept handles_query = requires(const Class& actor, const Message& message, const state& readable) {
+  actor.on(message, readable);
+};
+
+/// The type that the overload returns, which may be void.
+template <class Class, class Message>
+using response_t = std::remove_cvref_t<decltype(std::declval<const Class&>().on(
+    std::declval<const Message&>(), std::declval<state&>()))>;
+
+/// Returns `Class::key(message)` as a string, or nothing if Class defines no key for this type.
+template <class Class, class Message>
+[[nodiscard]] std::optional<std::string> message_key([[maybe_unused]] const Message& message) {
+  if constexpr (requires { std::string_view{Class::key(message)}; }) {
+    return std::string{Class::key(message)};
+  } else if constexpr (requires { std::to_string(Class::key(message) % 2); }) {
+    return std::to_string(Class::key(message));
+  } else {
+    static_assert(
+        !requires(Class & actor) { actor.key(message); },
+        "quorate: `key` must be static and return a string or an integer");
+    return std::nullopt;
+  }
+}
+
+/// Returns `Class::keyspace`, or nothing if Class has none. An empty name means group 0.
+template <class Class>
+[[nodiscard]] std::optional<std::string> keyspace_of_actor() {
+  if constexpr (requires { std::string_view{*&Class::keyspace}; })
+    return std::string{Class::keyspace};
+  else
+    return std::nullopt;
+}
+
+/// A message of `state::send` whose handler has thrown. Its sender gets it back if it has an `on` overload for this
+/// type; otherwise it becomes a dead letter. `state::key` is that of the handler that sent it.
+template <class Message>
+struct undelivered {
+  Message message;
+  std::string reason;  ///< the text of a `rejection`; other exceptions have a fixed text
+};
+
+namespace detail {
+
+template <class Message>
+inline constexpr bool is_undelivered = false;
+template <class Message>
+inline constexpr bool is_undelivered<undelivered<Message>> = true;
+
+template <class... Messages>
+messages<Messages...> as_message_list(messages<Messages...>);
+
+template <class Class>
+auto internal_messages() {
+  if constexpr (requires { as_message_list(typename Class::internal{}); })
+    return typename Class::internal{};
+  else
+    return messages<>{};
+}
+
+template <class Message, class... Listed>
+constexpr bool is_among(messages<Listed...>) {
+  return (std::is_same_v<Message, Listed> || ...);
+}
+
+/// Whether only timers and other actors can send Message to Class.
+template <class Class, class Message>
+inline constexpr bool is_internal = is_undelivered<Message> ||
+                                    is_among<Message>(decltype(internal_messages<Class>()){});
+
+/// The braces exclude an overload that is a template for all types.
+template <class Class, class Message>
+concept takes_back = requires(const Class& actor, const undelivered<Message>& returned, state& writable) {
+  actor.on({returned}, writable);
+};
+
+}  // namespace detail
+
+}  // namespace quorate

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The timers, messages and dead letters in a group's replicated state.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/state_machine.hpp"
+#include "runtime/effects/effect_rows.hpp"
+
+namespace quorate {
+
+namespace limits {
+
+inline constexpr std::uint64_t outbox_letters_max =
+    100'000;  ///< of a group; beyond, clients' commands cannot add any
+inline constexpr std::uint64_t outbox_bytes_max = std::uint64_t{64} << 20;
+inline constexpr std::uint64_t dead_letters_max = 10'000;  ///< of a group; the oldest are dropped
+inline constexpr std::uint64_t dead_letter_bytes_max = std::uint64_t{64} << 20;
+
+}  // namespace limits
+
+/// Reads the head when it is constructed and writes it in `save`, so only one object may be in use per state.
+/// Invariants: a timer has a row by name and a row by due time, or neither. The head's counts and lowest keys are
+/// exact. Its time never decreases.
+class effect_tables {
+public:
+  using letter = effect_wire::Letter;
+
+  explicit effect_tables(machine_state& rows);
+
+  [[nodiscard]] effect_wire::Head& head() { return head_; }
+  void save();
+
+  /// Returns the group's time, after raising it to at least `time_ms`.
+  std::uint64_t advance_time(std::uint64_t time_ms);
+
+  /// Replaces the timer with the same address and name. \pre `timer` has a name, and is due at its `time_ms`
+  void schedule(letter timer);
+  bool cancel(const effect_wire::Address& owner, std::string_view name);
+  void cancel_all(const effect_wire::Address& owner);
+  /// Removes and returns the earliest timer, if it is due.
+  [[nodiscard]] std::optional<letter> take_due_timer();
+
+  /// Appends to the inbox if `is_local`, and to the outbox otherwise. \pre the head has a source
+  void post(letter message, bool is_local);
+  [[nodiscard]] bool is_outbox_full() const;
+  /// Removes and returns the oldest letter of the inbox.
+  [[nodiscard]] std::optional<letter> take_local_letter();
+  /// Erases these letters from the outbox. Returns whether it had any of them.
+  bool acknowledge(std::span<const std::uint64_t> numbers);
+
+  void add_dead_letter(const letter& dead);
+
+private:
+  /// `position` is the due time and the number.
+  void erase_timer(const std::string& name_key, const std::string& position);
+  /// Returns the lowest key of `table` from `from` on, without the table's prefix. \pre there is one
+  [[nodiscard]] std::string first_key(std::string_view table, std::string_view from) const;
+  void erase_letter(std::string key, std::size_t bytes);
+
+  machine_state& rows_;
+  effect_wire::Head head_;
+};
+
+/// Returns the head in the rows of the actors' service; an empty one if there is none.
+[[nodiscard]] effect_wire::Head read_effects_head(const store_view& rows);
+
+/// Returns the newest dead letters, up to about 1 MiB.
+[[nodiscard]] effect_wire::DeadLetters read_dead_letters(const store_view& rows);
+
+}  // namespace quorate

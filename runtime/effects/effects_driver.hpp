@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides when a member of a group proposes its due timers and delivers its messages.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/effects/courier.hpp"
+#include "runtime/effects/duty_turn.hpp"
+#include "runtime/effects/majority_clock.hpp"
+
+namespace quorate {
+
+/// A part of the replica. Tick and Deliver travel as requests, so that they wait while the disks are full. An Ack frees
+/// space, and the replica proposes it directly.
+/// Invariant: nothing is sent while no timer is due and there are no letters.
+class effects_driver {
+public:
+  /// A shard stays awake for a timer that is due within this time.
+  static constexpr duration awake_before_timer = std::chrono::seconds{10};
+
+  struct setup {
+    node_id self;
+    group_id group = {};
+    shard_selector own_shard = {};
+  };
+  struct output {
+    std::vector<client_request> requests;  ///< for group 0 unless they name a keyspace
+    std::optional<payload> ack;
+    time_point again_at = time_point::max();
+    bool busy = false;  ///< the shard must not sleep
+  };
+
+  explicit effects_driver(setup given) : setup_(std::move(given)), clock_(setup_.self) {}
+
+  [[nodiscard]] majority_clock& clock() { return clock_; }
+
+  /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
+  [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
+                            time_point now);
+  void on(const client_reply& reply, time_point now);
+  /// This replica orders nothing for now.
+  void stop();
+
+  /// The time until the earliest timer of the last `step` is due, at most a day.
+  [[nodiscard]] std::optional<duration> until_next_timer(std::span<const member> members);
+
+private:
+  token send(const shard_selector& to, effect_wire::Request request, output& out);
+  void run_timers(std::span<const member> members, duration patience, time_point now, output& out);
+  void carry_letters(const store_view& rows, std::span<const member> members, duration patience,
+                     time_point now, output& out);
+
+  setup setup_;
+  majority_clock clock_;
+  effect_wire::Head head_;
+  std::uint64_t requests_ = 0;
+
+  duty_turn ticking_;
+  token tick_{};  ///< in flight, or 0
+  time_point tick_at_{};
+  std::uint64_t ticks_before_ = 0;  ///< Head::ticks when the last Tick was sent
+
+  duty_turn carrying_;
+  courier courier_{setup_.own_shard.keyspace};
+};
+
+/// Returns `state`, a replica's whole store, with `time_ms` under effect_rows::query_time.
+[[nodiscard]] std::shared_ptr<const store_view> with_query_time(std::shared_ptr<const store_view> state,
+                                                                std::uint64_t time_ms);
+
+}  // namespace quorate

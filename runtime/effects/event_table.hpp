@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The events that a group's actors have published, and the cursors of their consumers.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/access.hpp"
+#include "runtime/effects/effect_tables.hpp"
+
+namespace quorate {
+
+/// How much a group retains. It must be equal on all replicas.
+struct event_retention {
+  std::uint64_t events_max = 1'000'000;
+  std::uint64_t bytes_max = std::uint64_t{1} << 30;
+};
+
+/// Invariants: positions ascend, and are not reused after a restore while the clocks are right. No event above a cursor is
+/// erased. A cursor moves only forward, and only with its current holder and epoch.
+class event_table {
+public:
+  static constexpr std::size_t consumers_of_actor_max = 64;
+
+  /// `head` is that of `rows`, with the current time. The caller saves it.
+  event_table(machine_state& rows, effect_wire::Head& head, const event_retention& retention = {})
+      : rows_(rows), head_(head), retention_(retention) {}
+
+  /// Erases old events if the table is full. Returns false if a consumer still needs them.
+  [[nodiscard]] bool make_room();
+  void append(effect_wire::Event event);
+  /// Fails with precondition_failed if it would exceed the number of consumers.
+  [[nodiscard]] std::variant<effect_wire::Grant, failure>
+  consume(const effect_wire::Request::Consume& request);
+
+private:
+  [[nodiscard]] bool is_full() const;
+
+  machine_state& rows_;
+  effect_wire::Head& head_;
+  event_retention retention_;
+};
+
+/// Returns the stored event if its key is readable, and otherwise only its place in the stream.
+[[nodiscard]] std::string redact_actor_event(std::string_view row, std::span<const access_need> readable);
+
+}  // namespace quorate

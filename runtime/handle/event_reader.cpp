@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/handle/event_reader.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/effects/effect_rows.hpp"
+#include "runtime/handle/actor_inbox.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/event_based_actor.hpp>
+
+#include <algorithm>
+#include <deque>
+
+namespace quorate {
+
+namespace {
+
+class event_reader : public caf::event_based_actor {
+public:
+  event_reader(caf::actor_config& config, event_reader_setup setup)
+      : caf::event_based_actor(config), setup_(std::move(setup)) {}
+
+  [[nodiscard]] const char* name() const override { return "quorate.events"; }
+
+  caf::behavior make_behavior() override {
+    monitor(setup_.receiver);
+    set_down_handler([this](caf::down_msg&) { quit(); });
+    for (const auto& group : setup_.groups)
+      lanes_.emplace_back().shard = group.shard;
+    for (std::size_t i = 0; i < lanes_.size(); ++i) {
+      follow_after(lanes_[i], setup_.groups[i].after);
+      serve(lanes_[i]);
+    }
+    return {[this](caf::tick_atom) {
+      for (const auto& task : tasks_.take())
+        if (!ended_)
+          task();
+    }};
+  }
+
+  void on_exit() override {
+    ended_ = true;
+    for (auto& one : lanes_) {
+      setup_.connection->unfollow(one.stream);
+      one.alarm.dispose();
+      if (one.epoch != 0)
+        submit(one, true, [](const backend::response&) {});
+    }
+    setup_.receiver = nullptr;
+  }
+
+private:
+  using instant = caf::actor_clock::time_point;
+
+  /// The holder stops this much earlier than its lease ends, and renews it after as long.
+  static constexpr duration lease_margin = consumer_lease / 5;
+  static constexpr duration cursor_pause = std::chrono::milliseconds{50};
+  static constexpr duration failure_pause = std::chrono::milliseconds{500};
+  static constexpr duration retry_pause_min = std::chrono::milliseconds{100};
+  static constexpr duration retry_pause_max = std::chrono::seconds{10};
+
+  /// The events of one group.
+  struct lane {
+    shard_selector shard;
+    std::uint64_t stream = 0;
+    std::uint64_t round = 0;  ///< counts the streams, so that what belongs to an earlier one is ignored
+    std::deque<feed_row> rows;
+    std::uint64_t done = 0;  ///< the position of the last event that was handled or skipped
+    bool offering = false;
+    instant retry_at{};
+    duration retry_pause{};
+    // Of a consumer:
+    bool stream_failed = false;
+    std::optional<std::uint64_t> cursor;  ///< as the cluster last reported it
+    std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
+    instant holds_until{};
+    bool claiming = false;
+    instant claim_at{};
+    instant alarm_at = instant::max();
+    caf::disposable alarm;
+  };
+
+  [[nodiscard]] bool is_consumer() const { return !setup_.consumer.empty(); }
+
+  void follow_after(lane& one, std::uint64_t position) {
+    setup_.connection->unfollow(one.stream);
+    one.rows.clear();
+    one.done = position;
+    one.stream_failed = false;
+    one.stream = setup_.connection->follow_shard(
+        one.shard, actor_service, position + 1,
+        [this, &one, self = caf::actor{this}, round = ++one.round](const feed_part& part) {
+          tasks_.push(self, [this, &one, round, part] {
+            if (round == one.round)
+              take(one, part);
+          });
+        });
+  }
+
+  void take(lane& one, const feed_part& part) {
+    const auto may_recover =
+        is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace);
+    if (part.code != errc::ok && !may_recover)
+      return end({part.code, std::string{part.why.view()}});
+    if (part.code != errc::ok) {
+      one.stream_failed = true;
+      one.claim_at = std::max(one.claim_at, clock().now() + failure_pause);
+    }
+    one.rows.insert(one.rows.end(), part.rows.begin(), part.rows.end());
+    serve(one);
+  }
+
+  void serve(lane& one) {
+    const auto now = clock().now();
+    const auto may_deliver = !is_consumer() || now < one.holds_until;
+    while (may_deliver && !ended_ && !one.offering && !one.rows.empty() && now >= one.retry_at)
+      deliver_next(one);
+    if (ended_ || !is_consumer())
+      return;
+    auto again_at = one.retry_at > now ? one.retry_at : instant::max();
+    const auto is_urgent = one.cursor != one.done || one.stream_failed;
+    if (!one.claiming && (is_urgent || !one.rows.empty())) {
+      const auto due = is_urgent
+                           ? one.claim_at
+                           : std::max(one.claim_at, one.holds_until - (consumer_lease - 2 * lease_margin));
+      if (due <= now)
+        claim(one);
+      else
+        again_at = std::min(again_at, due);
+    }
+    if (again_at >= one.alarm_at)
+      return;
+    one.alarm.dispose();
+    one.alarm_at = again_at;
+    one.alarm = run_delayed(again_at - now, [this, &one] {
+      one.alarm_at = instant::max();
+      serve(one);
+    });
+  }
+
+  void deliver_next(lane& one) {
+    const auto row = one.rows.front();
+    effect_wire::Event event;
+    if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
+      return end({errc::corrupt, "an event cannot be read"});
+    if (event.previous() > one.done && !is_consumer())
+      return end({errc::compacted, "events were erased before this subscriber received them"});
+    if (row.position() <= one.done || event.from().actor() != setup_.actor || event.type() != setup_.type)
+      return finish_next(one);
+    auto message = setup_.make_request(event, one.shard.shard, one.epoch);
+    if (message.empty())
+      return end({errc::invalid_command,
+                  "an event of the type " + quorate::quoted(setup_.type) +
+                      " cannot be decoded; check that this program and the nodes use compatible types"});
+    one.offering = true;
+    request(setup_.receiver, caf::infinite, std::move(message))
+        .then([this, &one, round = one.round] { handled(one, round, {}); },
+              [this, &one, round = one.round](const caf::error& error) { handled(one, round, error); });
+  }
+
+  void finish_next(lane& one) {
+    one.done = std::max(one.done, one.rows.front().position());
+    setup_.connection->acknowledge(one.stream, one.rows.front().bytes.size());
+    one.rows.pop_front();
+  }
+
+  void handled(lane& one, std::uint64_t round, const caf::error& error) {
+    if (ended_)
+      return;
+    // These two mean that the handler has the wrong signature, which no retry can change.
+    if (error &&
+        (!is_consumer() || error == caf::sec::unexpected_message || error == caf::sec::unexpected_response))
+      return end({errc::invalid_command, "the receiver failed to handle an event: " + caf::to_string(error)});
+    one.offering = false;
+    one.retry_pause = error ? std::clamp(2 * one.retry_pause, retry_pause_min, retry_pause_max) : duration{0};
+    one.retry_at = clock().now() + one.retry_pause;
+    if (!error && round == one.round)
+      finish_next(one);
+    serve(one);
+  }
+
+  void submit(const lane& one, bool release, std::function<void(const backend::response&)> done) {
+    effect_wire::Request request;
+    auto& consume = *request.mutable_consume();
+    consume.set_actor(setup_.actor);
+    consume.set_name(setup_.consumer);
+    consume.set_holder(setup_.holder);
+    consume.set_epoch(one.epoch);
+    consume.set_done(one.done);
+    consume.set_release(release);
+    setup_.connection->submit(
+        {{false, {}, encode_effects_request(request), std::move(done), {}, true, one.shard}});
+  }
+
+  /// Takes or renews the lease, and moves the cursor.
+  void claim(lane& one) {
+    one.claiming = true;
+    submit(one, false,
+           [this, &one, self = caf::actor{this}, sent_at = clock().now()](const backend::response& response) {
+             tasks_.push(self, [this, &one, sent_at, response] { claimed(one, sent_at, response); });
+           });
+  }
+
+  void claimed(lane& one, instant sent_at, const backend::response& response) {
+    for (const auto lasting :
+         {errc::forbidden, errc::precondition_failed, errc::invalid_command, errc::shutting_down})
+      if (response.code == lasting)
+        return end({response.code, std::string{response.body.view()}});
+    one.claiming = false;
+    effect_wire::Grant grant;
+    if (response.code != errc::ok || !grant.ParseFromString(std::string{response.body.view()})) {
+      one.claim_at = clock().now() + failure_pause;
+      return serve(one);
+    }
+    const auto continues = grant.epoch() != 0 && grant.epoch() == one.epoch;
+    if (one.stream_failed || (!continues && grant.cursor() != one.done))
+      follow_after(one, grant.cursor());
+    one.cursor = grant.cursor();
+    one.epoch = grant.epoch();
+    one.holds_until = one.epoch != 0 ? sent_at + consumer_lease - lease_margin : instant{};
+    one.claim_at = clock().now() + std::clamp<duration>(std::chrono::milliseconds{grant.wait_ms()},
+                                                        cursor_pause, consumer_lease);
+    serve(one);
+  }
+
+  void end(const failure& why) {
+    ended_ = true;
+    // Anonymous, so that a receiver without a handler for it has no one to return an error to.
+    caf::anon_send(setup_.receiver, setup_.make_end(id(), why));
+    quit();
+  }
+
+  event_reader_setup setup_;
+  std::deque<lane> lanes_;
+  actor_inbox<std::function<void()>> tasks_;  ///< from the connection's threads
+  bool ended_ = false;
+};
+
+}  // namespace
+
+caf::actor spawn_event_reader(caf::actor_system& system, event_reader_setup setup) {
+  return system.spawn<event_reader>(std::move(setup));
+}
+
+}  // namespace quorate

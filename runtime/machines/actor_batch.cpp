@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/machines/actor_batch.hpp"
+
+#include "actors/execution_scope.hpp"
+#include "actors/hash.hpp"
+#include "actors/storage_failure.hpp"
+#include "actors/wording.hpp"
+#include "runtime/effects/event_table.hpp"
+#include "runtime/machines/actor_features.hpp"
+
+namespace quorate {
+
+namespace {
+
+constexpr std::size_t rejection_bytes_max = 1024;
+// One Tick runs this much of the timers and as much of the inbox, so that clients' commands get their turn.
+constexpr std::size_t tick_letters_max = 256;
+constexpr std::size_t tick_bytes_max = std::size_t{1} << 20;
+
+machine_answer call_handler(const message_handler& handler, const handler_call& call) {
+  // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them
+  // differently.
+  try {
+    if (auto response = handler.run(call))
+      return {errc::ok, std::move(*response)};
+  } catch (const rejection& e) {
+    return {errc::precondition_failed,
+            std::string{std::string_view{e.what()}.substr(0, rejection_bytes_max)}};
+  } catch (const effect_refused& e) {
+    return {e.code, e.what()};
+  }
+  return {errc::invalid_command, "The message " + quoted(handler.name) + " for the actor " +
+                                     quoted(call.actor) +
+                                     " is malformed, or does not match the request's key."};
+}
+
+std::uint64_t identity_of(std::uint64_t first, std::uint64_t second, std::uint64_t third) {
+  const std::array words{first, second, third};
+  std::array<char, sizeof words> bytes{};
+  std::memcpy(bytes.data(), words.data(), sizeof words);
+  return hash_bytes(0, {bytes.data(), bytes.size()});
+}
+
+}  // namespace
+
+machine_answer run_handler(const message_handler& handler, const handler_call& call) {
+  execution_scope::enter_handler(call.actor, handler.name);
+  auto answer = call_handler(handler, call);
+  execution_scope::leave_handler();
+  return answer;
+}
+
+machine_answer malformed_envelope() {
+  return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
+}
+
+std::optional<machine_answer> check_placement(const replicated_actor& actor, const group_location& at,
+                                              const store_view& rows) {
+  // Every replica's program has the enabled features, so all of them name the same keyspace.
+  if (!actor.keyspace || *actor.keyspace == at.keyspace ||
+      actor_features::version_of(rows, actor_features::placement(actor.name, *actor.keyspace)) == 0)
+    return std::nullopt;
+  // Data from before the class had a keyspace must stay reachable.
+  auto has_rows = false;
+  rows.scan(actor.name + '\0', actor.name + '\1', [&](std::string_view, std::string_view) {
+    has_rows = true;
+    return false;
+  });
+  if (has_rows)
+    return std::nullopt;
+  const auto path =
+      (actor.keyspace->empty() ? "" : "/keyspaces/" + *actor.keyspace) + "/actors/" + actor.name;
+  return machine_answer{
+      errc::invalid_command,
+      "The actor " + quoted(actor.name) + " runs " +
+          (actor.keyspace->empty() ? "outside keyspaces" : "in the keyspace " + quoted(*actor.keyspace)) +
+          "; use its default handle, or " + path + "."};
+}
+
+// --- handlers ------------------------------------------------------------------------------------
+
+machine_answer actor_batch::execute(const command_view& command) {
+  if (state_.level() >= actor_effects_level && command.body.starts_with(effects_request_tag))
+    return execute_request(command);
+  const auto envelope = parse_envelope(command.body);
+  if (!envelope)
+    return malformed_envelope();
+  const auto& type = look_up(*envelope);
+  if (type.enabled < (envelope->key ? actor_features::keyed : actor_features::unkeyed))
+    return {errc::invalid_command,
+            "The actor " + quoted(envelope->actor) + " has no command " + quoted(envelope->message_name) +
+                " in this cluster. A new command works once every member's program has it."};
+  return invoke(
+      type, *envelope,
+      {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value), true},
+      false);
+}
+
+actor_batch::command_type actor_batch::describe(std::string_view actor, std::string_view message,
+                                                std::uint32_t enabled) const {
+  const auto* own = find_actor(actors_, actor);
+  if (own == nullptr)
+    return {enabled};
+  const auto is_elsewhere =
+      own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
+  return {enabled, actor_features::version_of(state_, actor), own->find(message),
+          is_elsewhere ? own : nullptr};
+}
+
+const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
+  const auto [entry, is_new] = types_.try_emplace({envelope.actor, envelope.message_name});
+  // With a slash, the name could be that of an internal message's feature.
+  if (is_new && envelope.actor.find('/') == std::string_view::npos && !envelope.message_name.starts_with('/'))
+    entry->second = describe(
+        envelope.actor, envelope.message_name,
+        actor_features::version_of(state_, actor_features::command(envelope.actor, envelope.message_name)));
+  return entry->second;
+}
+
+machine_answer actor_batch::invoke(const command_type& type, const actor_envelope& envelope,
+                                   const command_effects::cause& why, bool is_local) {
+  ENSURE(type.handler != nullptr, "the enabled command " + quoted(envelope.message_name) + " has no handler");
+  if (type.placed != nullptr && !is_local)
+    if (auto refusal = check_placement(*type.placed, at_, state_))
+      return std::move(*refusal);
+  command_effects effects{pending_, at_, why};
+  auto answer = run_handler(*type.handler, {envelope.actor, envelope.key, envelope.message, pending_,
+                                            &pending_, type.actor_version, &effects, is_local});
+  if (answer.code == errc::ok) {
+    effects.save();
+    commit();
+  } else {
+    pending_.undo();
+  }
+  return answer;
+}
+
+void actor_batch::commit() {
+  writes_.clear();
+  pending_.keep(writes_);
+  for (const auto& op : writes_.ops())
+    if (op.what == store_batch::op::kind::put)
+      state_.put(op.key, op.value);
+    else if (op.what == store_batch::op::kind::erase)
+      state_.erase(op.key);
+    else
+      state_.erase_range(op.key, op.value);
+}
+
+// --- timers and messages -------------------------------------------------------------------------
+
+machine_answer actor_batch::execute_request(const command_view& command) {
+  const auto parsed = parse_effects_request(command.body);
+  if (!parsed || (command.kind != command_kind::node && !parsed->has_consume()))
+    return malformed_envelope();
+  const auto& request = *parsed;
+  if (request.has_ack())
+    acknowledge(request);
+  else if (command.time_ms == 0)
+    return {errc::overloaded, "The command has no time."};
+  else if (request.has_consume())
+    return consume(request.consume(), command.time_ms);
+  else if (request.has_deliver())
+    return {errc::ok, deliver(request.deliver(), command.time_ms).SerializeAsString()};
+  else
+    tick(request.node(), command.time_ms);
+  return {};
+}
+
+void actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
+  for (const auto take : {&effect_tables::take_due_timer, &effect_tables::take_local_letter})
+    for (std::size_t count = 0, bytes = 0; count < tick_letters_max && bytes < tick_bytes_max; ++count) {
+      effect_tables tables{state_};
+      tables.advance_time(time_ms);
+      const auto letter = (tables.*take)();
+      if (!letter)
+        break;
+      tables.head().set_ticks(tables.head().ticks() + 1);
+      tables.head().set_ticker(node);
+      tables.save();
+      bytes += letter->body().size();
+      run_letter(*letter, time_ms);
+    }
+}
+
+effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& request,
+                                          std::uint64_t time_ms) {
+  effect_wire::Receipt receipt;
+  receipt.set_shards(at_.shards);
+  if (request.shards() != at_.shards || request.letters().empty())
+    return receipt;
+  receipt.set_source(request.letters().rbegin()->source());
+  for (const auto& letter : request.letters()) {
+    auto mark = effect_rows::key(effect_rows::mark, letter.source());
+    if (letter.number() >= effect_rows::number_in(state_.get(mark).value_or(""))) {
+      // During an upgrade, the source may have enabled the command earlier than this group.
+      const auto needed =
+          letter.to().has_key() && !letter.returned() ? actor_features::keyed : actor_features::unkeyed;
+      if (!at_.holds(letter.to()) ||
+          actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
+        break;
+      state_.put(std::move(mark), ordered_key(letter.number() + 1));
+      run_letter(letter, time_ms);
+    }
+    receipt.set_last(letter.number());
+  }
+  return receipt;
+}
+
+machine_answer actor_batch::consume(const effect_wire::Request::Consume& request, std::uint64_t time_ms) {
+  // An actor's name has no '/' or '@', which the names of its other features have.
+  if (request.actor().find_first_of("/@") != std::string::npos ||
+      actor_features::version_of(state_, request.actor()) == 0)
+    return {errc::precondition_failed, "This cluster has no actor " +
+                                           quoted(request.actor().substr(0, limits::actor_name_bytes_max)) +
+                                           "."};
+  if (request.name().empty() || request.name().size() > consumer_name_bytes_max)
+    return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
+  effect_tables tables{state_};
+  tables.advance_time(time_ms);
+  const auto result = event_table{state_, tables.head()}.consume(request);
+  if (const auto* failed = std::get_if<failure>(&result))
+    return {failed->code, failed->message};
+  tables.save();
+  return {errc::ok, std::get<effect_wire::Grant>(result).SerializeAsString()};
+}
+
+void actor_batch::acknowledge(const effect_wire::Request& request) {
+  effect_tables tables{state_};
+  const auto& numbers = request.ack().numbers();
+  if (!tables.acknowledge({numbers.data(), static_cast<std::size_t>(numbers.size())}))
+    return;
+  tables.head().set_acks(tables.head().acks() + 1);
+  tables.head().set_courier(request.node());
+  tables.save();
+}
+
+machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const command_effects::cause& why) {
+  const auto& to = letter.to();
+  const actor_envelope envelope{to.actor(), letter.type(),
+                                to.has_key() ? std::optional<std::string_view>{to.key()} : std::nullopt,
+                                letter.body()};
+  try {
+    return invoke(describe(to.actor(), letter.type(), actor_features::keyed), envelope, why,
+                  letter.has_timer() || letter.returned());
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const invariant_broken&) {
+    throw;
+  } catch (const storage_failure&) {
+    throw;
+  } catch (...) {
+    execution_scope::leave_handler();
+    pending_.undo();
+    // Builds may word an exception differently, so its text must not enter the state.
+    return {errc::invalid_command, "The handler threw an exception."};
+  }
+}
+
+void actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {
+  const auto identity = identity_of(index_.value, letter.source(), letter.number());
+  auto answer = try_letter(letter, {time_ms, identity});
+  if (answer.code == errc::ok)
+    return;
+  effect_tables tables{state_};
+  tables.advance_time(time_ms);
+  auto failed = letter;
+  if (letter.has_sender()) {
+    failed.clear_sender();
+    *failed.mutable_to() = letter.sender();
+    if (letter.within_keyspace())
+      failed.mutable_to()->set_keyspace(at_.keyspace);
+    failed.set_type(undelivered_name(letter.type()));
+    failed.set_body(encode_returned({answer.body, letter.body()}));
+    failed.set_returned(true);
+    post_letter(tables, at_, std::move(failed), identity);
+  } else {
+    failed.set_reason(std::move(answer.body));
+    tables.add_dead_letter(failed);
+  }
+  tables.save();
+}
+
+}  // namespace quorate

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Runs the handlers of replicated actors for clients' commands, timers and messages.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/machines/command_effects.hpp"
+#include "runtime/state/machine_view.hpp"
+
+#include <map>
+
+namespace quorate {
+
+/// Turns a `rejection` and a malformed message into responses. Other exceptions pass.
+[[nodiscard]] machine_answer run_handler(const message_handler& handler, const handler_call& call);
+[[nodiscard]] machine_answer malformed_envelope();
+/// Returns the response for a message that has reached another group than its actor's; nothing if it may run here.
+[[nodiscard]] std::optional<machine_answer> check_placement(const replicated_actor& actor,
+                                                            const group_location& at, const store_view& rows);
+
+/// Executes the commands of one batch.
+/// Invariant: a handler's rows, timers and messages are written together or not at all. A timer or letter is consumed
+/// in the same batch in which its handler runs, whatever that throws.
+class actor_batch {
+public:
+  actor_batch(std::span<const replicated_actor> actors, const group_location& at, log_index index,
+              machine_state& state)
+      : actors_(actors), at_(at), index_(index), state_(state), pending_(&state, state.level()) {}
+
+  [[nodiscard]] machine_answer execute(const command_view& command);
+
+private:
+  struct command_type {
+    std::uint32_t enabled = 0;
+    std::uint32_t actor_version = 0;
+    const message_handler* handler = nullptr;
+    const replicated_actor* placed = nullptr;  ///< set if the actor belongs to another keyspace
+  };
+
+  [[nodiscard]] command_type describe(std::string_view actor, std::string_view message,
+                                      std::uint32_t enabled) const;
+  [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
+  [[nodiscard]] machine_answer invoke(const command_type& type, const actor_envelope& envelope,
+                                      const command_effects::cause& why, bool is_local);
+  void commit();
+
+  [[nodiscard]] machine_answer execute_request(const command_view& command);
+  void tick(std::uint32_t node, std::uint64_t time_ms);
+  [[nodiscard]] effect_wire::Receipt deliver(const effect_wire::Request::Deliver& request,
+                                             std::uint64_t time_ms);
+  [[nodiscard]] machine_answer consume(const effect_wire::Request::Consume& request, std::uint64_t time_ms);
+  void acknowledge(const effect_wire::Request& request);
+  /// Runs the letter's handler. If that fails, the letter is returned to its sender or kept as a dead letter.
+  void run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms);
+  [[nodiscard]] machine_answer try_letter(const effect_wire::Letter& letter,
+                                          const command_effects::cause& why);
+
+  std::span<const replicated_actor> actors_;
+  const group_location& at_;
+  log_index index_;
+  machine_state& state_;
+  batch_state pending_;  ///< the writes of the current handler
+  store_batch writes_;
+  std::map<std::pair<std::string_view, std::string_view>, command_type> types_;  ///< of clients' commands
+};
+
+}  // namespace quorate

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The names and rows of the program features of replicated actors.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/bytes.hpp"
+#include "actors/store.hpp"
+
+namespace quorate::actor_features {
+
+/// The versions of a message's feature.
+inline constexpr std::uint32_t unkeyed = 1;
+inline constexpr std::uint32_t keyed = 2;
+
+/// The rows of enabled features start with a zero byte, and those of an actor with its name.
+inline constexpr std::string_view rows{"\0", 1};
+inline constexpr std::string_view rows_end = "\x01";
+
+[[nodiscard]] inline std::string command(std::string_view actor, std::string_view message) {
+  return std::string{actor}.append("/").append(message);
+}
+
+/// A message that clients cannot send.
+[[nodiscard]] inline std::string internal(std::string_view actor, std::string_view message) {
+  return std::string{actor}.append("//").append(message);
+}
+
+[[nodiscard]] inline std::string placement(std::string_view actor, std::string_view keyspace) {
+  return std::string{actor}.append("@").append(keyspace);
+}
+
+/// Returns 0 if the feature is not enabled.
+[[nodiscard]] inline std::uint32_t version_of(const store_view& state, std::string_view feature) {
+  const auto row = state.get(std::string{rows}.append(feature));
+  return row ? byte_reader{*row}.little<std::uint32_t>() : 0;
+}
+
+/// The same for a message that a timer or another actor sends, which may be a command or internal.
+[[nodiscard]] inline std::uint32_t version_for_actors(const store_view& state, std::string_view actor,
+                                                      std::string_view message) {
+  // "a/" and "M" would name the internal message "M" of "a".
+  if (actor.find('/') != std::string_view::npos)
+    return 0;
+  const auto version = version_of(state, internal(actor, message));
+  return version != 0 ? version : version_of(state, command(actor, message));
+}
+
+}  // namespace quorate::actor_features

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/machines/command_effects.hpp"
+
+#include "actors/hash.hpp"
+#include "actors/wording.hpp"
+#include "runtime/effects/event_table.hpp"
+#include "runtime/machines/actor_features.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+namespace quorate {
+
+bool group_location::holds(const effect_wire::Address& address) const {
+  return address.keyspace() == keyspace && shard_of(qualified_key(address), shards) == shard;
+}
+
+std::uint64_t group_location::mixed_with(std::uint64_t first, std::uint64_t second) const {
+  auto bytes = keyspace;
+  put_little(bytes, shard, first, second);
+  return std::max<std::uint64_t>(hash_bytes(0, bytes), 1);
+}
+
+void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
+                 std::uint64_t seed) {
+  if (auto& head = tables.head(); head.source() == 0)
+    head.set_source(from.mixed_with(head.now_ms(), seed));
+  letter.set_within_keyspace(letter.to().keyspace() == from.keyspace);
+  const auto is_local = from.holds(letter.to());
+  tables.post(std::move(letter), is_local);
+}
+
+void command_effects::save() {
+  if (tables_)
+    tables_->save();
+}
+
+void command_effects::require_level() {
+  if (rows_.level() < actor_effects_level)
+    throw effect_refused{errc::not_spoken,
+                         "An actor's time, timers, messages and entities need feature level 6; "
+                         "upgrade all nodes and raise the level."};
+}
+
+effect_tables& command_effects::tables() {
+  if (tables_)
+    return *tables_;
+  require_level();
+  // It was proposed just before the level was raised.
+  if (cause_.time_ms == 0)
+    throw effect_refused{errc::overloaded, "The command has no time and was not executed; send it again."};
+  tables_.emplace(rows_).advance_time(cause_.time_ms);
+  return *tables_;
+}
+
+std::int64_t command_effects::now_ms() {
+  return static_cast<std::int64_t>(tables().head().now_ms());
+}
+
+prng& command_effects::random() {
+  require_level();
+  return random_ ? *random_ : random_.emplace(at_.mixed_with(cause_.identity, cause_.time_ms));
+}
+
+effect_wire::Address command_effects::address_of(const handler_call& call) const {
+  effect_wire::Address address;
+  address.set_actor(std::string{call.actor});
+  address.set_keyspace(at_.keyspace);
+  if (call.key)
+    address.set_key(std::string{*call.key});
+  return address;
+}
+
+void command_effects::count_effect(std::size_t bytes) {
+  bytes_ += bytes;
+  if (++count_ > limits::handler_effects_max || bytes_ > limits::handler_effect_bytes_max)
+    throw rejection{
+        "A handler may have 1,000 timers, messages and events, of 1 MiB in all; leave the rest to a timer."};
+}
+
+effect_wire::Letter command_effects::make_letter(effect_wire::Address to, outgoing_message message) {
+  // Its target would never take it, and later letters would wait behind it.
+  if (actor_features::version_for_actors(rows_, to.actor(), message.type) == 0)
+    throw rejection{
+        "The actor " + quoted(to.actor()) + " has no command " + quoted(message.type) +
+        " in this cluster. Check the actor's name, and that every member's program lists the message in "
+        "replicate<...> or in the class's `internal`."};
+  count_effect(message.body.size() + to.key().size());
+  if (to.key().size() > limits::actor_key_bytes_max)
+    throw rejection{"The key of a message has " + std::to_string(to.key().size()) +
+                    " bytes, and the limit is " + std::to_string(limits::actor_key_bytes_max) + "."};
+  effect_wire::Letter letter;
+  *letter.mutable_to() = std::move(to);
+  letter.set_type(std::move(message.type));
+  letter.set_body(std::move(message.body));
+  return letter;
+}
+
+void command_effects::schedule(const handler_call& by, std::string_view name, std::int64_t due_ms,
+                               outgoing_message message) {
+  if (due_ms > now_ms() + std::chrono::milliseconds{limits::timer_delay_max}.count())
+    throw rejection{"A timer may be due in at most 10 years."};
+  if (name.size() > limits::timer_name_bytes_max)
+    throw rejection{"A timer's name has " + std::to_string(name.size()) + " bytes, and the limit is 255."};
+  auto timer = make_letter(address_of(by), std::move(message));
+  timer.set_timer(std::string{name});
+  // A timer that keeps scheduling itself in the past must not starve the others.
+  timer.set_time_ms(static_cast<std::uint64_t>(std::max(due_ms, now_ms())));
+  tables().schedule(std::move(timer));
+}
+
+bool command_effects::cancel(const handler_call& by, std::string_view name) {
+  return tables().cancel(address_of(by), name);
+}
+
+void command_effects::cancel_all(const handler_call& by) {
+  tables().cancel_all(address_of(by));
+}
+
+void command_effects::send(const handler_call& by, outgoing_message message) {
+  if (tables().is_outbox_full() && cause_.is_client)
+    throw effect_refused{errc::overloaded,
+                         "The actors' outbox is full, so the command was not executed. Check that the "
+                         "keyspaces that they send to exist and have a majority."};
+  effect_wire::Address to;
+  to.set_actor(std::string{message.actor});
+  // During an upgrade, only some programs may give the target a keyspace or the message a key.
+  const auto is_placed =
+      message.keyspace &&
+      actor_features::version_of(rows_, actor_features::placement(message.actor, *message.keyspace)) != 0;
+  to.set_keyspace(is_placed ? *message.keyspace : at_.keyspace);
+  const auto enabled = actor_features::version_for_actors(rows_, message.actor, message.type);
+  if (message.key && enabled >= actor_features::keyed)
+    to.set_key(*message.key);
+  else if (enabled != 0 && !to.keyspace().empty())
+    throw rejection{"The message " + quoted(message.type) + " for the keyspace " + quoted(to.keyspace()) +
+                    " has no key; define key() for it in the class of " + quoted(to.actor()) + "."};
+  auto letter = make_letter(std::move(to), std::move(message));
+  if ((by.key || at_.keyspace.empty()) &&
+      actor_features::version_for_actors(rows_, by.actor, undelivered_name(letter.type())) != 0)
+    *letter.mutable_sender() = address_of(by);
+  post_letter(tables(), at_, std::move(letter), cause_.identity);
+}
+
+void command_effects::publish(const handler_call& by, outgoing_message event) {
+  count_effect(event.body.size() + by.key.value_or("").size());
+  event_table events{rows_, tables().head()};
+  if (!events.make_room() && cause_.is_client)
+    throw effect_refused{errc::overloaded,
+                         "A consumer of the actors' events is too far behind, so the command was not "
+                         "executed. Run its worker, or remove it with remove_consumer."};
+  effect_wire::Event stored;
+  *stored.mutable_from() = address_of(by);
+  stored.set_type(std::move(event.type));
+  stored.set_body(std::move(event.body));
+  events.append(std::move(stored));
+}
+
+std::int64_t query_effects::now_ms() {
+  const auto estimate = effect_rows::number_in(rows_.get(effect_rows::query_time).value_or(""));
+  return static_cast<std::int64_t>(std::max(estimate, read_effects_head(rows_).now_ms()));
+}
+
+}  // namespace quorate

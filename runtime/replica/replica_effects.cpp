@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a replica gives replicated actors the time, and carries out their timers and messages.
+#include "actors/machine_extensions.hpp"
+#include "runtime/effects/effects_driver.hpp"
+#include "runtime/messages/opening_nonce.hpp"
+#include "runtime/replica/replica.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// Without progress for this long, the next member also runs timers or delivers messages.
+constexpr duration effects_patience = std::chrono::milliseconds{500};
+/// A sleeping shard looks at the calendar this often, because the clock may be set.
+constexpr duration timers_watched_every = std::chrono::seconds{5};
+
+}  // namespace
+
+void replica::start_effects(out& o) {
+  if (!machine_extensions::of(*setup_.machine).runs_actors())
+    return;
+  effects_driver::setup own{setup_.self};
+  if (setup_.shard) {
+    const auto& row = *setup_.shard->row;
+    own = {setup_.self, group_id{row.group()}, {row.keyspace(), shard_selector::scope::shard, row.shard()}};
+  }
+  effects_ = std::make_shared<effects_driver>(std::move(own));
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+}
+
+bool replica::has_effects() const {
+  return effects_ && executor_.record().level() >= actor_effects_level;
+}
+
+void replica::stamp(propose& fresh, out& o) {
+  if (!has_effects())
+    return;
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+  const auto& machine = machine_extensions::of(*setup_.machine);
+  const auto needs_time = [&](const command& c) {
+    return (c.kind == command_kind::machine || c.kind == command_kind::node) &&
+           machine.needs_time({c.id, c.done_below, c.kind, c.key, c.body.view()});
+  };
+  if (const auto time_ms = effects_->clock().estimate(roster_.members)) {
+    fresh.commands.insert(fresh.commands.begin(), unstamped_.begin(), unstamped_.end());
+    unstamped_.clear();
+    for (auto& c : fresh.commands)
+      if (needs_time(c))
+        c.time_ms = *time_ms;
+    return;
+  }
+  // This node's clock alone could move the group's time forward for good.
+  const auto asked = !unstamped_.empty();
+  std::erase_if(fresh.commands, [&](const command& c) {
+    if (!needs_time(c))
+      return false;
+    // Nobody waits for an Ack, and the courier repeats it.
+    if (c.id.session != no_session)
+      unstamped_.push_back(c);
+    return true;
+  });
+  if (!asked)
+    ask_for_clocks(o);
+}
+
+void replica::ask_for_clocks(out& o) {
+  if (unstamped_.empty())
+    return;
+  keep_awake(shard_sleep::work::shared, o);
+  auto question = progress();
+  question.set_question(UINT64_MAX);
+  auto members = ids_of(roster_.members);
+  std::erase(members, setup_.self);
+  tell_progress(std::move(members), std::move(question), o);
+}
+
+void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
+  if (!effects_)
+    return;
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+  effects_->clock().heard(from, msg.wall_ms());
+  if (!unstamped_.empty())
+    propose_now({}, o);
+}
+
+void replica::on(node_id, const courier_replies& msg, out& o) {
+  if (!effects_)
+    return;
+  for (const auto& reply : msg.list)
+    effects_->on(reply, o.now());
+  serve_effects(o);
+}
+
+void replica::serve_effects(out& o) {
+  if (!has_effects())
+    return;
+  if (!is_member() || quarantine_.active() || executor_.record().ended())
+    return effects_->stop();
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+  const auto patience = setup_.account->suspect_after(effects_patience, ids_of(roster_.members));
+  auto todo = effects_->step(*setup_.state, roster_.members, patience, o.now());
+  if (todo.busy)
+    keep_awake(shard_sleep::work::shared, o);
+  if (todo.again_at != time_point::max())
+    o.set_timer(effects_timer, std::max(todo.again_at - o.now(), duration{0}));
+  // send_now: these result from executed batches, which a majority has on disk.
+  for (auto& request : todo.requests)
+    if (request.shards.keyspace.empty() && !shard_)
+      o.send_now(setup_.self, client_requests{{std::move(request)}});
+    else
+      o.send_now(setup_.self, keyspace_requests{{std::move(request)}});
+  if (!todo.ack)
+    return;
+  command ack;
+  ack.kind = command_kind::node;
+  ack.id = {no_session, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
+  ack.body = std::move(*todo.ack);
+  propose_now(propose{{std::move(ack)}}, o);
+}
+
+void replica::watch_timers(out& o) {
+  if (!has_effects() || !shard_ || !shard_->sleep.asleep())
+    return;
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+  const auto wait = effects_->until_next_timer(roster_.members);
+  if (wait && *wait < effects_driver::awake_before_timer)
+    keep_awake(shard_sleep::work::shared, o);
+  else if (wait)
+    o.set_alarm(effects_alarm, timers_watched_every);
+}
+
+std::shared_ptr<const store_view> replica::view_for_queries(const out& o) {
+  if (!effects_)
+    return setup_.state->view();
+  effects_->clock().set_own(o.node_now(), o.wall_time());
+  return with_query_time(setup_.state->view(), effects_->clock().guess(roster_.members));
+}
+
+}  // namespace quorate

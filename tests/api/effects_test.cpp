@@ -1,0 +1,527 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Time, timers, messages and events of replicated actors, in whole clusters with seeded faults.
+#include "quorate/node.hpp"
+#include "quorate/remote_cluster.hpp"
+#include "quorate/test_cluster.hpp"
+#include "tests/harness/core/temporary_directory.hpp"
+#include "tests/harness/process/process_cluster.hpp"
+#include "tests/runtime/server/disk_faults.hpp"
+
+#include <caf/actor_system_config.hpp>
+#include <doctest/doctest.h>
+
+namespace api_test::effects {
+
+using namespace std::chrono_literals;
+
+/// Moves money from one account to another, at once or by a timer. `serial` counts the transfers of `account`.
+struct Transfer {
+  std::string account;
+  std::string to;
+  std::int64_t amount = 0;
+  std::int64_t delay_ms = 0;
+  QUORATE_FIELDS(Transfer, account, to, amount, delay_ms)
+};
+struct Credit {
+  std::string account;
+  std::string from;
+  std::int64_t amount = 0;
+  std::int64_t serial = 0;
+  QUORATE_FIELDS(Credit, account, from, amount, serial)
+};
+struct Due {
+  Transfer transfer;
+  std::int64_t at_ms = 0;
+  QUORATE_FIELDS(Due, transfer, at_ms)
+};
+/// Does what its name says.
+struct Act {
+  std::string account;
+  std::string name;
+  QUORATE_FIELDS(Act, account, name)
+};
+struct Look {
+  std::string account;
+  QUORATE_FIELDS(Look, account)
+};
+struct Account {
+  std::int64_t balance = 0;
+  std::int64_t sent = 0;
+  std::int64_t faults = 0;  ///< credits out of order or repeated, and early timers
+  std::int64_t now_ms = 0;
+  std::string refund_reason;
+  QUORATE_FIELDS(Account, balance, sent, faults, now_ms, refund_reason)
+};
+struct Record {
+  std::int64_t amount = 0;
+  QUORATE_FIELDS(Record, amount)
+};
+
+}  // namespace api_test::effects
+
+QUORATE_MESSAGE_BLOCK(11, api_test::effects::Transfer, api_test::effects::Credit, api_test::effects::Due,
+                      api_test::effects::Act, api_test::effects::Look, api_test::effects::Account,
+                      api_test::effects::Record)
+
+namespace api_test::effects {
+
+using quorate::state;
+
+/// Sums all credits, in group 0.
+struct ledger {
+  static constexpr std::string_view keyspace{};
+
+  std::int64_t on(const Record& record, state& rows) const {
+    if (record.amount < 0)
+      throw std::logic_error{"a text that must not be stored"};
+    auto total = rows.value<std::int64_t>("total");
+    total.put(total.get_or() + record.amount);
+    return total.get_or();
+  }
+};
+
+struct bank {
+  static constexpr std::string_view keyspace = "accounts";
+  using internal = quorate::messages<Credit, Due>;
+
+  static std::string key(const Transfer& m) { return m.account; }
+  static std::string key(const Credit& m) { return m.account; }
+  static std::string key(const Act& m) { return m.account; }
+  static std::string key(const Look& m) { return m.account; }
+
+  template <class Change>
+  static Account update(state& rows, Change change) {
+    auto stored = rows.entity().value<Account>("account");
+    auto account = stored.get_or();
+    change(account);
+    stored.put(account);
+    return account;
+  }
+
+  void on(const Transfer& m, state& rows) const {
+    if (m.delay_ms > 0)
+      return rows.schedule(
+          "to " + m.to, m.delay_ms * 1ms,
+          Due{{m.account, m.to, m.amount}, rows.now().time_since_epoch().count() + m.delay_ms});
+    const auto account = update(rows, [&](Account& a) {
+      a.balance -= m.amount;
+      ++a.sent;
+    });
+    rows.send<bank>("bank", Credit{m.to, m.account, m.amount, account.sent});
+    if (m.amount == 13)
+      throw quorate::rejection{"unlucky"};
+  }
+  void on(const Due& m, state& rows) const {
+    update(rows, [&](Account& a) { a.faults += rows.now().time_since_epoch().count() < m.at_ms ? 1 : 0; });
+    on(m.transfer, rows);
+  }
+  void on(const Credit& m, state& rows) const {
+    auto serials = rows.entity().map<std::string, std::int64_t>("serials");
+    update(rows, [&](Account& a) {
+      a.balance += m.amount;
+      a.faults += m.serial <= serials.get_or(m.from) ? 1 : 0;
+    });
+    serials.put(m.from, m.serial);
+    rows.send<ledger>("ledger", Record{m.amount});
+    rows.publish(m);
+    rows.publish(Record{m.amount});
+    if (m.account == "closed")
+      throw quorate::rejection{"the account is closed"};
+  }
+  void on(const quorate::undelivered<Credit>& returned, state& rows) const {
+    update(rows, [&](Account& a) {
+      a.balance += returned.message.amount;
+      a.refund_reason = returned.reason;
+    });
+  }
+  std::int64_t on(const Act& m, state& rows) const {
+    if (m.name == "now")
+      return rows.now().time_since_epoch().count();
+    if (m.name == "random")
+      return static_cast<std::int64_t>(rows.random().next());
+    if (m.name == "cancel")
+      return rows.cancel("to b") ? 1 : 0;
+    if (m.name == "clear")
+      rows.entity().clear();
+    if (m.name == "misspell")
+      rows.send<ledger>("legder", Record{1});
+    if (m.name == "poison")
+      rows.send<ledger>("ledger", Record{-1});
+    if (m.name == "forever")
+      rows.schedule("x", std::chrono::hours::max(), Due{});
+    if (m.name == "foreign timer")
+      rows.schedule("x", 1s, Record{});
+    for (auto i = 0; i < (m.name == "many" ? 1'000 : m.name == "too many" ? 1'001 : 0); ++i)
+      rows.send<ledger>("ledger", Record{1});
+    return 0;
+  }
+  [[nodiscard]] std::int64_t on(const Record& m, const state&) const { return m.amount; }
+  [[nodiscard]] Account on(const Look&, const state& rows) const {
+    auto account = rows.entity().value<Account>("account").get_or();
+    account.now_ms = rows.now().time_since_epoch().count();
+    return account;
+  }
+};
+
+auto bank_actor() {
+  return quorate::replicate<bank, Transfer, Act, Look, Record>("bank");
+}
+
+struct branch {
+  explicit branch(const quorate::test_options& options = {})
+      : cluster{options, bank_actor(), quorate::replicate<ledger, Record>("ledger")} {}
+
+  Account look(const std::string& account) {
+    const auto found = cluster.call(accounts, Look{account});
+    REQUIRE(found);
+    return *found;
+  }
+  std::int64_t act(const std::string& name, const std::string& account = "a") {
+    const auto result = cluster.call(accounts, Act{account, name});
+    REQUIRE_MESSAGE(result, quorate::error_message(result.error()));
+    return *result;
+  }
+  std::string refusal(const std::string& name) {
+    const auto result = cluster.call(accounts, Act{"a", name});
+    return result ? "accepted" : quorate::error_message(result.error());
+  }
+  std::int64_t recorded() {
+    const auto total = cluster.call(cluster.actor<ledger>("ledger"), Record{0});
+    REQUIRE(total);
+    return *total;
+  }
+  [[nodiscard]] std::int64_t now_ms() const { return cluster.now().time_since_epoch().count(); }
+
+  quorate::test_cluster cluster;
+  quorate::actor_handle<bank> accounts = cluster.actor<bank>("bank");
+};
+
+bool mentions(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+TEST_CASE("an actor with a keyspace runs only there, and clients cannot send its internal messages") {
+  branch b;
+  const auto astray = b.cluster.call(b.cluster.actor<bank>("bank", ""), Act{"a", "now"});
+  CHECK(mentions(quorate::error_message(astray.error()), "/keyspaces/accounts/actors/bank"));
+  CHECK(!b.cluster.call(b.cluster.actor<bank>("bank", ""), Look{"a"}));
+  CHECK(!b.cluster.call(b.cluster.actor<bank, Credit>("bank"), Credit{"a", "thief", 100, 1}));
+  CHECK(b.look("a").balance == 0);
+}
+
+TEST_CASE("the time of handlers follows a majority of the clocks, and never goes back") {
+  branch b;
+  b.cluster.set_wall_clock(1, 24h);
+  b.cluster.set_wall_clock(3, -24h);
+  for (auto i = 0; i < 12; ++i) {
+    const auto before = b.now_ms();
+    const auto seen = b.act("now", "k" + std::to_string(i));
+    CHECK((seen > before - 100 && seen <= b.now_ms()));
+    CHECK(std::abs(b.look("k" + std::to_string(i)).now_ms - b.now_ms()) < 100);
+  }
+  const auto latest = b.act("now");
+  b.cluster.set_wall_clock(1, -24h);
+  b.cluster.run_for(5s);
+  const auto stuck = b.act("now");
+  CHECK(stuck == latest);
+  CHECK(b.act("random") != b.act("random"));
+}
+
+TEST_CASE("a node with a wrong clock that has heard no other does not move the time") {
+  for (auto wrong = 1; wrong <= 3; ++wrong) {
+    branch b;
+    b.act("now");
+    // The shards fall asleep, and their members stop reporting.
+    b.cluster.run_for(60s);
+    b.cluster.set_wall_clock(wrong, 24h);
+    for (auto i = 0; i < 8; ++i) {
+      const auto seen = b.act("now", "k" + std::to_string(i));
+      CHECK(seen <= b.now_ms());
+    }
+  }
+}
+
+TEST_CASE("a timer runs once and on time, unless it is replaced, cancelled or cleared") {
+  branch b;
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 1, 1'000}));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 2, 2'000}));
+  b.cluster.run_for(1'900ms);
+  CHECK(b.look("a").sent == 0);
+  b.cluster.run_for(150ms);
+  CHECK(b.look("a").balance == -2);
+
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 4, 1'000}));
+  CHECK(b.act("cancel") == 1);
+  CHECK(b.act("cancel") == 0);
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"c", "b", 8, 1'000}));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"cc", "b", 16, 1'000}));
+  b.act("clear", "c");
+  b.cluster.skip(1h);
+  CHECK(b.look("b").balance == 18);
+  b.act("clear", "b");
+  CHECK(b.look("b").balance == 0);
+  CHECK(b.look("a").faults == 0);
+}
+
+TEST_CASE("a sleeping shard wakes for its timer") {
+  branch b;
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 1, 90'000}));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "c", 2, 30 * 86'400'000LL}));
+  // Only group 0 is asked, so that no request wakes the shard.
+  b.cluster.run_for(89s);
+  CHECK(b.recorded() == 0);
+  b.cluster.run_for(3s);
+  CHECK(b.recorded() == 1);
+  b.cluster.run_for(60s);
+  for (auto node = 1; node <= 3; ++node)
+    b.cluster.set_wall_clock(node, 31 * 24h);
+  b.cluster.run_for(10s);
+  CHECK(b.recorded() == 3);
+}
+
+TEST_CASE("a rejected message returns to its sender or becomes a dead letter, and its effects are undone") {
+  branch b;
+  CHECK(!b.cluster.call(b.accounts, Transfer{"a", "b", 13}));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "closed", 5}));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 13, 1}));
+  b.act("poison");
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "c", 7}));
+  b.cluster.skip(1s);
+  CHECK(b.look("a").balance == -7);
+  CHECK(b.look("a").refund_reason == "the account is closed");
+  CHECK(b.look("closed").balance == 0);
+  CHECK(b.recorded() == 7);
+  const auto dead = b.cluster.dead_letters();
+  REQUIRE(dead.size() == 2);
+  CHECK((dead[0].actor == "ledger" && dead[0].reason == "The handler threw an exception."));
+  CHECK(quorate::decode_value<Record>(dead[0].message).value_or(Record{}).amount == -1);
+  CHECK((dead[1].timer == "to b" && dead[1].key == "a" && dead[1].reason == "unlucky"));
+}
+
+TEST_CASE("effects beyond their limits reject the command") {
+  branch b;
+  CHECK(mentions(b.refusal("misspell"), "\"legder\" has no command"));
+  CHECK(mentions(b.refusal("foreign timer"), "\"bank\" has no command"));
+  CHECK(mentions(b.refusal("forever"), "10 years"));
+  CHECK(mentions(b.refusal("too many"), "1,000"));
+  for (auto i = 0; i < 6; ++i)
+    b.act("many");
+  b.cluster.run_until_idle();
+  CHECK(b.recorded() == 6'000);
+}
+
+TEST_CASE("a command with an idempotency key runs once, and a local query needs no majority") {
+  branch b;
+  for (auto i = 0; i < 2; ++i)
+    REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 5}, {.idempotency_key = "once"}));
+  CHECK(!b.cluster.call(b.accounts, Transfer{"a", "b", 6}, {.idempotency_key = "once"}));
+  CHECK(!b.cluster.call(b.accounts, Transfer{"a", "b", 7}, {.local = true}));
+  const auto answers = b.cluster.ask_every_shard<bank>("bank", Record{9});
+  REQUIRE(answers);
+  CHECK(*answers == std::vector<std::int64_t>(4, 9));
+  b.cluster.run_until_idle();
+  b.cluster.crash(2);
+  b.cluster.crash(3);
+  b.cluster.run_for(3s);
+  const auto stale = b.cluster.call(b.accounts, Look{"a"}, {.local = true});
+  REQUIRE(stale);
+  CHECK(stale->balance == -5);
+}
+
+/// Receives credits. While `failures` is positive, it responds with an error.
+struct listener {
+  explicit listener(branch& b)
+      : actor{b.cluster.system().spawn(
+            [seen = seen, failures = failures](caf::event_based_actor*) -> caf::behavior {
+              return {[=](const Credit& credit, const quorate::event_info& info) -> caf::result<void> {
+                        if ((*failures)-- > 0)
+                          return caf::make_error(caf::sec::runtime_error);
+                        seen->emplace_back(credit, info);
+                        return caf::unit;
+                      },
+                      [](const quorate::subscription_ended&) {}};
+            })} {}
+
+  /// Of distinct events.
+  [[nodiscard]] std::int64_t sum() const {
+    std::set<std::string> ids;
+    std::int64_t total = 0;
+    for (const auto& [credit, info] : *seen)
+      total += ids.insert(info.id).second ? credit.amount : 0;
+    return total;
+  }
+
+  using events = std::vector<std::pair<Credit, quorate::event_info>>;
+  std::shared_ptr<events> seen = std::make_shared<events>();
+  std::shared_ptr<int> failures = std::make_shared<int>();
+  caf::actor actor;
+};
+
+TEST_CASE("a subscriber gets later events once and in order, also beyond its flow control window") {
+  branch b;
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 100}));
+  b.cluster.run_until_idle();
+  const listener live{b};
+  REQUIRE((b.cluster.subscribe<bank, Credit>("bank", live.actor)));
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "closed", 50}));
+  const std::string payer(3'000, 'p');
+  for (auto i = 0; i < 200; ++i)
+    b.cluster.request(b.accounts, Transfer{payer, "b", 1});
+  CHECK(b.cluster.run_until([&] { return live.seen->size() >= 200; }));
+  b.cluster.run_for(1s);
+  REQUIRE(live.seen->size() == 200);
+  for (std::int64_t serial = 0; const auto& [credit, info] : *live.seen)
+    CHECK((credit.serial == ++serial && info.key == "b"));
+}
+
+TEST_CASE("a worker retries an event, and a standby continues from its cursor with a higher epoch") {
+  branch b;
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 1}));
+  const listener first{b};
+  *first.failures = 3;
+  REQUIRE((b.cluster.consume<bank, Credit>("bank", "mailer", first.actor)));
+  REQUIRE(b.cluster.run_until([&] { return first.sum() == 1; }));
+  const listener standby{b};
+  REQUIRE((b.cluster.consume<bank, Credit>("bank", "mailer", standby.actor)));
+  // The holder keeps its lease for as long as it has work.
+  *first.failures = 1'000;
+  REQUIRE(b.cluster.call(b.accounts, Transfer{"a", "b", 2}));
+  b.cluster.run_for(30s);
+  CHECK(standby.seen->empty());
+  caf::anon_send_exit(first.actor, caf::exit_reason::kill);
+  REQUIRE(b.cluster.run_until([&] { return !standby.seen->empty(); }, 12s));
+  b.cluster.run_for(1s);
+  CHECK(standby.sum() == 2);
+  CHECK(standby.seen->front().second.epoch > first.seen->front().second.epoch);
+
+  caf::anon_send_exit(standby.actor, caf::exit_reason::kill);
+  b.cluster.run_for(1s);
+  REQUIRE(b.cluster.remove_consumer<bank>("bank", "mailer"));
+  const listener anew{b};
+  REQUIRE((b.cluster.consume<bank, Credit>("bank", "mailer", anew.actor)));
+  CHECK(b.cluster.run_until([&] { return anew.sum() == 3; }));
+}
+
+/// Each replica stores another number.
+struct unsound {
+  std::shared_ptr<std::int64_t> calls = std::make_shared<std::int64_t>();
+  void on(const Record&, state& rows) const { rows.value<std::int64_t>("calls").put(++*calls); }
+};
+
+TEST_CASE("the fixture throws when replicas differ") {
+  quorate::test_cluster cluster{{.seed = 5}, quorate::replicate<unsound, Record>("unsound")};
+  std::string thrown;
+  try {
+    static_cast<void>(cluster.call(cluster.actor<unsound>("unsound"), Record{}));
+    cluster.run_for(3s);
+  } catch (const std::runtime_error& e) {
+    thrown = e.what();
+  }
+  CHECK(mentions(thrown, "seed 5"));
+  CHECK(mentions(thrown, "unsound"));
+}
+
+/// Returns the sum of the transfers that were acknowledged and of those that may have been executed.
+std::pair<std::int64_t, std::int64_t> transfer_under_faults(branch& b, quorate::prng& random) {
+  const auto any_account = [&] { return "k" + std::to_string(random.below(8)); };
+  std::vector<std::pair<std::int64_t, quorate::test_cluster::reply<void>>> transfers;
+  b.cluster.set_network_faults({.loss_percent = 2, .duplicate_percent = 5, .delay_max = 5ms});
+  for (auto round = 0; round < 8; ++round) {
+    const auto node = static_cast<int>(random.between(1, 3));
+    for (auto i = 0; i < 10; ++i) {
+      const auto amount = static_cast<std::int64_t>(random.between(1, 9));
+      // Timers of one name replace each other, so each delayed transfer has a payer of its own.
+      const auto delayed = random.chance(30);
+      const Transfer transfer{delayed ? "t" + std::to_string(transfers.size()) : any_account(),
+                              random.chance(10) ? "closed" : any_account(), amount,
+                              delayed ? static_cast<std::int64_t>(random.between(1, 3'000)) : 0};
+      transfers.emplace_back(transfer.to == "closed" ? 0 : amount, b.cluster.request(b.accounts, transfer));
+    }
+    b.cluster.run_for(random.below(40) * 1ms);
+    if (random.chance(50))
+      b.cluster.crash(node);
+    else
+      b.cluster.partition({node});
+    b.cluster.run_for(random.below(1'200) * 1ms);
+    b.cluster.restart(node);
+    b.cluster.heal();
+  }
+  b.cluster.set_network_faults({});
+  std::pair<std::int64_t, std::int64_t> sums;
+  for (const auto& [amount, reply] : transfers) {
+    const auto result = reply.get();
+    sums.first += result ? amount : 0;
+    sums.second +=
+        result || quorate::classify(result.error()) == quorate::request_error::unknown_outcome ? amount : 0;
+  }
+  return sums;
+}
+
+TEST_CASE("timers and messages take effect exactly once and in order through crashes and partitions") {
+  for (const std::string protocol : {"mencius", "paxos", "raft"})
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+      INFO(protocol, " with seed ", seed);
+      branch b{{.protocol = protocol, .seed = seed}};
+      b.act("now");
+      const listener worker{b};
+      REQUIRE((b.cluster.consume<bank, Credit>("bank", "audit", worker.actor)));
+      quorate::prng random{seed};
+      const auto [acknowledged, possible] = transfer_under_faults(b, random);
+      b.cluster.skip(1min);
+      std::int64_t sum = 0;
+      for (auto i = 0; i < 88; ++i) {
+        const auto account = b.look(i < 80 ? "t" + std::to_string(i) : "k" + std::to_string(i - 80));
+        sum += account.balance;
+        CHECK((account.faults == 0 && (i >= 80 || account.sent <= 1)));
+      }
+      CHECK(sum == 0);
+      CHECK(acknowledged > 100);
+      CHECK((b.recorded() >= acknowledged && b.recorded() <= possible));
+      CHECK(b.cluster.dead_letters().empty());
+      CHECK(b.cluster.run_until([&, total = b.recorded()] { return worker.sum() == total; }));
+    }
+}
+
+TEST_CASE("timers, messages and events survive a restart of all durable nodes, and serve a remote client") {
+  const quorate::testing::temporary_directory directory;
+  const auto ports = quorate::testing::free_ports(6);
+  quorate::cluster_spec spec;
+  spec.name = "effects";
+  spec.keyspaces.push_back({"accounts", 2, 3, "services"});
+  for (std::size_t i = 0; i < 3; ++i)
+    spec.nodes.push_back({"n" + std::to_string(i + 1), "127.0.0.1", ports[2 * i], {}, ports[2 * i + 1], {}});
+  caf::actor_system_config config;
+  caf::actor_system system{config.set("caf.scheduler.policy", "sharing")};
+  std::vector<std::unique_ptr<quorate::embedded_node>> nodes;
+  const auto restart = [&] {
+    nodes.clear();
+    for (const auto& node : spec.nodes)
+      nodes.push_back(std::make_unique<quorate::embedded_node>(
+          system, spec,
+          quorate::node_options{
+              .name = node.name, .data_dir = directory / node.name, .handles = {.timeout = 60s}},
+          bank_actor(), quorate::replicate<ledger, Record>("ledger")));
+  };
+  restart();
+  // The keyspace does not exist yet, so the first request waits for it.
+  for (auto i = 0; i < 10; ++i) {
+    const Transfer transfer{"t" + std::to_string(i), "k" + std::to_string(i % 4), 1, i % 2 * 1'000LL};
+    const auto done = nodes[0]->call(nodes[0]->actor<bank>("bank"), transfer);
+    REQUIRE_MESSAGE(done, quorate::error_message(done.error()));
+  }
+  restart();
+  quorate::remote_cluster remote{
+      system,
+      {.nodes = "127.0.0.1:" + std::to_string(ports[0]), .cluster = spec.name, .handles = {.timeout = 60s}}};
+  const caf::scoped_actor worker{system};
+  REQUIRE((remote.consume<bank, Credit>("bank", "audit", caf::actor{worker})));
+  std::set<std::string> payers;
+  for (auto late = false; payers.size() < 10 && !late;)
+    worker->receive([&](const Credit& credit, const quorate::event_info&) { payers.insert(credit.from); },
+                    caf::after(60s) >> [&] { late = true; });
+  CHECK(payers.size() == 10);
+  CHECK(quorate::testing::eventually(
+      [&] { return remote.call(remote.actor<ledger>("ledger"), Record{0}) == 10; }));
+}
+
+}  // namespace api_test::effects

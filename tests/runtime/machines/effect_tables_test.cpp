@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The stored timers and events of replicated actors, and the courier's protocol.
+#include "actors/prng.hpp"
+#include "runtime/effects/courier.hpp"
+#include "runtime/effects/event_table.hpp"
+#include "runtime/machines/actor_host.hpp"
+#include "runtime/replicated/handler_effects.hpp"
+#include "runtime/state/machine_view.hpp"
+
+#include "actors/probe_view.hpp"
+
+#include <doctest/doctest.h>
+
+using namespace quorate;
+using namespace std::chrono_literals;
+
+namespace effect_tables_test {
+
+struct empty_rows {
+  probe_view nothing;
+  batch_state rows{&nothing};
+};
+
+TEST_CASE("timers come out in the order of a sorted list, whatever is replaced and cancelled") {
+  empty_rows state;
+  prng random{3};
+  std::map<std::string, std::pair<std::uint64_t, int>>
+      expected;  // by name: the due time, and the step that set it
+  for (auto step = 0; step < 3'000; ++step) {
+    effect_tables tables{state.rows};
+    const auto now = tables.advance_time(static_cast<std::uint64_t>(step));
+    effect_wire::Letter timer;
+    timer.set_timer(std::to_string(random.below(30)));
+    timer.set_time_ms(now + random.below(60));
+    if (random.chance(30)) {
+      CHECK(tables.cancel(timer.to(), timer.timer()) == (expected.erase(timer.timer()) == 1));
+    } else {
+      expected[timer.timer()] = {timer.time_ms(), step};
+      tables.schedule(timer);
+    }
+    const auto first = std::ranges::min_element(expected, {}, [](const auto& one) { return one.second; });
+    const auto is_due = first != expected.end() && first->second.first <= now;
+    CHECK(tables.take_due_timer().value_or(effect_wire::Letter{}).timer() == (is_due ? first->first : ""));
+    if (is_due)
+      expected.erase(first);
+    CHECK(tables.head().timers() == expected.size());
+    tables.save();
+  }
+}
+
+TEST_CASE("retention stops at a cursor, which only its current holder moves") {
+  empty_rows state;
+  effect_wire::Head head;
+  event_table events{state.rows, head, {.events_max = 3}};
+  const auto consume = [&](std::uint64_t holder, std::uint64_t epoch, std::uint64_t done) {
+    effect_wire::Request::Consume request;
+    request.set_name("mailer");
+    request.set_holder(holder);
+    request.set_epoch(epoch);
+    request.set_done(done);
+    return std::get<effect_wire::Grant>(events.consume(request));
+  };
+  CHECK(consume(7, 0, 0).epoch() == 1);
+  for (auto i = 0; i < 3; ++i) {
+    CHECK(events.make_room());
+    events.append({});
+  }
+  CHECK(!events.make_room());
+  CHECK(consume(8, 1, 3).wait_ms() == 10'000);
+  head.set_now_ms(10'000);
+  CHECK(consume(8, 0, 3).epoch() == 2);
+  CHECK(consume(7, 1, 3).cursor() == 0);
+  CHECK(!events.make_room());
+  CHECK(consume(8, 2, 1).cursor() == 1);
+  CHECK(events.make_room());
+  CHECK(head.event_erased() == 1);
+}
+
+TEST_CASE("a user sees only the events of readable keys") {
+  effect_wire::Event event;
+  event.mutable_from()->set_actor("bank");
+  event.set_body("secret");
+  const auto visible = [&](const access_need& range) {
+    return redact_actor_event(event.SerializeAsString(), std::span{&range, 1}).find("secret") !=
+           std::string::npos;
+  };
+  CHECK(visible({access_verb::read, 0, "bank/", "bank0"}));
+  CHECK(!visible(access_need::key(access_verb::read, "bank/")));
+  event.mutable_from()->set_key("alice");
+  CHECK(visible(access_need::key(access_verb::read, "bank/alice")));
+  CHECK(!visible(access_need::key(access_verb::read, "bank/alic")));
+}
+
+/// One group with an actor whose message "send" sends its body to the keyspace "far", where "take" appends it to a row.
+struct relay_group : empty_rows {
+  explicit relay_group(std::string_view keyspace) {
+    host.set_shard(keyspace, 0);
+    host.enable(host.features(), rows);
+  }
+
+  static actor_host::actor_list actors() {
+    replicated_actor relay{"relay"};
+    replicated_actor sink{.name = "sink", .keyspace = "far"};
+    relay.handlers.push_back({.name = "send", .response_name = "void", .run = [](const handler_call& call) {
+                                call.effects->send(call,
+                                                   {"take", std::string{call.message},
+                                                    call.message == "slash" ? "sink/" : "sink", "k", "far"});
+                                return std::string{};
+                              }});
+    sink.handlers.push_back({.name = "take", .response_name = "void", .run = [](const handler_call& call) {
+                               call.writable->put("taken",
+                                                  call.rows.get("taken").value_or("").append(call.message));
+                               return std::string{};
+                             }});
+    sink.handlers.back().is_internal = true;
+    sink.handlers.back().key_of = [](std::string_view) { return "k"; };
+    return std::make_shared<const std::vector<replicated_actor>>(std::vector{relay, sink});
+  }
+
+  machine_answer apply(const payload& body, command_kind kind, machine_state& state) {
+    std::vector<machine_answer> answers;
+    const command_view command{
+        .id = {}, .kind = kind, .key = {}, .body = body.view().substr(1), .time_ms = 1};
+    host.apply(log_index{1}, std::span{&command, 1}, state, answers);
+    return answers.at(0);
+  }
+  machine_answer send(std::string_view text, machine_state& state) {
+    return apply(make_actor_request({"relay", "send", {}, text}, false).body, command_kind::machine, state);
+  }
+
+  /// Has a new courier deliver the outbox in `source` to this group, and loses the acknowledgement.
+  void receive(const store_view& source, command_kind kind = command_kind::node) {
+    const auto to_here = [&](const std::string&, std::uint32_t, const effect_wire::Request& request) {
+      apply(encode_effects_request(request), kind, rows);
+      return token{1};
+    };
+    static_cast<void>(courier{}.deliver(source, read_effects_head(source), to_here, 1s));
+  }
+
+  actor_host host{actors()};
+};
+
+TEST_CASE("a restored source repeats no old message and loses no new one, and clients cannot deliver") {
+  relay_group source{""};
+  relay_group target{"far"};
+  source.send("a", source.rows);
+  target.receive(source.rows, command_kind::machine);
+  CHECK(!target.rows.get("taken"));
+  batch_state lost{&source.rows};
+  source.send("b", lost);
+  target.receive(lost);
+  target.receive(lost);
+  CHECK(target.rows.get("taken") == "ab");
+  source.host.skip_past(source.rows, 42);
+  source.send("c", source.rows);
+  target.receive(source.rows);
+  CHECK(target.rows.get("taken") == "abc");
+}
+
+TEST_CASE("effects are refused below feature level 6, and a client's when the outbox is full") {
+  relay_group source{""};
+  batch_state old{&source.rows, 5};
+  CHECK(source.send("a", old).code == errc::not_spoken);
+  const std::string large(1'000'000, 'x');
+  auto accepted = 0;
+  while (accepted < 100 && source.send(large, source.rows).code == errc::ok)
+    ++accepted;
+  CHECK(accepted == 68);
+  CHECK(source.send("a", source.rows).code == errc::overloaded);
+}
+
+TEST_CASE("an actor's name with a slash does not reach an internal message") {
+  relay_group source{""};
+  CHECK(source.send("slash", source.rows).code == errc::precondition_failed);
+}
+
+TEST_CASE("a message gets its target's keyspace only when every member's program names it") {
+  relay_group source{""};
+  source.rows.erase(std::string{"\0sink@far", 9});
+  source.send("a", source.rows);
+  CHECK(read_effects_head(source.rows).inbox_next() == 1);
+}
+
+}  // namespace effect_tables_test
