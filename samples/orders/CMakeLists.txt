@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Actors with timers, messages and a worker. Builds inside this tree, and alone against an installed Quorate.
+cmake_minimum_required(VERSION 3.25)
+project(orders CXX)
+
+if(NOT TARGET quorate::quorate)
+  find_package(quorate 0.3 REQUIRED)
+endif()
+find_package(doctest REQUIRED)
+enable_testing()
+
+add_executable(orders main.cpp)
+target_link_libraries(orders PRIVATE quorate::quorate)
+add_executable(orders_test orders_test.cpp)
+target_link_libraries(orders_test PRIVATE quorate::testing doctest::doctest)
+add_test(NAME orders_test COMMAND orders_test)
