@@ -75,6 +75,7 @@ private:
     std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
     instant holds_until{};
     bool claiming = false;
+    std::uint64_t claimed_done = 0;  ///< `done` in the last claim
     instant claim_at{};
     instant alarm_at = instant::max();
     caf::disposable alarm;
@@ -195,6 +196,7 @@ private:
   /// Takes or renews the lease, and moves the cursor.
   void claim(lane& one) {
     one.claiming = true;
+    one.claimed_done = one.done;
     submit(one, false,
            [this, &one, self = caf::actor{this}, sent_at = clock().now()](const backend::response& response) {
              tasks_.push(self, [this, &one, sent_at, response] { claimed(one, sent_at, response); });
@@ -212,7 +214,9 @@ private:
       one.claim_at = clock().now() + failure_pause;
       return serve(one);
     }
-    const auto continues = grant.epoch() != 0 && grant.epoch() == one.epoch;
+    // The cursor stays behind if the group was recovered from an earlier state.
+    const auto continues =
+        grant.epoch() != 0 && grant.epoch() == one.epoch && grant.cursor() >= one.claimed_done;
     if (one.stream_failed || (!continues && grant.cursor() != one.done))
       follow_after(one, grant.cursor());
     one.cursor = grant.cursor();
