@@ -103,7 +103,7 @@ template <class Inspector, class Value>
 constexpr bool check_value_type() {
   using type = std::remove_cv_t<std::remove_all_extents_t<Value>>;
   using access = decltype(caf::inspect_access_type<Inspector, type>());
-  using by = caf::inspector_access_type;
+  using by = caf::inspector_access_type;  // NOLINTNEXTLINE(bugprone-branch-clone): the order matters
   if constexpr (std::is_same_v<Inspector, caf::detail::stringification_inspector>) {
     return true;
   } else if constexpr (std::is_enum_v<type>) {

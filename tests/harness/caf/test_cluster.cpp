@@ -103,6 +103,7 @@ test_cluster::test_cluster(const test_options& options, std::vector<replicated_a
                                           actors),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
   std::vector<std::string> names;
+  names.reserve(actors.size());
   for (auto& actor : actors)
     names.push_back(std::move(actor.name));
   parts_->actor_names = " (" + listed(names) + ")";

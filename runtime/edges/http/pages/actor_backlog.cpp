@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GET /actors/backlog and GET /actors/dead_letters: what one group's actors have pending, and what has failed.
+#include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/encoding/base64.hpp"
