@@ -89,8 +89,8 @@ EXPECTED = {
     "POST /query": (READ_SHOP, "/query?service=1", PUT_COMMAND),
     "GET /actors": (KNOWN,),
     "POST /actors/{name}/{message}": (KNOWN, "/actors/missing/Add"),  # actors_test.py checks the grants
-    "GET /actors/backlog": (KNOWN,),  # 404 without actors; actors_test.py checks the rights
-    "GET /actors/dead_letters": (KNOWN,),
+    "GET /actors/backlog": (ADMINS,),
+    "GET /actors/dead_letters": (ADMINS,),
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
     "DELETE /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa"),
