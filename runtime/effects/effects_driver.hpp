@@ -37,7 +37,7 @@ public:
   [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
                             time_point now);
   void on(const client_reply& reply, time_point now);
-  /// This replica orders nothing for now.
+  /// Forgets the pending work, while the replica is quarantined or no member, or its shard has ended.
   void stop();
 
   /// The time until the earliest timer of the last `step` is due, at most a day.

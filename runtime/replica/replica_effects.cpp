@@ -56,7 +56,7 @@ void replica::stamp(propose& fresh, out& o) {
   std::erase_if(fresh.commands, [&](const command& c) {
     if (!needs_time(c))
       return false;
-    // Nobody waits for an Ack, and the courier repeats it.
+    // An Ack is dropped here; the courier repeats it.
     if (c.id.session != no_session)
       unstamped_.push_back(c);
     return true;
