@@ -43,7 +43,10 @@ void query_node(common settings, node_report& report) {
       throw std::runtime_error{"this address belongs to " + text_of(view, "node")};
     if (const auto ready = get("/readyz"); ready.status != 200)
       report.readiness = parse_object(ready.body);
-    read_metrics(get("/metrics").body, report);
+    const auto metrics = get("/metrics").body;
+    read_metrics(metrics, report);
+    if (metrics.find("quorate_actor_commands_total") != std::string::npos)
+      report.actors = parse_object(get("/actors/status").body);
     if (view.contains("shards")) {
       const auto listing = local_keyspaces(node);
       report.keyspaces = parse_keyspaces(listing);

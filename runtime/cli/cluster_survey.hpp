@@ -25,6 +25,7 @@ struct node_report {
   std::vector<keyspace_info> keyspaces = {};
   std::vector<waiting_keyspace_info> waiting_keyspaces = {};
   nlohmann::json keyspace_listing = {};  ///< GET /keyspaces, as this node sees it
+  nlohmann::json actors = {};            ///< GET /actors/status; null if the node has no actors
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

@@ -109,6 +109,7 @@ struct command {
 void add_key_commands(command& root);
 void add_log_commands(command& root);
 void add_actor_commands(command& root);
+void add_effect_commands(command& actor);
 void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate doctor: checks all nodes and prints each problem with its remedy.
+#include "runtime/cli/actor_diagnosis.hpp"
 #include "runtime/cli/certificate_expiry.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/diagnosis.hpp"
@@ -148,6 +149,8 @@ int run_doctor(const invocation& args) {
   await_starting_replicas(settings, reports);
   const auto stuck = stuck_changes(settings, reports, milliseconds{args.number("--stuck-after")}, progress);
   auto findings = diagnose(reports, limits);
+  std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
+                    std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))
     if (stuck.contains(change))
       findings.push_back(
@@ -183,6 +186,10 @@ void add_doctor_command(command& root) {
             number_value("--expiry-days", "Report certificates that expire within this many days")
                 .by_default("30")
                 .between(0, 36'500),
+            duration_value("--actor-delay-max",
+                           "Report timers, messages and consumers of actors that are later than this")
+                .by_default("60s")
+                .between(0, 31'536'000'000),
             duration_value("--stuck-after", "Report a reconfiguration that makes no progress for this long")
                 .by_default("5s")
                 .between(0, 3'600'000)},

@@ -3,6 +3,7 @@
 import {html, render, useState} from "./preact-htm.js";
 import {Access} from "./access.js";
 import {Dialog, onDialog} from "./actions.js";
+import {Actors} from "./actors.js";
 import {Failed, Field, Quiet} from "./controls.js";
 import {Data} from "./data.js";
 import {duration} from "./format.js";
@@ -15,7 +16,7 @@ import {emptyView, membersOf, takeIn, verdict} from "./state.js";
 const every = 1000;
 const silentAfter = 3000;
 const noticeFor = 8000;
-const tabs = {cluster: "Cluster", keyspaces: "Keyspaces", data: "Data", access: "Access"};
+const tabs = {cluster: "Cluster", keyspaces: "Keyspaces", actors: "Actors", data: "Data", access: "Access"};
 
 const view = emptyView();
 const page = {
@@ -189,7 +190,8 @@ function App() {
   if (!page.me) return html`<${Banner}/><${Login}/>`;
   const {me, admin, dialog} = page;
   const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
-  const shown = {cluster: Cluster, keyspaces: view.cluster ? Keyspaces : Cluster, data: Data, access: Access}[tab()];
+  const keyspaces = view.cluster ? Keyspaces : Cluster;
+  const shown = {cluster: Cluster, keyspaces, actors: Actors, data: Data, access: Access}[tab()];
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>

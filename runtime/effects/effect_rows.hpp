@@ -30,6 +30,8 @@ inline constexpr std::string_view effects_request_tag = "\x80";
 /// Queries for administrators, without the service's number. Their responses are a Head and DeadLetters.
 inline constexpr std::string_view effects_head_query = "\200h";
 inline constexpr std::string_view dead_letters_query = "\200d";
+/// The same. An Inspection follows, and the response is a Listing.
+inline constexpr std::string_view inspection_query = "\200l";
 
 /// For any user. The response is a Head with only `event_last`.
 inline constexpr std::string_view last_event_query = "\200e";

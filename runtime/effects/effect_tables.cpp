@@ -10,15 +10,6 @@ namespace quorate {
 
 namespace {
 
-/// What the name rows of all timers of one actor and key start with.
-std::string timer_names_of(const effect_wire::Address& owner) {
-  std::string prefix{effect_rows::timer_name};
-  detail::append_key_string(prefix, owner.actor());
-  detail::append_key_string(prefix, owner.key());
-  prefix.push_back(owner.has_key() ? 'k' : 'a');
-  return prefix;
-}
-
 std::string stored_row(const store_view& rows, const std::string& key) {
   auto row = rows.get(key);
   ENSURE(row, "a timer or letter is missing that the head of its table counts");
@@ -26,6 +17,19 @@ std::string stored_row(const store_view& rows, const std::string& key) {
 }
 
 }  // namespace
+
+std::string timer_names_of(std::string_view actor) {
+  std::string prefix{effect_rows::timer_name};
+  detail::append_key_string(prefix, actor);
+  return prefix;
+}
+
+std::string timer_names_of(const effect_wire::Address& owner) {
+  auto prefix = timer_names_of(owner.actor());
+  detail::append_key_string(prefix, owner.key());
+  prefix.push_back(owner.has_key() ? 'k' : 'a');
+  return prefix;
+}
 
 effect_wire::Head read_effects_head(const store_view& rows) {
   return effect_rows::parse<effect_wire::Head>(rows.get(effect_rows::head).value_or(""));
@@ -37,9 +41,11 @@ effect_wire::DeadLetters read_dead_letters(const store_view& rows) {
   effect_wire::DeadLetters found;
   std::size_t bytes = 0;
   for (auto number = head.dead_next(); number > head.dead_first() && bytes < bytes_max; --number) {
-    const auto row = stored_row(rows, effect_rows::key(effect_rows::dead, number - 1));
-    bytes += row.size();
-    *found.add_letters() = effect_rows::parse<effect_wire::Letter>(row);
+    const auto row = rows.get(effect_rows::key(effect_rows::dead, number - 1));
+    if (!row)
+      continue;
+    bytes += row->size();
+    *found.add_letters() = effect_rows::parse<effect_wire::Letter>(*row);
   }
   std::reverse(found.mutable_letters()->pointer_begin(), found.mutable_letters()->pointer_end());
   return found;
@@ -182,12 +188,22 @@ void effect_tables::add_dead_letter(const letter& dead) {
   rows_.put(effect_rows::key(effect_rows::dead, head_.dead_next()), std::move(row));
   head_.set_dead_next(head_.dead_next() + 1);
   while (head_.dead_next() - head_.dead_first() > limits::dead_letters_max ||
-         head_.dead_bytes() > limits::dead_letter_bytes_max) {
-    auto oldest = effect_rows::key(effect_rows::dead, head_.dead_first());
-    head_.set_dead_bytes(head_.dead_bytes() - stored_row(rows_, oldest).size());
+         head_.dead_bytes() > limits::dead_letter_bytes_max)
+    erase_dead_letter(head_.dead_first());
+}
+
+void effect_tables::erase_dead_letter(std::uint64_t number) {
+  auto key = effect_rows::key(effect_rows::dead, number);
+  head_.set_dead_bytes(head_.dead_bytes() - stored_row(rows_, key).size());
+  rows_.erase(std::move(key));
+  head_.set_dead_holes(head_.dead_holes() + 1);
+  // The first number always has a row.
+  while (head_.dead_holes() > 0 && !rows_.get(effect_rows::key(effect_rows::dead, head_.dead_first()))) {
     head_.set_dead_first(head_.dead_first() + 1);
-    rows_.erase(std::move(oldest));
+    head_.set_dead_holes(head_.dead_holes() - 1);
   }
+  ENSURE(head_.dead_first() + head_.dead_holes() <= head_.dead_next(),
+         "more dead letters were erased than added");
 }
 
 }  // namespace quorate

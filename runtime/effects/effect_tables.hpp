@@ -49,6 +49,8 @@ public:
   bool acknowledge(std::span<const std::uint64_t> numbers);
 
   void add_dead_letter(const letter& dead);
+  /// \pre there is a dead letter with this number
+  void erase_dead_letter(std::uint64_t number);
 
 private:
   /// `position` is the due time and the number.
@@ -63,6 +65,14 @@ private:
 
 /// Returns the head in the rows of the actors' service; an empty one if there is none.
 [[nodiscard]] effect_wire::Head read_effects_head(const store_view& rows);
+
+[[nodiscard]] inline std::uint64_t dead_letters_in(const effect_wire::Head& head) {
+  return head.dead_next() - head.dead_first() - head.dead_holes();
+}
+
+/// What the name rows of all timers of an actor start with, and of those with one key.
+[[nodiscard]] std::string timer_names_of(std::string_view actor);
+[[nodiscard]] std::string timer_names_of(const effect_wire::Address& owner);
 
 /// Returns the newest dead letters, up to about 1 MiB.
 [[nodiscard]] effect_wire::DeadLetters read_dead_letters(const store_view& rows);

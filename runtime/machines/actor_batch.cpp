@@ -5,6 +5,7 @@
 #include "actors/hash.hpp"
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
+#include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/machines/actor_features.hpp"
 
@@ -61,12 +62,7 @@ std::optional<machine_answer> check_placement(const replicated_actor& actor, con
       actor_features::version_of(rows, actor_features::placement(actor.name, *actor.keyspace)) == 0)
     return std::nullopt;
   // Data from before the class had a keyspace must stay reachable.
-  auto has_rows = false;
-  rows.scan(actor.name + '\0', actor.name + '\1', [&](std::string_view, std::string_view) {
-    has_rows = true;
-    return false;
-  });
-  if (has_rows)
+  if (actor_features::has_rows(rows, actor.name))
     return std::nullopt;
   const auto path =
       (actor.keyspace->empty() ? "" : "/keyspaces/" + *actor.keyspace) + "/actors/" + actor.name;
@@ -87,13 +83,34 @@ machine_answer actor_batch::execute(const command_view& command) {
     return malformed_envelope();
   const auto& type = look_up(*envelope);
   if (type.enabled < (envelope->key ? actor_features::keyed : actor_features::unkeyed))
-    return {errc::invalid_command,
-            "The actor " + quoted(envelope->actor) + " has no command " + quoted(envelope->message_name) +
-                " in this cluster. A new command works once every member's program has it."};
+    return unknown_command(*envelope, type);
   return invoke(
       type, *envelope,
       {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value), true},
       false);
+}
+
+machine_answer actor_batch::unknown_command(const actor_envelope& envelope, const command_type& type) const {
+  const auto missing =
+      "The actor " + quoted(envelope.actor) + " has no command " + quoted(envelope.message_name);
+  // The text is replicated, so members of an earlier release must give the same.
+  if (state_.level() < actor_effects_level)
+    return {errc::invalid_command,
+            missing + " in this cluster. A new command works once every member's program has it."};
+  if (actor_features::version_of(state_, envelope.actor) == 0)
+    return {errc::invalid_command, "This cluster has no actor " + quoted(envelope.actor) +
+                                       ". Check the name, and that every member's program replicates it."};
+  if (type.enabled == 0 &&
+      actor_features::version_for_actors(state_, envelope.actor, envelope.message_name) != 0)
+    return {errc::invalid_command, "The message " + quoted(envelope.message_name) +
+                                       " is internal: only timers and other actors can send it."};
+  return {errc::invalid_command,
+          missing + (type.enabled == 0 ? "" : " with a key") +
+              " in this cluster. Check that every member's program lists it in replicate<...>."};
+}
+
+actor_meter* actor_batch::meter_of(const replicated_actor* actor) const {
+  return actor == nullptr ? nullptr : &meters_.of[static_cast<std::size_t>(actor - actors_.data())];
 }
 
 actor_batch::command_type actor_batch::describe(std::string_view actor, std::string_view message,
@@ -104,7 +121,7 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
   const auto is_elsewhere =
       own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
   return {enabled, actor_features::version_of(state_, actor), own->find(message),
-          is_elsewhere ? own : nullptr};
+          is_elsewhere ? own : nullptr, meter_of(own)};
 }
 
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
@@ -124,14 +141,22 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
     if (auto refusal = check_placement(*type.placed, at_, state_))
       return std::move(*refusal);
   command_effects effects{pending_, at_, why};
-  auto answer = run_handler(*type.handler, {envelope.actor, envelope.key, envelope.message, pending_,
-                                            &pending_, type.actor_version, &effects, is_local});
+  machine_answer answer;
+  try {
+    answer = run_handler(*type.handler, {envelope.actor, envelope.key, envelope.message, pending_, &pending_,
+                                         type.actor_version, &effects, is_local});
+  } catch (...) {
+    type.meter->count_exception(why.identity);
+    throw;
+  }
   if (answer.code == errc::ok) {
     effects.save();
     commit();
   } else {
     pending_.undo();
+    type.meter->rejections.fetch_add(1, std::memory_order_relaxed);
   }
+  type.meter->commands.add(timer_.lap());
   return answer;
 }
 
@@ -151,7 +176,7 @@ void actor_batch::commit() {
 
 machine_answer actor_batch::execute_request(const command_view& command) {
   const auto parsed = parse_effects_request(command.body);
-  if (!parsed || (command.kind != command_kind::node && !parsed->has_consume()))
+  if (!parsed || (command.kind != command_kind::node && !parsed->has_consume() && !parsed->has_repair()))
     return malformed_envelope();
   const auto& request = *parsed;
   if (request.has_ack())
@@ -160,6 +185,8 @@ machine_answer actor_batch::execute_request(const command_view& command) {
     return {errc::overloaded, "The command has no time."};
   else if (request.has_consume())
     return consume(request.consume(), command.time_ms);
+  else if (request.has_repair())
+    return {errc::ok, repair(request.repair(), command.time_ms).SerializeAsString()};
   else if (request.has_deliver())
     return {errc::ok, deliver(request.deliver(), command.time_ms).SerializeAsString()};
   else
@@ -179,6 +206,9 @@ void actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
       tables.head().set_ticker(node);
       tables.save();
       bytes += letter->body().size();
+      if (auto* meter = meter_of(find_actor(actors_, letter->to().actor()));
+          meter != nullptr && take == &effect_tables::take_due_timer)
+        meter->timer_lateness.add(std::chrono::milliseconds{tables.head().now_ms() - letter->time_ms()});
       run_letter(*letter, time_ms);
     }
 }
@@ -223,6 +253,16 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
     return {failed->code, failed->message};
   tables.save();
   return {errc::ok, std::get<effect_wire::Grant>(result).SerializeAsString()};
+}
+
+effect_wire::Repaired actor_batch::repair(const effect_wire::Repair& request, std::uint64_t time_ms) {
+  effect_tables tables{state_};
+  if (request.action() == effect_wire::Repair::RETRY)
+    ensure_letter_source(tables, at_, index_.value);
+  auto result = repair_effects(state_, tables, request, time_ms);
+  if (result.count() > 0)
+    tables.save();
+  return result;
 }
 
 void actor_batch::acknowledge(const effect_wire::Request& request) {

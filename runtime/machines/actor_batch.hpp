@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/machines/actor_meter.hpp"
 #include "runtime/machines/command_effects.hpp"
 #include "runtime/state/machine_view.hpp"
 
@@ -22,9 +23,10 @@ namespace quorate {
 /// in the same batch in which its handler runs, whatever that throws.
 class actor_batch {
 public:
-  actor_batch(std::span<const replicated_actor> actors, const group_location& at, log_index index,
-              machine_state& state)
-      : actors_(actors), at_(at), index_(index), state_(state), pending_(&state, state.level()) {}
+  actor_batch(std::span<const replicated_actor> actors, actor_meters& meters, const group_location& at,
+              log_index index, machine_state& state)
+      : actors_(actors), meters_(meters), at_(at), index_(index), state_(state),
+        pending_(&state, state.level()) {}
 
   [[nodiscard]] machine_answer execute(const command_view& command);
 
@@ -34,6 +36,7 @@ private:
     std::uint32_t actor_version = 0;
     const message_handler* handler = nullptr;
     const replicated_actor* placed = nullptr;  ///< set if the actor belongs to another keyspace
+    actor_meter* meter = nullptr;
   };
 
   [[nodiscard]] command_type describe(std::string_view actor, std::string_view message,
@@ -41,6 +44,10 @@ private:
   [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
   [[nodiscard]] machine_answer invoke(const command_type& type, const actor_envelope& envelope,
                                       const command_effects::cause& why, bool is_local);
+  [[nodiscard]] machine_answer unknown_command(const actor_envelope& envelope,
+                                               const command_type& type) const;
+  /// Returns null if this program has no such actor.
+  [[nodiscard]] actor_meter* meter_of(const replicated_actor* actor) const;
   void commit();
 
   [[nodiscard]] machine_answer execute_request(const command_view& command);
@@ -48,6 +55,7 @@ private:
   [[nodiscard]] effect_wire::Receipt deliver(const effect_wire::Request::Deliver& request,
                                              std::uint64_t time_ms);
   [[nodiscard]] machine_answer consume(const effect_wire::Request::Consume& request, std::uint64_t time_ms);
+  [[nodiscard]] effect_wire::Repaired repair(const effect_wire::Repair& request, std::uint64_t time_ms);
   void acknowledge(const effect_wire::Request& request);
   /// Runs the letter's handler. If that fails, the letter is returned to its sender or kept as a dead letter.
   void run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms);
@@ -55,6 +63,8 @@ private:
                                           const command_effects::cause& why);
 
   std::span<const replicated_actor> actors_;
+  actor_meters& meters_;
+  lap_timer timer_{meters_.clock};
   const group_location& at_;
   log_index index_;
   machine_state& state_;

@@ -45,4 +45,14 @@ inline constexpr std::string_view rows_end = "\x01";
   return version != 0 ? version : version_of(state, command(actor, message));
 }
 
+/// Whether the group stores any data of the actor.
+[[nodiscard]] inline bool has_rows(const store_view& state, const std::string& actor) {
+  auto found = false;
+  state.scan(actor + '\0', actor + '\1', [&](std::string_view, std::string_view) {
+    found = true;
+    return false;
+  });
+  return found;
+}
+
 }  // namespace quorate::actor_features

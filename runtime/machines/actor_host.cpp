@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/wording.hpp"
+#include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/machines/actor_batch.hpp"
 #include "runtime/machines/actor_features.hpp"
@@ -54,7 +55,7 @@ void actor_host::apply(log_index index, std::span<const command_view> commands, 
     return;
   }
   const group_location at{keyspace_, shard_, shards_};
-  actor_batch batch{*actors_, at, index, state};
+  actor_batch batch{*actors_, *meters_, at, index, state};
   for (const auto& c : commands)
     answers.push_back(batch.execute(c));
 }
@@ -69,14 +70,22 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   }
   if (request == dead_letters_query)
     return {errc::ok, read_dead_letters(view).SerializeAsString()};
+  if (effect_wire::Inspection wanted;
+      request.starts_with(inspection_query) &&
+      wanted.ParseFromString(std::string{request.substr(inspection_query.size())}))
+    return {errc::ok, list_effects(view, wanted).SerializeAsString()};
   const auto envelope = parse_envelope(request);
   if (!envelope)
     return malformed_envelope();
-  const auto* handler = find_handler(*envelope);
+  const auto* actor = find_actor(*actors_, envelope->actor);
+  if (actor == nullptr)
+    return {errc::invalid_command, "This node's program has no actor " + quoted(envelope->actor) + "."};
+  const auto* handler = actor->find(envelope->message_name);
   if (handler == nullptr || !handler->is_query)
     return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
                                        quoted(envelope->message_name) + " in this node's program."};
-  const auto* actor = find_actor(*actors_, envelope->actor);
+  meters_->of[static_cast<std::size_t>(actor - actors_->data())].queries.fetch_add(1,
+                                                                                   std::memory_order_relaxed);
   if (actor->keyspace)
     if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view))
       return std::move(*refusal);
@@ -87,6 +96,8 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
 
 std::vector<access_need> actor_host::needs_in_state(const command_view& command, const store_view&) const {
   const auto request = parse_effects_request(command.body);
+  if (request && request->has_repair())
+    return {{access_verb::admin}};
   if (!request || !request->has_consume())
     return {};
   // A consumer that stops holds up the actor's commands, so reading alone is not enough.
@@ -138,7 +149,8 @@ std::optional<std::string> actor_host::user_query_type(std::string_view request)
 
 bool actor_host::frees_space(const command_view& command) const {
   if (const auto request = parse_effects_request(command.body))
-    return request->has_consume();
+    return request->has_consume() ||
+           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
   const auto envelope = parse_envelope(command.body);
   const auto* handler = envelope ? find_handler(*envelope) : nullptr;
   try {

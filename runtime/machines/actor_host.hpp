@@ -7,6 +7,7 @@
 #include "actors/partial_access.hpp"
 #include "actors/program_features.hpp"
 #include "actors/shard_aware.hpp"
+#include "runtime/machines/actor_meter.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/replicated/actor_request.hpp"
 
@@ -32,9 +33,14 @@ class actor_host final : public state_machine,
 public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
 
-  explicit actor_host(actor_list actors) : actors_(std::move(actors)) {}
+  explicit actor_host(actor_list actors)
+      : actors_(std::move(actors)), meters_(std::make_shared<actor_meters>(actors_->size())) {}
+  /// The hosts of one node share their meters. \pre there is one per actor
+  actor_host(actor_list actors, std::shared_ptr<actor_meters> meters)
+      : actors_(std::move(actors)), meters_(std::move(meters)) {}
 
   [[nodiscard]] std::span<const replicated_actor> actors() const { return *actors_; }
+  [[nodiscard]] actor_meters& meters() const { return *meters_; }
   /// Whether the cluster executes this command type. `rows` is the state of this service.
   [[nodiscard]] static bool is_enabled(const store_view& rows, std::string_view actor,
                                        std::string_view message);
@@ -50,7 +56,7 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
 
-  /// A consumer's rights are here and not in `needs`, whose result must stay that of earlier releases.
+  /// The rights of consumers and repairs are here and not in `needs`, whose result must stay that of earlier releases.
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
                                                         const store_view& state) const override;
   [[nodiscard]] std::optional<std::vector<access_need>>
@@ -80,6 +86,7 @@ private:
   [[nodiscard]] const message_handler* find_handler(const actor_envelope& envelope) const;
 
   actor_list actors_;
+  std::shared_ptr<actor_meters> meters_;
   std::string keyspace_;
   std::uint32_t shard_ = 0;
   std::uint32_t shards_ = 1;

@@ -48,16 +48,23 @@ machine_factory actor_machine(std::vector<replicated_actor> actors) {
 }
 
 machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<service_row> custom) {
+  auto meters = std::make_shared<actor_meters>(actors.size());
+  return actor_machine(std::move(actors), std::move(custom), std::move(meters));
+}
+
+machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<service_row> custom,
+                              std::shared_ptr<actor_meters> meters) {
+  ENSURE(meters && meters->of.size() == actors.size(), "each actor needs a meter");
   const auto wrong = check_actors(actors);
   ENSURE(!wrong, wrong->message);
   return [shared = std::make_shared<const std::vector<replicated_actor>>(std::move(actors)),
-          custom = std::move(custom)] {
+          custom = std::move(custom), meters = std::move(meters)] {
     services::list machines;
     machines.emplace(append_log_service, std::make_unique<append_log>());
     machines.emplace(key_value_service, std::make_unique<key_value>());
     for (const auto& row : custom)
       machines.emplace(row.id, row.make());
-    auto host = std::make_unique<actor_host>(shared);
+    auto host = std::make_unique<actor_host>(shared, meters);
     const auto& hosted = *host;
     machines[actor_service] = std::move(host);
     return std::make_unique<services_with_actors>(std::move(machines), hosted);
@@ -67,6 +74,11 @@ machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<
 std::span<const replicated_actor> actors_of(const state_machine& machine) {
   const auto* hosting = dynamic_cast<const services_with_actors*>(&machine);
   return hosting == nullptr ? std::span<const replicated_actor>{} : hosting->host().actors();
+}
+
+actor_meters* meters_of(const state_machine& machine) {
+  const auto* hosting = dynamic_cast<const services_with_actors*>(&machine);
+  return hosting == nullptr ? nullptr : &hosting->host().meters();
 }
 
 }  // namespace quorate

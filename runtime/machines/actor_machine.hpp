@@ -2,6 +2,7 @@
 // The state machine of a cluster with replicated actors.
 #pragma once
 
+#include "runtime/machines/actor_meter.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 
@@ -21,9 +22,15 @@ inline constexpr std::string_view actor_machine_name = "services";
 /// The same with custom services.
 [[nodiscard]] machine_factory actor_machine(std::vector<replicated_actor> actors,
                                             std::vector<service_row> custom);
+/// The same for one of several factories of a node, which share their meters. \pre there is one per actor
+[[nodiscard]] machine_factory actor_machine(std::vector<replicated_actor> actors,
+                                            std::vector<service_row> custom,
+                                            std::shared_ptr<actor_meters> meters);
 
 /// Returns the actors of a machine that `actor_machine` made, and none for any other.
 [[nodiscard]] std::span<const replicated_actor> actors_of(const state_machine& machine);
+/// Returns their meters, or null for any other machine. All machines of one factory share them.
+[[nodiscard]] actor_meters* meters_of(const state_machine& machine);
 
 /// Gives the built-in machine "services" these actors. Only for `run_process`, which owns its process.
 [[nodiscard]] status set_process_actors(std::vector<replicated_actor> actors);

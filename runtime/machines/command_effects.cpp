@@ -19,10 +19,14 @@ std::uint64_t group_location::mixed_with(std::uint64_t first, std::uint64_t seco
   return std::max<std::uint64_t>(hash_bytes(0, bytes), 1);
 }
 
-void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
-                 std::uint64_t seed) {
+void ensure_letter_source(effect_tables& tables, const group_location& from, std::uint64_t seed) {
   if (auto& head = tables.head(); head.source() == 0)
     head.set_source(from.mixed_with(head.now_ms(), seed));
+}
+
+void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
+                 std::uint64_t seed) {
+  ensure_letter_source(tables, from, seed);
   letter.set_within_keyspace(letter.to().keyspace() == from.keyspace);
   const auto is_local = from.holds(letter.to());
   tables.post(std::move(letter), is_local);

@@ -26,7 +26,9 @@ public:
   errc code;
 };
 
-/// Appends a letter to the inbox or the outbox. `seed` makes the group's first source differ from that of a predecessor.
+/// Gives the group its first source, which `seed` makes differ from that of a predecessor.
+void ensure_letter_source(effect_tables& tables, const group_location& from, std::uint64_t seed);
+/// Appends a letter to the inbox or the outbox. `seed` is for `ensure_letter_source`.
 void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
                  std::uint64_t seed);
 

@@ -32,11 +32,16 @@ std::vector<replicated_actor>& process_actors() {
   return actors;
 }
 
+std::shared_ptr<actor_meters>& process_meters() {
+  static auto meters = std::make_shared<actor_meters>(0);
+  return meters;
+}
+
 std::unique_ptr<state_machine> make_services() {
   std::vector<service_row> custom;
   std::ranges::copy_if(all_services(), std::back_inserter(custom),
                        [](const service_row& row) { return row.id >= own_services_from; });
-  return actor_machine(process_actors(), std::move(custom))();
+  return actor_machine(process_actors(), std::move(custom), process_meters())();
 }
 
 std::vector<machine_row>& all() {
@@ -86,6 +91,7 @@ status add_service(service_row own) {
 status set_process_actors(std::vector<replicated_actor> actors) {
   if (auto failed = check_actors(actors))
     return failed;
+  process_meters() = std::make_shared<actor_meters>(actors.size());
   process_actors() = std::move(actors);
   return std::nullopt;
 }

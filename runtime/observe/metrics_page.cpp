@@ -4,6 +4,8 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
+#include "runtime/encoding/hex.hpp"
+#include "runtime/encoding/utf8.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/metric_names.hpp"
 #include "runtime/observe/round_trip_matrix.hpp"
@@ -287,6 +289,47 @@ void put_keyspaces(page_writer& out, const metric_facts& f) {
   each("shard_forwarded_total", &keyspace_figures::forwarded);
 }
 
+void put_actor_load(page_writer& out, const std::vector<actor_figures::actor>& actors) {
+  const auto each = [&](std::string_view name, auto value_of) {
+    for (const auto& actor : actors)
+      out.put(name, value_of(actor), {actor.name});
+  };
+  each("actor_commands_total", [](const auto& one) { return static_cast<double>(one.commands.count()); });
+  each("actor_queries_total", [](const auto& one) { return static_cast<double>(one.queries); });
+  each("actor_rejections_total", [](const auto& one) { return static_cast<double>(one.rejections); });
+  each("actor_exceptions_total", [](const auto& one) { return static_cast<double>(one.exceptions); });
+  each("actor_handler_seconds", [](const auto& one) { return one.commands; });
+  each("actor_timer_lateness_seconds", [](const auto& one) { return one.timer_lateness; });
+}
+
+void put_actor_backlog(page_writer& out, const actor_figures& figures) {
+  std::map<std::string_view, std::map<page_writer::values, double>> gauges;
+  const auto raise = [](double& gauge, actor_figures::age age) {
+    gauge = std::max(gauge, std::chrono::duration<double>(age).count());
+  };
+  for (const auto& actor : figures.actors)
+    gauges["actor_message_age_seconds"][{actor.name}] = 0;
+  for (const auto& group : figures.groups) {
+    const page_writer::values keyspace{group.keyspace};
+    gauges["actor_timers"][keyspace] += static_cast<double>(group.timers);
+    gauges["actor_messages"][keyspace] += static_cast<double>(group.messages);
+    gauges["actor_dead_letters"][keyspace] += static_cast<double>(group.dead_letters);
+    raise(gauges["actor_timer_overdue_seconds"][keyspace], group.timer_overdue);
+    raise(gauges["actor_time_ahead_seconds"][keyspace], group.time_ahead);
+    for (const auto& message : group.oldest_messages)
+      raise(gauges["actor_message_age_seconds"][{message.actor}], message.waited);
+    // A label must be UTF-8, or Prometheus drops the whole page.
+    for (const auto& consumer : group.consumers)
+      raise(gauges["actor_consumer_lag_seconds"][{consumer.actor, encoding::is_well_formed_utf8(consumer.name)
+                                                                      ? consumer.name
+                                                                      : encoding::to_hex(consumer.name)}],
+            consumer.lag);
+  }
+  for (const auto& [name, series] : gauges)
+    for (const auto& [labels, value] : series)
+      out.put(name, value, labels);
+}
+
 /// What can happen stands there from the start: Prometheus sees only what grows.
 measures_board::sums with_zeros(const metric_facts& f) {
   auto out = f.measures;
@@ -356,6 +399,8 @@ std::string metrics_page(const metric_facts& facts) {
   put_log_and_disk(out, facts);
   put_peers(out, facts);
   put_keyspaces(out, facts);
+  put_actor_load(out, facts.actors.actors);
+  put_actor_backlog(out, facts.actors);
   put_measures(out, facts);
   put_process(out, facts);
   return out.text();

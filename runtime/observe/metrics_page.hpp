@@ -5,6 +5,7 @@
 #include "runtime/messages/etcd_traffic.hpp"
 #include "runtime/messages/rocks_figures.hpp"
 #include "runtime/messages/traffic_counts.hpp"
+#include "runtime/observe/actor_figures.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/process_figures.hpp"
@@ -38,6 +39,7 @@ struct metric_facts {
   std::vector<std::pair<std::string, double>> machine;  ///< see state_machine::figures
   process_figures process;
   std::optional<etcd_traffic> etcd = std::nullopt;  ///< empty if the node has no etcd port
+  actor_figures actors = {};
 };
 
 /// In Prometheus' text format 0.0.4.

@@ -234,8 +234,13 @@ std::string node_monitor::metrics_with(http_traffic http) const {
     f.log_lines[std::string{level_names[i]}] = lines[i];
   if (f.board.founded)
     f.machine = machine_->figures(machine_view{storage_.state->recent_view()});
+  f.actors = actors_.figures(f.page.shards);
   f.process = read_process_figures();
   return metrics_page(f);
+}
+
+std::string node_monitor::actor_status() const {
+  return actor_status_page(actors_.figures(parts_.host->shard_figures()));
 }
 
 std::string node_monitor::console(std::uint64_t since) const {

@@ -12,6 +12,7 @@
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/actor_survey.hpp"
 #include "runtime/storage/disk_watch.hpp"
 #include "runtime/tls/tls_watch.hpp"
 #include "runtime/transport/transport.hpp"
@@ -65,6 +66,7 @@ public:
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] std::string metrics() const override { return metrics_with(parts_.http->traffic()); }
   [[nodiscard]] std::string sampled_metrics() const override;
+  [[nodiscard]] std::string actor_status() const override;
   [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
     return tracer_.find(id);
   }
@@ -86,6 +88,7 @@ private:
   const duration heartbeat_;
   const node_storage& storage_;
   const std::shared_ptr<const state_machine> machine_;
+  const actor_survey actors_{*machine_, storage_};
   node_logger& log_;
   observed parts_;
   std::atomic<bool> stopping_ = false;

@@ -185,6 +185,15 @@ groups:
       summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, less than its reserve."
       runbook: docs/monitoring.md#quoratediskbelowreserve
 
+  # Replicated actors
+  - alert: QuorateActorsDelayed
+    expr: max by (cluster, actor) (quorate_actor_message_age_seconds or quorate_actor_consumer_lag_seconds) > 300
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "A message or event of the actor {{ $labels.actor }} has waited for {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quorateactorsdelayed
+
   # Security
   - alert: QuorateCertificateExpires
     expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -269,3 +269,16 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
       exp_annotations: {summary: "Possible password or token guessing in demo: 2 authentication failures per second.", runbook: docs/monitoring.md#quorateguessing}
+
+- name: a consumer that stops
+  interval: 15s
+  input_series:
+  - {series: 'quorate_actor_message_age_seconds{cluster="demo",instance="n1",actor="orders"}', values: '0x300'}
+  - {series: 'quorate_actor_consumer_lag_seconds{cluster="demo",instance="n1",actor="orders",consumer="mailer"}', values: '300x100 600x200'}
+  alert_rule_test:
+  - {eval_time: 20m, alertname: QuorateActorsDelayed, exp_alerts: []}
+  - eval_time: 1h
+    alertname: QuorateActorsDelayed
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, actor: orders}
+      exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/monitoring.md#quorateactorsdelayed}

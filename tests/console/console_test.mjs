@@ -10,6 +10,7 @@ import {execFile} from "node:child_process";
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 import {promisify} from "node:util";
+import {checkActorTables} from "./actors_test.mjs";
 import {checkPlacementView} from "./keyspaces_test.mjs";
 import {MockCluster} from "./mock.mjs";
 
@@ -302,7 +303,7 @@ try {
   });
   await check("nothing is wider than a telephone", async () => {
     await page.setViewport({width: 390, height: 844});
-    for (const tab of ["cluster", "keyspaces", "data", "access"]) {
+    for (const tab of ["cluster", "keyspaces", "actors", "data", "access"]) {
       await show(tab);
       await sleep(700);
       const more = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
@@ -321,7 +322,7 @@ try {
   await check("the browser has complained of nothing", async () => expect(!complaints.length, complaints.join("; ")));
   await check("no other host was asked", async () => expect(!foreign.size, [...foreign].join(", ")));
   await check("axe finds nothing serious", async () => {
-    for (const tab of ["cluster", "keyspaces", "data", "access"]) {
+    for (const tab of ["cluster", "keyspaces", "actors", "data", "access"]) {
       await show(tab);
       await sleep(700);
       await noFaults(`the tab ${tab}`);
@@ -336,6 +337,7 @@ try {
     await noFaults("the form to log in");
   });
   await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
+  await checkActorTables({page, check, expect, has, noFaults, attack, picture});
 } catch (error) {
   ++failures;
   console.log(`FAILED  ${error.message}`);

@@ -358,6 +358,7 @@ export class MockCluster {
         roles: who.roles,
       };
     if (asked === "GET /console/state") return this.state(node, Number(parameter("since", 0)));
+    if (asked === "GET /actors/status") return {actors: [], groups: []};
     if (asked === "GET /cluster") return this.clusterOf(node);
     if (asked === "GET /kv") {
       const prefix = parameter("prefix", "");

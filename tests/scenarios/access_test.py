@@ -90,7 +90,11 @@ EXPECTED = {
     "GET /actors": (KNOWN,),
     "POST /actors/{name}/{message}": (KNOWN, "/actors/missing/Add"),  # actors_test.py checks the grants
     "GET /actors/backlog": (ADMINS,),
-    "GET /actors/dead_letters": (ADMINS,),
+    "GET /actors/{name}/events": (KNOWN, "/actors/missing/events"),
+    **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
+       for table in ("timers", "outbox", "dead_letters", "consumers")},
+    "POST /actors/retry": (ADMINS,),
+    "POST /actors/reset_time": (ADMINS,),
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
     "DELETE /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa"),
@@ -125,6 +129,7 @@ DATA_ROUTES = ("/append_log", "/log", "/command", "/query", "/actors", "/kv", "/
                "/history", "/leases")
 EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
                  if "/" + route.split("/")[1] in DATA_ROUTES)
+EXPECTED["GET /actors/status"] = (OBSERVERS,)
 
 
 def bearer(token):

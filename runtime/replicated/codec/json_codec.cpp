@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replicated/codec/json_codec.hpp"
 
+#include "runtime/replicated/codec/struct_json.hpp"
 #include "runtime/replicated/codec/value_codec.hpp"
 
 #include <google/protobuf/message.h>
@@ -71,6 +72,11 @@ std::optional<std::string> response_to_json(const std::string& response_name, st
   if (response_name == "string")
     return basic_to_json<std::string>(bytes);
   return protobuf_to_json(response_name, bytes);
+}
+
+std::optional<std::string> stored_message_to_json(const std::string& type, std::string_view bytes) {
+  auto json = protobuf_to_json(type, bytes);
+  return json ? json : detail::registered_struct_to_json(type, bytes);
 }
 
 }  // namespace quorate

@@ -25,4 +25,9 @@ namespace quorate {
 [[nodiscard]] std::optional<std::string> response_to_json(const std::string& response_name,
                                                           std::string_view bytes);
 
+/// Returns the JSON for an encoded message or event with this `message_name`. Nothing if it is malformed, or if its type
+/// is neither a Protobuf message of this program nor known to CAF under that name.
+[[nodiscard]] std::optional<std::string> stored_message_to_json(const std::string& type,
+                                                                std::string_view bytes);
+
 }  // namespace quorate

@@ -264,7 +264,9 @@ std::string compare_http_calls(twin_stores& twins, twin_nodes& nodes) {
       for (const auto method : {http_method::get, http_method::put, http_method::post, http_method::del}) {
         // Raw requests have a test of their own.
         const auto is_raw = plain_path(page) == "/command" || plain_path(page) == "/query";
-        if (!page.methods.has(method) || is_raw || !wanted(page, method))
+        // Events carry the time, which differs between the twins. tests/scenarios/actor_admin_test.py checks their grants.
+        const auto is_events = page.path.ends_with("/actors/{name}/events");
+        if (!page.methods.has(method) || is_raw || is_events || !wanted(page, method))
           continue;
         const auto succeeded = caller.compare(page, method);
         if (is_for_limited_users(page, method))

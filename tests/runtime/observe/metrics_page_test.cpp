@@ -54,6 +54,10 @@ metric_facts full() {
   for (const auto* name : {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_live_bytes",
                            "kv_history_bytes", "other"})
     f.machine.emplace_back(name, 5);
+  f.actors.actors = {{"orders"}};
+  for (const auto lag : {3'000, 7'000})
+    f.actors.groups.push_back(
+        {.keyspace = "shop", .timers = 2, .consumers = {{"orders", "\xff", actor_figures::age{lag}}}});
   measures_board roles;
   for (const auto& m : metric_names()) {
     const auto is_of_roles = [&](std::string_view part) { return m.name.starts_with(part); };
@@ -106,6 +110,13 @@ TEST_CASE("shard metrics are sums by keyspace") {
   CHECK(page.find(R"(quorate_shard_keys{keyspace="users",shard="0"} 7)") != std::string::npos);
   CHECK(page.find(R"(quorate_shard_awake{keyspace="users"} 1)") != std::string::npos);
   CHECK(page.find(R"(quorate_shard_commands_total{keyspace="users"} 9)") != std::string::npos);
+}
+
+TEST_CASE("the actors' backlog is summed over shards, and their lag is the greatest") {
+  const auto page = metrics_page(full());
+  CHECK(page.find(R"(quorate_actor_timers{keyspace="shop"} 4)") != std::string::npos);
+  CHECK(page.find(R"(quorate_actor_consumer_lag_seconds{actor="orders",consumer="ff"} 7)") !=
+        std::string::npos);
 }
 
 TEST_CASE("a node that has just started has a page, too") {

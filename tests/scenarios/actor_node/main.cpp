@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
 // With BANK_TIMERS set, it has timers and messages between a keyspace and group 0.
+#include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "runtime/process.hpp"
 #include "runtime/process_start.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
 
 #include <cstdlib>
+
+struct Reminded {
+  std::string account;
+  std::optional<double> rate;
+  std::map<std::string, std::vector<int>> history;
+  QUORATE_FIELDS(Reminded, account, rate, history)
+};
+QUORATE_MESSAGES(Reminded)
 
 namespace {
 
@@ -57,6 +66,32 @@ struct standing_orders {
   }
 };
 
+/// It runs in any group.
+struct reminders {
+  static std::string key(const bank::Remind& remind) { return remind.account(); }
+
+  void on(bank::Remind remind, quorate::state& state) const {
+    if (const std::chrono::milliseconds delay{remind.after_ms()}; delay.count() > 0) {
+      remind.clear_after_ms();
+      return state.schedule("due", delay, remind);
+    }
+    if (remind.account() == "broken")
+      throw std::runtime_error{"a bug"};
+    state.publish(remind);
+    state.publish(Reminded{remind.account(), 1e-9, {{"a\x01", {1, 2}}}});
+    if (remind.amount() == 0)
+      return;
+    bank::Deposit deposit;
+    deposit.set_account(remind.account());
+    deposit.set_amount(remind.amount());
+    state.send<savings_in_group_0>("bank", deposit);
+    bank::Drip drip;
+    drip.set_account(remind.account());
+    if (remind.amount() > 1'000)
+      state.send<standing_orders>("orders", drip);
+  }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -65,7 +100,8 @@ int main(int argc, char** argv) {
   quorate::program_parts parts;
   if (std::getenv("BANK_TIMERS") != nullptr)
     parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
-                    quorate::replicate<standing_orders, Drip>("orders")};
+                    quorate::replicate<standing_orders, Drip>("orders"),
+                    quorate::replicate<reminders, Remind>("reminders")};
   else if (std::getenv("BANK_UPGRADED") == nullptr)
     parts.actors = {quorate::replicate<accounts<1>, Deposit, GetBalance, Count, std::string>("bank")};
   else

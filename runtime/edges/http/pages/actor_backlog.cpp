@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// GET /actors/backlog and GET /actors/dead_letters: what one group's actors have pending, and what has failed.
+// The routes that list and repair one group's timers, messages, dead letters and consumers.
 #include "runtime/edges/http/http_options.hpp"
+#include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/effect_admin.hpp"
 #include "runtime/encoding/base64.hpp"
+#include "runtime/encoding/hex.hpp"
+#include "runtime/gateway/monitor_backend.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/replicated/codec/json_codec.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -12,63 +16,262 @@ namespace quorate::pages {
 
 namespace {
 
+using effect_wire::Repair;
+using effect_wire::Selection;
+
 nlohmann::ordered_json backlog_json(const effect_wire::Head& head) {
   nlohmann::ordered_json page{{"timers", head.timers()},    {"next_timer_ms", nullptr},
                               {"messages", head.letters()}, {"message_bytes", head.letter_bytes()},
-                              {"events", head.events()},    {"dead_letters", head.dead_next()},
+                              {"events", head.events()},    {"dead_letters", dead_letters_in(head)},
                               {"time_ms", head.now_ms()}};
   if (head.timers() > 0)
     page["next_timer_ms"] = effect_rows::number_in(head.first_timer());
   return page;
 }
 
-nlohmann::ordered_json dead_letters_json(const effect_wire::DeadLetters& found) {
-  auto list = nlohmann::ordered_json::array();
-  for (const auto& letter : found.letters()) {
-    auto& entry =
-        list.emplace_back(nlohmann::ordered_json{{"actor", letter.to().actor()},
-                                                 {"message", letter.type()},
-                                                 {"time_ms", letter.time_ms()},
-                                                 {"reason", letter.reason()},
-                                                 {"body_base64", encoding::to_base64(letter.body())}});
-    if (letter.to().has_key())
-      entry["key"] = letter.to().key();
-    if (letter.has_timer())
-      entry["timer"] = letter.timer();
-  }
-  return {{"dead_letters", std::move(list)}};
+void set_bytes_field(nlohmann::ordered_json& object, const std::string& name, const std::string& bytes) {
+  if (is_utf8(bytes))
+    object[name] = bytes;
+  else
+    object[name + "_base64"] = encoding::to_base64(bytes);
 }
 
-template <class Response>
-page_result inspect_actors(const page_request& asked, const edge_backend& node, std::string_view query,
-                           nlohmann::ordered_json (*to_json)(const Response&)) {
-  // Another machine might take the query for one of its own.
-  if (const auto* machine = node.data == nullptr ? nullptr : node.data->hosted_machine();
-      machine != nullptr && actors_of(*machine).empty())
-    return error_answer(http_error::not_found, "This node's program has no replicated actors.");
-  own_request read;
-  if (auto wrong = read_consistency(asked.query, read.request.kind))
-    return std::move(*wrong);
-  read.request.body = to_service(actor_service, query);
-  read.answer = [to_json](std::string_view body) {
+nlohmann::ordered_json letter_json(const effect_wire::Letter& letter, Selection::Table table) {
+  auto entry = nlohmann::ordered_json::object();
+  if (table != Selection::TIMERS)
+    entry["id"] = letter.number();
+  if (table == Selection::OUTBOX)
+    entry["keyspace"] = letter.to().keyspace();
+  entry["actor"] = letter.to().actor();
+  if (letter.to().has_key())
+    set_bytes_field(entry, "key", letter.to().key());
+  if (letter.has_timer())
+    set_bytes_field(entry, "timer", letter.timer());
+  entry[table == Selection::TIMERS ? "due_ms" : "time_ms"] = letter.time_ms();
+  entry["message"] = letter.type();
+  if (table == Selection::DEAD_LETTERS)
+    entry["reason"] = letter.reason();
+  if (const auto body = stored_message_to_json(letter.type(), letter.body()))
+    entry["body"] = nlohmann::ordered_json::parse(*body, nullptr, false);
+  else
+    entry["body_base64"] = encoding::to_base64(letter.body());
+  return entry;
+}
+
+nlohmann::ordered_json consumer_json(const effect_wire::Listing::Cursor& consumer) {
+  nlohmann::ordered_json entry{{"actor", consumer.actor()}};
+  set_bytes_field(entry, "consumer", consumer.name());
+  entry.update({{"cursor", consumer.state().cursor()},
+                {"epoch", consumer.state().epoch()},
+                {"lease_until_ms", consumer.state().until_ms()},
+                {"waiting_since_ms", nullptr}});
+  if (consumer.has_waiting_since_ms())
+    entry["waiting_since_ms"] = consumer.waiting_since_ms();
+  return entry;
+}
+
+nlohmann::ordered_json listing_json(const effect_wire::Listing& listing, Selection::Table table) {
+  constexpr std::array names{"timers", "outbox", "dead_letters", "consumers"};
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& letter : listing.letters())
+    list.push_back(letter_json(letter, table));
+  for (const auto& consumer : listing.consumers())
+    list.push_back(consumer_json(consumer));
+  nlohmann::ordered_json page{{names.at(static_cast<std::size_t>(table)), std::move(list)},
+                              {"next", nullptr}};
+  if (listing.has_next())
+    page["next"] = encoding::to_hex(listing.next());
+  return page;
+}
+
+nlohmann::ordered_json repaired_json(const effect_wire::Repaired& result) {
+  nlohmann::ordered_json page{{"count", result.count()}};
+  if (result.has_next())
+    page.update({{"next", result.next()}, {"before", result.before()}});
+  return page;
+}
+
+template <class Response, class ToJson>
+auto answer_with(ToJson to_json) {
+  return [to_json](std::string_view body) {
     Response response;
     if (!response.ParseFromArray(body.data(), static_cast<int>(body.size())))
       return unreadable_answer();
-    // Keys, names and reasons are any bytes.
+    // A reason is any bytes.
     return http_answer{.body =
                            to_json(response).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
   };
+}
+
+/// Reads the parameters "actor" and "key". Returns what is wrong with them or with the node.
+std::optional<http_answer> read_selection(const page_request& asked, const edge_backend& node,
+                                          Selection& selection) {
+  const auto* actor = asked.query.find("actor");
+  if (auto refusal = refuse_without_effects(node, actor))
+    return refusal;
+  if (actor != nullptr)
+    selection.set_actor(*actor);
+  const auto* key = asked.query.find("key");
+  if (key != nullptr && actor == nullptr)
+    return bad_parameter(R"(The parameter "key" needs the parameter "actor".)");
+  if (key != nullptr)
+    selection.set_key(*key);
+  return std::nullopt;
+}
+
+page_result query_actor_service(const page_request& asked, std::string_view query,
+                                std::function<http_answer(std::string_view)> answer) {
+  own_request read{{}, std::move(answer)};
+  if (auto wrong = read_consistency(asked.query, read.request.kind))
+    return std::move(*wrong);
+  read.request.body = to_service(actor_service, query);
   return read;
+}
+
+page_result list_table(const page_request& asked, const edge_backend& node, Selection::Table table) {
+  effect_wire::Inspection wanted;
+  wanted.mutable_of()->set_table(table);
+  if (auto wrong = read_selection(asked, node, *wanted.mutable_of()))
+    return std::move(*wrong);
+  std::uint64_t limit = 100;
+  if (const auto wrong = asked.query.read("limit", 1, limits::inspected_rows_max, limit))
+    return bad_parameter(*wrong);
+  wanted.set_limit(static_cast<std::uint32_t>(limit));
+  if (const auto* from = asked.query.find("from")) {
+    auto bytes = encoding::from_hex(*from);
+    if (!bytes)
+      return bad_parameter(R"(The parameter "from" must be the field "next" of the previous page.)");
+    if (!asked.keyspace.empty() && asked.query.find("shard") == nullptr)
+      return bad_parameter(R"(Each shard has its own pages, so "from" needs the parameter "shard".)");
+    wanted.set_from(std::move(*bytes));
+  }
+  return query_actor_service(asked, std::string{inspection_query} + wanted.SerializeAsString(),
+                             answer_with<effect_wire::Listing>([table](const effect_wire::Listing& listing) {
+                               return listing_json(listing, table);
+                             }));
+}
+
+own_request repair_request(Repair repair) {
+  own_request write{{}, answer_with<effect_wire::Repaired>(&repaired_json)};
+  write.request.kind = request_kind::write;
+  if (repair.of().table() == Selection::TIMERS && !repair.of().actor().empty())
+    write.request.key = repair.of().actor() + "/" + repair.of().key();
+  effect_wire::Request request;
+  *request.mutable_repair() = std::move(repair);
+  write.request.body = encode_effects_request(request);
+  return write;
+}
+
+/// Erases the timer or consumer that the parameter `name` identifies.
+page_result erase_named(const page_request& asked, const edge_backend& node, Selection::Table table,
+                        const std::string& name) {
+  Repair repair;
+  repair.mutable_of()->set_table(table);
+  if (auto wrong = read_selection(asked, node, *repair.mutable_of()))
+    return std::move(*wrong);
+  const auto* value = asked.query.find(name);
+  if (value == nullptr || repair.of().actor().empty())
+    return bad_parameter(R"(The parameters "actor" and ")" + name + R"(" are required.)");
+  repair.set_name(*value);
+  return repair_request(std::move(repair));
+}
+
+page_result change_letters(const page_request& asked, const edge_backend& node, Selection::Table table,
+                           Repair::Action action) {
+  Repair repair;
+  repair.set_action(action);
+  repair.mutable_of()->set_table(table);
+  if (auto wrong = read_selection(asked, node, *repair.mutable_of()))
+    return std::move(*wrong);
+  constexpr std::uint64_t unset = UINT64_MAX;
+  auto all = false;
+  auto id = unset;
+  auto before = unset;
+  std::uint64_t from = 0;
+  for (const auto& wrong :
+       {asked.query.read_flag("all", all), asked.query.read("id", 0, INT64_MAX, id),
+        asked.query.read("from", 0, INT64_MAX, from), asked.query.read("before", 0, INT64_MAX, before)})
+    if (wrong)
+      return bad_parameter(*wrong);
+  if (all == (id != unset))
+    return bad_parameter(R"(Give either the parameter "id" or all=true.)");
+  repair.set_from(all ? from : id);
+  if (!all || before != unset)
+    repair.set_before(all ? before : id + 1);
+  return repair_request(std::move(repair));
 }
 
 }  // namespace
 
+std::optional<http_answer> refuse_without_effects(const edge_backend& node, const std::string* actor) {
+  const auto* machine = node.data == nullptr ? nullptr : node.data->hosted_machine();
+  if (machine == nullptr)
+    return error_answer(http_error::no_quorum, "This node is not ready; try another node.");
+  // Another machine might take the request for one of its own.
+  if (actors_of(*machine).empty())
+    return error_answer(http_error::not_found, "This node's program has no replicated actors.");
+  if (actor != nullptr && find_actor(actors_of(*machine), *actor) == nullptr)
+    return error_answer(http_error::not_found, "Unknown actor " + in_quotes(*actor) + "; see GET /actors.");
+  if (const auto level = node.data->level(); level != 0 && level < actor_effects_level)
+    return error_answer(http_error::not_spoken, "Timers, messages and events of actors need feature level 6; "
+                                                "upgrade all nodes and raise the level.");
+  return std::nullopt;
+}
+
+page_result get_actor_status(const page_request&, const edge_backend& node) {
+  if (node.monitor == nullptr)
+    return error_answer(http_error::not_found, "This endpoint is not available on this node.");
+  return http_answer{.body = node.monitor->actor_status()};
+}
+
 page_result get_actor_backlog(const page_request& asked, const edge_backend& node) {
-  return inspect_actors(asked, node, effects_head_query, &backlog_json);
+  if (auto refusal = refuse_without_effects(node, nullptr))
+    return std::move(*refusal);
+  return query_actor_service(asked, effects_head_query, answer_with<effect_wire::Head>(&backlog_json));
+}
+
+page_result get_actor_timers(const page_request& asked, const edge_backend& node) {
+  return list_table(asked, node, Selection::TIMERS);
+}
+
+page_result get_actor_outbox(const page_request& asked, const edge_backend& node) {
+  return list_table(asked, node, Selection::OUTBOX);
 }
 
 page_result get_dead_letters(const page_request& asked, const edge_backend& node) {
-  return inspect_actors(asked, node, dead_letters_query, &dead_letters_json);
+  return list_table(asked, node, Selection::DEAD_LETTERS);
+}
+
+page_result get_actor_consumers(const page_request& asked, const edge_backend& node) {
+  return list_table(asked, node, Selection::CONSUMERS);
+}
+
+page_result delete_actor_timer(const page_request& asked, const edge_backend& node) {
+  return erase_named(asked, node, Selection::TIMERS, "timer");
+}
+
+page_result delete_actor_consumer(const page_request& asked, const edge_backend& node) {
+  return erase_named(asked, node, Selection::CONSUMERS, "consumer");
+}
+
+page_result delete_from_actor_outbox(const page_request& asked, const edge_backend& node) {
+  return change_letters(asked, node, Selection::OUTBOX, Repair::ERASE);
+}
+
+page_result delete_dead_letters(const page_request& asked, const edge_backend& node) {
+  return change_letters(asked, node, Selection::DEAD_LETTERS, Repair::ERASE);
+}
+
+page_result retry_dead_letters(const page_request& asked, const edge_backend& node) {
+  return change_letters(asked, node, Selection::DEAD_LETTERS, Repair::RETRY);
+}
+
+page_result reset_actor_time(const page_request&, const edge_backend& node) {
+  if (auto refusal = refuse_without_effects(node, nullptr))
+    return std::move(*refusal);
+  Repair repair;
+  repair.set_action(Repair::RESET_TIME);
+  return repair_request(std::move(repair));
 }
 
 }  // namespace quorate::pages

@@ -57,7 +57,17 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {post_query, shard_choice::by_key_parameter},
     {post_actor_message, shard_choice::by_key, "services"},
     {get_actor_backlog, shard_choice::every, "services"},
+    {get_actor_timers, shard_choice::every, "services"},
+    {get_actor_outbox, shard_choice::every, "services"},
     {get_dead_letters, shard_choice::every, "services"},
+    {get_actor_consumers, shard_choice::every, "services"},
+    {delete_actor_timer, shard_choice::by_key, "services"},
+    {delete_from_actor_outbox, shard_choice::none, "services"},
+    {delete_dead_letters, shard_choice::none, "services"},
+    {retry_dead_letters, shard_choice::none, "services"},
+    {delete_actor_consumer, shard_choice::none, "services"},
+    {reset_actor_time, shard_choice::none, "services"},
+    {watch_actor_events, shard_choice::by_key_parameter, "services"},
     {post_lease, shard_choice::refused},
     {get_leases, shard_choice::refused},
     {renew_lease, shard_choice::refused},
@@ -245,7 +255,7 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
     return result;
   }
   const auto* key = asked.query.find("key");
-  if (key == nullptr)
+  if (key == nullptr || row.choice == shard_choice::none)
     return spans_shards(keyspace, row.choice == shard_choice::none ? "" : "key=KEY, or ");
   request->key = *key;
   return result;

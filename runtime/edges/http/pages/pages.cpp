@@ -51,6 +51,21 @@ constexpr std::array<std::string_view, 4> shard_snapshot_parameters{"shard", "co
 constexpr std::array<std::string_view, 2> upload_parameters{"upload", "offset"};
 constexpr std::array<std::string_view, 6> restore_parameters{"upload", "replicas",   "into",
                                                              "empty",  "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 7> effect_list_parameters{"actor",       "key",        "from", "limit",
+                                                                 "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 6> consumer_list_parameters{"actor",       "from",       "limit",
+                                                                   "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> timer_parameters{"actor", "key", "timer", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> consumer_parameters{"actor", "consumer", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 8> letter_parameters{"id",   "all",    "actor",      "key",
+                                                            "from", "before", "timeout_ms", "wait"};
+
+constexpr http_page actor_admin_page(http_method method, std::string_view path,
+                                     std::span<const std::string_view> parameters, handler* handle) {
+  return {{method},   path,    method == get ? read : write,
+          parameters, handle,  bytes_answer,
+          nullptr,    nullptr, page_right::admin};
+}
 
 constexpr auto table = std::to_array<http_page>({
     {{post}, "/append_log", write, append_parameters, post_append, append_answer},
@@ -193,24 +208,19 @@ constexpr auto table = std::to_array<http_page>({
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
     {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
-    {{get},
-     "/actors/backlog",
-     read,
-     lease_parameters,
-     get_actor_backlog,
-     bytes_answer,
-     nullptr,
-     nullptr,
-     page_right::admin},
-    {{get},
-     "/actors/dead_letters",
-     read,
-     lease_parameters,
-     get_dead_letters,
-     bytes_answer,
-     nullptr,
-     nullptr,
-     page_right::admin},
+    {{get}, "/actors/status", at_once, {}, get_actor_status, nullptr, nullptr, nullptr, page_right::observe},
+    actor_admin_page(get, "/actors/backlog", lease_parameters, get_actor_backlog),
+    actor_admin_page(get, "/actors/timers", effect_list_parameters, get_actor_timers),
+    actor_admin_page(del, "/actors/timers", timer_parameters, delete_actor_timer),
+    actor_admin_page(get, "/actors/outbox", effect_list_parameters, get_actor_outbox),
+    actor_admin_page(del, "/actors/outbox", letter_parameters, delete_from_actor_outbox),
+    actor_admin_page(get, "/actors/dead_letters", effect_list_parameters, get_dead_letters),
+    actor_admin_page(del, "/actors/dead_letters", letter_parameters, delete_dead_letters),
+    actor_admin_page(post, "/actors/retry", letter_parameters, retry_dead_letters),
+    actor_admin_page(get, "/actors/consumers", consumer_list_parameters, get_actor_consumers),
+    actor_admin_page(del, "/actors/consumers", consumer_parameters, delete_actor_consumer),
+    actor_admin_page(post, "/actors/reset_time", access_parameters, reset_actor_time),
+    {{get}, "/actors/{name}/events", stream, watch_parameters, watch_actor_events, nullptr, actor_events},
     {{post}, "/actors/{name}/{message}", write, txn_parameters, post_actor_message, bytes_answer},
     {{get},
      "/access",

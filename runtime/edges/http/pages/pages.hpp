@@ -79,8 +79,23 @@ answerer bytes_answer;
 handler get_actors;
 /// `page_request::name` is "ACTOR/MESSAGE".
 handler post_actor_message;
+handler watch_actor_events;
+std::optional<failure> actor_events(std::string& out, const feed_row& row, stream_wish& wish);
+handler get_actor_status;
 handler get_actor_backlog;
+handler get_actor_timers;
+handler delete_actor_timer;
+handler get_actor_outbox;
+handler delete_from_actor_outbox;
 handler get_dead_letters;
+handler delete_dead_letters;
+handler retry_dead_letters;
+handler get_actor_consumers;
+handler delete_actor_consumer;
+handler reset_actor_time;
+/// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
+[[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,
+                                                                const std::string* actor);
 handler post_node;
 handler replace_node;
 handler delete_node;

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The subcommands of `quorate actor` for timers, messages, dead letters and consumers.
+#include "runtime/cli/command.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <span>
+
+namespace quorate::cli {
+
+namespace {
+
+struct effect_column {
+  const char* title;
+  std::string_view field;
+};
+
+/// Returns the objects of a keyspace's shards, or the one of group 0.
+std::vector<nlohmann::json> groups_in(const std::string& response) {
+  const auto body = parse_object(response);
+  if (!body.contains("shards"))
+    return std::vector<nlohmann::json>(1, body);
+  const auto& shards = list_of(body, "shards");
+  return std::vector<nlohmann::json>(shards.begin(), shards.end());
+}
+
+std::string effect_cell(const nlohmann::json& object, std::string_view field) {
+  const std::string name{field};
+  if (object.contains(name + "_base64"))
+    return "base64:" + text_of(object, name + "_base64");
+  const auto found = object.find(name);
+  if (found == object.end() || found->is_null() || (field == "keyspace" && text_of(object, name).empty()))
+    return "-";
+  if (field.ends_with("_ms"))
+    return time_text(found->get<std::int64_t>() / 1'000);
+  return found->is_string() ? found->get<std::string>() : found->dump();
+}
+
+table effect_table(std::span<const effect_column> columns, const std::vector<nlohmann::json>& entries) {
+  table rows(entries.size() + 1);
+  for (const auto& column : columns) {
+    rows.front().emplace_back(column.title);
+    for (std::size_t i = 0; i < entries.size(); ++i)
+      rows[i + 1].push_back(effect_cell(entries[i], column.field));
+  }
+  return rows;
+}
+
+/// Returns the settings for the group that one of `groups_in` describes.
+common settings_for_group(common settings, const nlohmann::json& group) {
+  if (group.contains("shard"))
+    settings.shard = group["shard"].dump();
+  return settings;
+}
+
+/// Appends a parameter, also if its value is empty: that is a valid key or name.
+std::string with_parameter(const std::string& target, const std::string& name, const std::string& value) {
+  const auto pair = value.empty() ? name + "=" : parameters({{name, value}}).substr(1);
+  return target + (target.find('?') == std::string::npos ? '?' : '&') + pair;
+}
+
+std::string with_filters(const invocation& args, std::string target) {
+  for (const std::string name : {"--actor", "--key", "actor", "timer", "consumer", "id"})
+    if (args.has(name))
+      target = with_parameter(target, name.substr(name.find_first_not_of('-')), args.text(name));
+  return target;
+}
+
+int run_actor_backlog(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"TIMERS", "timers"},
+                                                         {"MESSAGES", "messages"},
+                                                         {"EVENTS", "events"},
+                                                         {"DEAD LETTERS", "dead_letters"}});
+  const auto response = args.send({"GET", "/actors/backlog"});
+  print_listing(args.as_json(), response.body, effect_table(columns, groups_in(response.body)));
+  return done;
+}
+
+/// Reads the pages of one group after the other, up to --limit entries.
+int list_effects_in(const invocation& args, const std::string& list, std::span<const effect_column> columns) {
+  const auto settings = args.settings();
+  auto to = settings.cluster();
+  const auto limit = args.number("--limit");
+  const auto target = with_filters(args, "/actors/" + list);
+  std::vector<nlohmann::json> entries;
+  // The first request asks all shards at once, so it takes little of each.
+  for (auto page : groups_in(ask(to, {"GET", settings.scoped(with_parameter(target, "limit", "1"))}).body)) {
+    const auto group = settings_for_group(settings, page);
+    while (entries.size() <= limit) {
+      for (auto entry : list_of(page, list)) {
+        if (page.contains("shard"))
+          entry["shard"] = page["shard"];
+        entries.push_back(std::move(entry));
+      }
+      if (!page["next"].is_string())
+        break;
+      const auto next =
+          with_parameter(with_parameter(target, "limit", "1000"), "from", text_of(page, "next"));
+      page = groups_in(ask(to, {"GET", group.scoped(next)}).body).at(0);
+    }
+  }
+  if (entries.size() > limit) {
+    entries.resize(limit);
+    print_note("only the first " + std::to_string(limit) + " are shown; raise --limit for more");
+  }
+  print_listing(args.as_json(), nlohmann::json{{list, entries}}.dump(), effect_table(columns, entries));
+  return done;
+}
+
+int run_list_timers(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"ACTOR", "actor"},
+                                                         {"KEY", "key"},
+                                                         {"TIMER", "timer"},
+                                                         {"DUE", "due_ms"},
+                                                         {"MESSAGE", "message"}});
+  return list_effects_in(args, "timers", columns);
+}
+
+int run_list_outbox(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"ID", "id"},
+                                                         {"SENT", "time_ms"},
+                                                         {"TO KEYSPACE", "keyspace"},
+                                                         {"ACTOR", "actor"},
+                                                         {"KEY", "key"},
+                                                         {"MESSAGE", "message"}});
+  return list_effects_in(args, "outbox", columns);
+}
+
+int run_list_dead_letters(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"ID", "id"},
+                                                         {"ACTOR", "actor"},
+                                                         {"KEY", "key"},
+                                                         {"MESSAGE", "message"},
+                                                         {"TIMER", "timer"},
+                                                         {"REASON", "reason"}});
+  return list_effects_in(args, "dead_letters", columns);
+}
+
+int run_list_consumers(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"ACTOR", "actor"},
+                                                         {"CONSUMER", "consumer"},
+                                                         {"CURSOR", "cursor"},
+                                                         {"EPOCH", "epoch"},
+                                                         {"WAITING SINCE", "waiting_since_ms"}});
+  return list_effects_in(args, "consumers", columns);
+}
+
+/// Repeats the request until the group is done, and returns the number of changed entries.
+std::uint64_t repair_group(endpoints& to, const common& group, const std::string& method,
+                           const std::string& target) {
+  std::uint64_t count = 0;
+  for (auto step = target;;) {
+    const auto result = parse_object(ask(to, {method, group.scoped(step)}).body);
+    count += result.value("count", std::uint64_t{0});
+    if (!result.contains("next"))
+      return count;
+    step = with_parameter(with_parameter(target, "from", result["next"].dump()), "before",
+                          result["before"].dump());
+  }
+}
+
+/// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed` is not 0.
+std::uint64_t repair_groups(const invocation& args, const std::string& method, const std::string& target,
+                            const std::string& needed) {
+  const auto settings = args.settings();
+  auto to = settings.cluster();
+  std::uint64_t count = 0;
+  for (const auto& group : groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body))
+    if (group.value(needed, std::uint64_t{0}) > 0)
+      count += repair_group(to, settings_for_group(settings, group), method, target);
+  return count;
+}
+
+int print_repaired(const invocation& args, std::uint64_t count) {
+  print(args.as_json() ? nlohmann::json{{"count", count}}.dump() + "\n" : std::to_string(count) + "\n");
+  return done;
+}
+
+int print_repaired_one(const invocation& args, std::uint64_t count, const std::string& kind) {
+  if (count == 0)
+    throw refusal(404, "There is no such " + kind + (args.has("--keyspace") ? "." : " outside keyspaces."));
+  return print_repaired(args, count);
+}
+
+int change_letters_in(const invocation& args, const std::string& method, const std::string& path,
+                      const std::string& needed) {
+  if (args.has("id") == args.has("--all"))
+    throw std::invalid_argument{"give either an ID or --all"};
+  const auto target = with_filters(args, path);
+  if (args.has("--all"))
+    return print_repaired(args, repair_groups(args, method, with_parameter(target, "all", "true"), needed));
+  const auto settings = args.settings();
+  if (!settings.keyspace.empty() && settings.shard.empty())
+    throw std::invalid_argument{"each shard has its own IDs; add --shard"};
+  auto to = settings.cluster();
+  return print_repaired_one(args, repair_group(to, settings, method, target), "message");
+}
+
+int run_delete_timer(const invocation& args) {
+  const auto response = args.send({"DELETE", with_filters(args, "/actors/timers")});
+  return print_repaired_one(args, parse_object(response.body).value("count", std::uint64_t{0}), "timer");
+}
+
+int run_delete_consumer(const invocation& args) {
+  return print_repaired_one(
+      args, repair_groups(args, "DELETE", with_filters(args, "/actors/consumers"), "time_ms"), "consumer");
+}
+
+int run_reset_time(const invocation& args) {
+  return print_repaired(args, repair_groups(args, "POST", "/actors/reset_time", "time_ms"));
+}
+
+}  // namespace
+
+void add_effect_commands(command& actor) {
+  const auto of_actor = text_value("--actor", "Only those for this actor");
+  const auto of_key = text_value("--key", "Only those for this key of the actor");
+  const auto limit = number_value("--limit", "Print at most this many").by_default("1000").between(1);
+  const auto id = number_value("id", "ID in the listing");
+  const auto all = flag("--all", "All of them instead of one ID");
+  const auto name = text_value("actor", "Name of the actor").required();
+  actor.add_data("backlog", "Count pending timers and messages, retained events and dead letters",
+                 "quorate actor backlog", {}, run_actor_backlog);
+  actor
+      .add_data("timers", "List the pending timers", "quorate actor timers --keyspace=orders",
+                {of_actor, of_key, limit}, run_list_timers)
+      .add_data(
+          "delete", "Cancel a timer", "quorate actor timers delete orders expiry --key=o17 --keyspace=orders",
+          {name, text_value("timer", "Name of the timer").required(), text_value("--key", "The timer's key")},
+          run_delete_timer);
+  actor
+      .add_data("outbox", "List the messages that wait for other groups", "quorate actor outbox",
+                {of_actor, of_key, limit}, run_list_outbox)
+      .add_data("delete", "Delete waiting messages and print their number",
+                "quorate actor outbox delete --all --actor=stock", {id, all, of_actor, of_key},
+                [](const invocation& args) {
+                  return change_letters_in(args, "DELETE", "/actors/outbox", "messages");
+                });
+  auto& dead = actor.add_data("dead-letters", "List the timers and messages whose handlers failed",
+                              "quorate actor dead-letters", {of_actor, of_key, limit}, run_list_dead_letters);
+  dead.add_data("retry", "Run dead letters again and print their number",
+                "quorate actor dead-letters retry 7", {id, all, of_actor, of_key},
+                [](const invocation& args) {
+                  return change_letters_in(args, "POST", "/actors/retry", "dead_letters");
+                });
+  dead.add_data("delete", "Delete dead letters and print their number",
+                "quorate actor dead-letters delete --all", {id, all, of_actor, of_key},
+                [](const invocation& args) {
+                  return change_letters_in(args, "DELETE", "/actors/dead_letters", "dead_letters");
+                });
+  actor
+      .add_data("consumers", "List the consumers of events, with their cursors", "quorate actor consumers",
+                {of_actor, limit}, run_list_consumers)
+      .add_data("delete", "Delete a consumer's cursors and print their number",
+                "quorate actor consumers delete orders mailer --keyspace=orders",
+                {name, text_value("consumer", "Name of the consumer").required()}, run_delete_consumer);
+  actor.add_data("reset-time",
+                 "Set the actors' time back to the members' clocks; print the number of changed groups",
+                 "quorate actor reset-time --keyspace=orders", {}, run_reset_time);
+}
+
+}  // namespace quorate::cli

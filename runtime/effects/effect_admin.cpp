@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/effects/effect_admin.hpp"
+
+#include "runtime/state/store_keys.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+using effect_wire::Selection;
+
+bool is_selected(const Selection& selection, const effect_wire::Address& address) {
+  return (selection.actor().empty() || selection.actor() == address.actor()) &&
+         (!selection.has_key() || (address.has_key() && selection.key() == address.key()));
+}
+
+effect_wire::Address selected_owner(const Selection& selection) {
+  effect_wire::Address owner;
+  owner.set_actor(selection.actor());
+  if (selection.has_key())
+    owner.set_key(selection.key());
+  return owner;
+}
+
+/// Calls `visit` for the rows with this prefix from `from` on, with their keys after the prefix. It returns the bytes that
+/// it has read. Returns the key at which the limits have stopped it.
+template <class Visit>
+std::optional<std::string> scan_page(const store_view& rows, const std::string& prefix, std::string_view from,
+                                     std::size_t rows_max, Visit visit) {
+  std::optional<std::string> next;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  rows.scan(prefix + std::string{from}, store_keys::end_of(prefix),
+            [&](std::string_view key, std::string_view row) {
+              key.remove_prefix(prefix.size());
+              if (count++ >= rows_max || bytes >= limits::inspected_bytes_max)
+                next = key;
+              else
+                bytes += visit(key, row);
+              return !next;
+            });
+  return next;
+}
+
+effect_wire::Listing::Cursor describe_consumer(const store_view& rows, const effect_wire::Head& head,
+                                               std::string_view actor_and_name, std::string_view row) {
+  effect_wire::Listing::Cursor found;
+  const auto slash = actor_and_name.find('/');
+  found.set_actor(std::string{actor_and_name.substr(0, slash)});
+  found.set_name(std::string{actor_and_name.substr(slash + 1)});
+  *found.mutable_state() = effect_rows::parse<effect_wire::Consumer>(row);
+  if (found.state().cursor() < head.event_last())
+    rows.scan(effect_rows::key(effect_rows::event, found.state().cursor() + 1),
+              store_keys::end_of(effect_rows::event), [&](std::string_view, std::string_view event) {
+                found.set_waiting_since_ms(effect_rows::parse<effect_wire::Event>(event).time_ms());
+                return false;
+              });
+  return found;
+}
+
+void reset_group_time(machine_state& rows, effect_wire::Head& head, std::uint64_t time_ms) {
+  head.set_now_ms(time_ms);
+  constexpr std::uint64_t lease_ms = consumer_lease / std::chrono::milliseconds{1};
+  std::vector<std::pair<std::string, std::string>> shortened;
+  rows.scan(effect_rows::consumer, store_keys::end_of(effect_rows::consumer),
+            [&](std::string_view key, std::string_view row) {
+              auto consumer = effect_rows::parse<effect_wire::Consumer>(row);
+              consumer.set_until_ms(std::min(consumer.until_ms(), time_ms + lease_ms));
+              shortened.emplace_back(key, consumer.SerializeAsString());
+              return true;
+            });
+  for (auto& [key, row] : shortened)
+    rows.put(std::move(key), std::move(row));
+}
+
+effect_wire::Repaired repair_letters(const store_view& rows, effect_tables& tables,
+                                     const effect_wire::Repair& repair) {
+  const auto& head = tables.head();
+  const auto is_dead = repair.of().table() == Selection::DEAD_LETTERS;
+  effect_wire::Repaired result;
+  // Letters that fail again get later numbers, so a series of retries ends.
+  result.set_before(repair.has_before() ? repair.before() : is_dead ? head.dead_next() : head.outbox_next());
+  const auto from = std::max(repair.from(), is_dead ? head.dead_first() : head.outbox_first());
+  if (from >= result.before())
+    return result;
+  std::vector<std::pair<std::uint64_t, effect_wire::Letter>> chosen;
+  const auto next =
+      scan_page(rows, std::string{is_dead ? effect_rows::dead : effect_rows::outbox}, ordered_key(from),
+                std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
+                [&](std::string_view key, std::string_view row) {
+                  const auto number = effect_rows::number_in(key);
+                  auto letter = effect_rows::parse<effect_wire::Letter>(row);
+                  if (number < result.before() && is_selected(repair.of(), letter.to()))
+                    chosen.emplace_back(number, std::move(letter));
+                  return row.size();
+                });
+  if (next && effect_rows::number_in(*next) < result.before())
+    result.set_next(effect_rows::number_in(*next));
+  result.set_count(chosen.size());
+  for (auto& [number, letter] : chosen) {
+    if (!is_dead) {
+      const auto erased = tables.acknowledge({&number, 1});
+      ENSURE(erased, "a letter has left the outbox during a repair");
+      continue;
+    }
+    tables.erase_dead_letter(number);
+    letter.clear_reason();
+    if (repair.action() == effect_wire::Repair::RETRY)
+      tables.post(std::move(letter), true);
+  }
+  return result;
+}
+
+}  // namespace
+
+effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Inspection& wanted) {
+  const auto head = read_effects_head(rows);
+  const auto& of = wanted.of();
+  effect_wire::Listing page;
+  const auto scan = [&](const std::string& prefix, const std::string& lowest, auto visit) {
+    const auto limit = std::clamp<std::size_t>(wanted.limit(), 1, limits::inspected_rows_max);
+    if (auto next = scan_page(rows, prefix, std::max(lowest, wanted.from()), limit, visit))
+      page.set_next(std::move(*next));
+  };
+  const auto add_letter = [&](std::string_view key, std::string_view row) {
+    auto letter = effect_rows::parse<effect_wire::Letter>(row);
+    if (of.table() == Selection::DEAD_LETTERS)
+      letter.set_number(effect_rows::number_in(key));
+    if (is_selected(of, letter.to()))
+      *page.add_letters() = std::move(letter);
+    return row.size();
+  };
+  if (of.table() == Selection::CONSUMERS) {
+    const auto actor = of.actor().empty() ? "" : of.actor() + '/';
+    scan(std::string{effect_rows::consumer} + actor, {}, [&](std::string_view key, std::string_view row) {
+      *page.add_consumers() = describe_consumer(rows, head, actor + std::string{key}, row);
+      return row.size();
+    });
+  } else if (of.table() == Selection::OUTBOX) {
+    scan(std::string{effect_rows::outbox}, ordered_key(head.outbox_first()), add_letter);
+  } else if (of.table() == Selection::DEAD_LETTERS) {
+    scan(std::string{effect_rows::dead}, ordered_key(head.dead_first()), add_letter);
+  } else if (head.timers() > 0 && of.actor().empty()) {
+    scan(std::string{effect_rows::timer}, head.first_timer(), add_letter);
+  } else if (head.timers() > 0) {
+    scan(of.has_key() ? timer_names_of(selected_owner(of)) : timer_names_of(of.actor()), {},
+         [&](std::string_view, std::string_view position) {
+           const auto row = rows.get(std::string{effect_rows::timer}.append(position));
+           ENSURE(row, "a timer has a name but no due time");
+           return add_letter(position, *row);
+         });
+  }
+  return page;
+}
+
+effect_wire::Repaired repair_effects(machine_state& rows, effect_tables& tables,
+                                     const effect_wire::Repair& repair, std::uint64_t time_ms) {
+  effect_wire::Repaired result;
+  const auto table = repair.of().table();
+  if (repair.action() == effect_wire::Repair::RESET_TIME) {
+    result.set_count(tables.head().now_ms() > time_ms ? 1 : 0);
+    if (result.count() > 0)
+      reset_group_time(rows, tables.head(), time_ms);
+    return result;
+  }
+  const auto is_retry = repair.action() == effect_wire::Repair::RETRY && table == Selection::DEAD_LETTERS;
+  if (!is_retry && repair.action() != effect_wire::Repair::ERASE)
+    return result;
+  tables.advance_time(time_ms);
+  if (table == Selection::OUTBOX || table == Selection::DEAD_LETTERS)
+    return repair_letters(rows, tables, repair);
+  if (table == Selection::TIMERS) {
+    result.set_count(tables.cancel(selected_owner(repair.of()), repair.name()) ? 1 : 0);
+  } else if (auto key = std::string{effect_rows::consumer} + repair.of().actor() + '/' + repair.name();
+             table == Selection::CONSUMERS && rows.get(key)) {
+    rows.erase(std::move(key));
+    result.set_count(1);
+  }
+  return result;
+}
+
+}  // namespace quorate

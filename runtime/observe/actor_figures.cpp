@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/observe/actor_figures.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace quorate {
+
+namespace {
+
+nlohmann::ordered_json actor_status_json(const actor_figures::actor& actor) {
+  const auto in_ms = [](duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
+  nlohmann::ordered_json entry{{"name", actor.name},
+                               {"commands", actor.commands.count()},
+                               {"queries", actor.queries},
+                               {"rejections", actor.rejections},
+                               {"exceptions", actor.exceptions},
+                               {"handler_ms", in_ms(actor.commands.sum())},
+                               {"timers_run", actor.timer_lateness.count()},
+                               {"timer_lateness_ms", in_ms(actor.timer_lateness.sum())}};
+  if (actor.keyspace)
+    entry["keyspace"] = *actor.keyspace;
+  return entry;
+}
+
+nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
+  auto messages = nlohmann::ordered_json::array();
+  for (const auto& one : group.oldest_messages)
+    messages.push_back({{"actor", one.actor}, {"keyspace", one.keyspace}, {"age_ms", one.waited.count()}});
+  auto consumers = nlohmann::ordered_json::array();
+  for (const auto& one : group.consumers)
+    consumers.push_back({{"actor", one.actor}, {"name", one.name}, {"lag_ms", one.lag.count()}});
+  return {{"keyspace", group.keyspace},
+          {"shard", group.shard},
+          {"timers", group.timers},
+          {"messages", group.messages},
+          {"events", group.events},
+          {"dead_letters", group.dead_letters},
+          {"timer_overdue_ms", group.timer_overdue.count()},
+          {"time_ahead_ms", group.time_ahead.count()},
+          {"oldest_messages", std::move(messages)},
+          {"consumers", std::move(consumers)},
+          {"misplaced", group.misplaced}};
+}
+
+}  // namespace
+
+std::string actor_status_page(const actor_figures& figures) {
+  nlohmann::ordered_json page{{"actors", nlohmann::ordered_json::array()},
+                              {"groups", nlohmann::ordered_json::array()}};
+  for (const auto& actor : figures.actors)
+    page["actors"].push_back(actor_status_json(actor));
+  for (const auto& group : figures.groups)
+    page["groups"].push_back(group_status_json(group));
+  return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace quorate

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What one node knows about the load and the backlog of its replicated actors.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/time_counts.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+/// Ages are relative to this node's calendar clock.
+struct actor_figures {
+  using age = std::chrono::milliseconds;
+
+  /// Totals since the node started, over the groups that it holds.
+  struct actor {
+    std::string name;
+    std::optional<std::string> keyspace = {};
+    std::uint64_t queries = 0;
+    std::uint64_t rejections = 0;
+    std::uint64_t exceptions = 0;
+    time_counts commands = {};
+    time_counts timer_lateness = {};
+  };
+  struct waiting_message {
+    std::string actor;  ///< the target
+    std::string keyspace;
+    age waited = {};
+  };
+  struct consumer {
+    std::string actor;
+    std::string name;
+    age lag = {};  ///< of the first event after its cursor
+  };
+  struct group {
+    std::string keyspace;  ///< empty: group 0
+    std::uint32_t shard = 0;
+    std::uint64_t timers = 0;
+    std::uint64_t messages = 0;
+    std::uint64_t events = 0;
+    std::uint64_t dead_letters = 0;
+    age timer_overdue = {};
+    age time_ahead = {};
+    std::vector<waiting_message> oldest_messages =
+        {};  ///< one per target actor, from the start of the outbox
+    std::vector<consumer> consumers = {};
+    std::vector<std::string> misplaced = {};  ///< actors with rows here whose class names another keyspace
+  };
+
+  std::vector<actor> actors;
+  std::vector<group> groups;  ///< only those that have used an effect or hold misplaced rows
+};
+
+/// Returns the JSON object of GET /actors/status.
+[[nodiscard]] std::string actor_status_page(const actor_figures& figures);
+
+}  // namespace quorate

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/actor_survey.hpp"
+
+#include "actors/storage_failure.hpp"
+#include "runtime/effects/effect_admin.hpp"
+#include "runtime/machines/actor_features.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/machines/services.hpp"
+#include "runtime/observe/console_feed.hpp"
+#include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "runtime/transport/accounts.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+actor_figures::age age_between(std::uint64_t from_ms, std::uint64_t to_ms) {
+  return actor_figures::age{static_cast<std::int64_t>(std::max(from_ms, to_ms) - from_ms)};
+}
+
+void add_oldest_messages(actor_figures::group& group, const store_view& rows, std::uint64_t now_ms) {
+  effect_wire::Inspection wanted;
+  wanted.mutable_of()->set_table(effect_wire::Selection::OUTBOX);
+  wanted.set_limit(16);
+  const auto oldest = list_effects(rows, wanted);
+  for (const auto& letter : oldest.letters())
+    if (std::ranges::count(group.oldest_messages, letter.to().actor(),
+                           &actor_figures::waiting_message::actor) == 0)
+      group.oldest_messages.push_back({letter.to().actor(),
+                                       letter.within_keyspace() ? group.keyspace : letter.to().keyspace(),
+                                       age_between(letter.time_ms(), now_ms)});
+}
+
+void add_consumers(actor_figures::group& group, const store_view& rows, std::uint64_t now_ms) {
+  effect_wire::Inspection wanted;
+  wanted.mutable_of()->set_table(effect_wire::Selection::CONSUMERS);
+  wanted.set_limit(limits::inspected_rows_max);
+  const auto cursors = list_effects(rows, wanted);
+  for (const auto& one : cursors.consumers())
+    group.consumers.push_back(
+        {one.actor(), one.name(),
+         age_between(one.has_waiting_since_ms() ? one.waiting_since_ms() : now_ms, now_ms)});
+}
+
+/// Returns nothing if there is nothing to report.
+std::optional<actor_figures::group> survey_group(actor_figures::group group, const rocks_store& state,
+                                                 std::span<const replicated_actor> actors) {
+  const auto rows = view_of_service(std::make_shared<machine_view>(state.recent_view()), actor_service);
+  for (const auto& actor : actors)
+    if (actor.keyspace && *actor.keyspace != group.keyspace && actor_features::has_rows(*rows, actor.name))
+      group.misplaced.push_back(actor.name);
+  const auto head = read_effects_head(*rows);
+  if (head.now_ms() == 0)
+    return group.misplaced.empty() ? std::nullopt : std::optional{std::move(group)};
+  const auto now_ms = static_cast<std::uint64_t>(console_time());
+  group.timers = head.timers();
+  group.messages = head.letters();
+  group.events = head.events();
+  group.dead_letters = dead_letters_in(head);
+  group.time_ahead = age_between(now_ms, head.now_ms());
+  if (head.timers() > 0)
+    group.timer_overdue = age_between(effect_rows::number_in(head.first_timer()), now_ms);
+  if (head.outbox_first() < head.outbox_next())
+    add_oldest_messages(group, *rows, now_ms);
+  add_consumers(group, *rows, now_ms);
+  return group;
+}
+
+}  // namespace
+
+actor_survey::actor_survey(const state_machine& machine, const node_storage& storage)
+    : machine_(machine), storage_(storage) {
+  if (auto* meters = meters_of(machine))
+    meters->clock = &account_now;
+}
+
+std::vector<actor_figures::group> actor_survey::read_groups(const shard_board::contents& shards) const {
+  std::vector<actor_figures::group> groups;
+  const auto add = [&](const std::string& keyspace, std::uint32_t shard, const rocks_store& state) {
+    try {
+      if (auto group = survey_group({keyspace, shard}, state, actors_of(machine_)))
+        groups.push_back(std::move(*group));
+    } catch (const storage_failure&) {
+      return;  // the store reports it, and the figures of the others are still of use
+    }
+  };
+  add({}, 0, *storage_.state);
+  if (!shards.view)
+    return groups;
+  const auto& keyspaces = shards.view->map->keyspaces();
+  for (const auto& [id, replica] : shards.replicas) {
+    const auto keyspace = keyspaces.find(replica.keyspace);
+    if (keyspace == keyspaces.end() || keyspace->second.settings.machine() != actor_machine_name ||
+        !replica.replica.epoch || !replica.replica.member)
+      continue;
+    if (const auto state = std::dynamic_pointer_cast<rocks_store>(storage_.shards->find(id)))
+      add(replica.keyspace, replica.shard, *state);
+  }
+  return groups;
+}
+
+actor_figures actor_survey::figures(const shard_board::contents& shards) const {
+  // Keeps the cost of polling independent of the number of shards.
+  constexpr duration kept_per_shard = std::chrono::milliseconds{10};
+  actor_figures figures;
+  const auto actors = actors_of(machine_);
+  if (actors.empty())
+    return figures;
+  const auto& meters = meters_of(machine_)->of;
+  for (std::size_t i = 0; i < actors.size(); ++i)
+    figures.actors.push_back({actors[i].name, actors[i].keyspace, meters[i].queries, meters[i].rejections,
+                              meters[i].exceptions, meters[i].commands.get(),
+                              meters[i].timer_lateness.get()});
+  const std::lock_guard lock{mutex_};
+  if (const auto now = std::chrono::steady_clock::now(); now >= groups_expire_) {
+    groups_ = read_groups(shards);
+    groups_expire_ = now + kept_per_shard * std::ssize(shards.replicas);
+  }
+  figures.groups = groups_;
+  return figures;
+}
+
+}  // namespace quorate

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Checks the tab "Actors" with two samples of a node that has load and a backlog.
+
+function sample(seconds, consumer) {
+  const actor = (name, rate) => ({
+    name,
+    keyspace: "shop",
+    commands: rate * seconds,
+    queries: 0,
+    rejections: 3,
+    exceptions: 0,
+    handler_ms: rate * seconds * 0.025,
+    timers_run: seconds,
+    timer_lateness_ms: 4 * seconds,
+  });
+  const group = lag => ({
+    keyspace: "shop",
+    timers: 600,
+    messages: 2,
+    events: 10,
+    dead_letters: 1,
+    timer_overdue_ms: 0,
+    time_ahead_ms: 0,
+    oldest_messages: [{actor: "stock", age_ms: 7000}],
+    consumers: [{actor: "orders", name: consumer, lag_ms: lag}],
+  });
+  return {at: 1000 * seconds, actors: [actor("orders", 1200), actor("stock", 0)], groups: [group(90_000), group(5)]};
+}
+
+export async function checkActorTables({page, check, expect, has, noFaults, attack, picture}) {
+  await page.evaluate(
+    async samples => {
+      const {html, render} = await import("/console/preact-htm.js");
+      const {ActorTables} = await import("/console/actors.js");
+      render(html`<${ActorTables} ...${samples} />`, document.querySelector("body > main"));
+    },
+    {first: sample(10, attack), last: sample(15, attack)},
+  );
+  const cells = row => page.$$eval(`${row} td`, all => all.map(cell => cell.textContent).join("|"));
+
+  await check("an actor's row has its rate, handler time and lag", async () => {
+    for (const [row, expected] of [
+      ["[data-actor=orders]", "1,200.0|0.0|25|4.0|3|0|–|1 min 30 s"],
+      ["[data-actor=stock]", "0.0|0.0|–|4.0|3|0|7 s|–"],
+      ["[data-backlog=shop]", "1,200|4|20|2|–|–"],
+      ["[data-consumer]", "orders|1 min 30 s"],
+    ])
+      expect((await cells(row)) === expected, `${row} is ${await cells(row)}`);
+  });
+  await check("a consumer's name stays text", async () => {
+    expect(await has("[data-consumer]", attack), "the name is missing");
+    expect(!(await has("img")), "the name became an element");
+  });
+  await check("axe finds nothing serious in the actors' tables", () => noFaults("the actors' tables"));
+  if (picture) await page.screenshot({path: picture.replace(/(\.png)?$/, "-actors.png"), fullPage: true});
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How administrators list and repair the stored timers and messages of replicated actors.
+#include "runtime/effects/effect_admin.hpp"
+
+#include "actors/prng.hpp"
+#include "actors/probe_view.hpp"
+#include "runtime/effects/event_table.hpp"
+#include "runtime/state/machine_view.hpp"
+
+#include <doctest/doctest.h>
+
+namespace quorate::testing::effect_admin_test {
+
+using effect_wire::Repair;
+using effect_wire::Selection;
+
+struct group {
+  group() { tables.head().set_source(1); }
+
+  void add_dead(const std::string& actor) {
+    effect_wire::Letter letter;
+    letter.mutable_to()->set_actor(actor);
+    tables.add_dead_letter(letter);
+  }
+
+  std::vector<std::uint64_t> dead_numbers(std::uint32_t page_size) {
+    tables.save();
+    effect_wire::Inspection wanted;
+    wanted.mutable_of()->set_table(Selection::DEAD_LETTERS);
+    wanted.set_limit(page_size);
+    for (std::vector<std::uint64_t> numbers;;) {
+      const auto page = list_effects(rows, wanted);
+      for (const auto& letter : page.letters())
+        numbers.push_back(letter.number());
+      if (!page.has_next())
+        return numbers;
+      wanted.set_from(page.next());
+    }
+  }
+
+  probe_view nothing;
+  batch_state rows{&nothing};
+  effect_tables tables{rows};
+};
+
+TEST_CASE("dead letters are listed and counted like a set, whichever are deleted") {
+  group one;
+  prng random{5};
+  std::vector<std::uint64_t> expected;
+  for (auto step = 0; step < 600; ++step) {
+    if (random.chance(40)) {
+      expected.push_back(one.tables.head().dead_next());
+      one.add_dead("a");
+    } else {
+      Repair repair;
+      repair.mutable_of()->set_table(Selection::DEAD_LETTERS);
+      repair.set_from(random.below(one.tables.head().dead_next() + 1));
+      repair.set_before(repair.from() + random.below(6));
+      const auto erased = std::erase_if(
+          expected, [&](auto number) { return number >= repair.from() && number < repair.before(); });
+      CHECK(repair_effects(one.rows, one.tables, repair, 1).count() == erased);
+    }
+    REQUIRE(one.dead_numbers(7) == expected);
+    CHECK(dead_letters_in(one.tables.head()) == expected.size());
+    CHECK(read_dead_letters(one.rows).letters_size() == std::ssize(expected));
+  }
+}
+
+TEST_CASE("retrying all dead letters of an actor ends, although they fail again") {
+  group one;
+  for (std::uint64_t i = 0; i < limits::dead_letters_max + 10; ++i)
+    one.add_dead(i % 2 == 0 ? "a" : "b");
+  Repair repair;
+  repair.set_action(Repair::RETRY);
+  repair.mutable_of()->set_table(Selection::DEAD_LETTERS);
+  repair.mutable_of()->set_actor("a");
+  std::uint64_t retried = 0;
+  for (auto has_more = true; has_more;) {
+    const auto result = repair_effects(one.rows, one.tables, repair, 1);
+    CHECK(result.count() <= limits::inspected_rows_max);
+    for (; const auto letter = one.tables.take_local_letter(); ++retried)
+      one.add_dead(letter->to().actor());
+    has_more = result.has_next();
+    repair.set_from(result.next());
+    repair.set_before(result.before());
+  }
+  CHECK(retried == limits::dead_letters_max / 2);
+  CHECK(one.dead_numbers(1'000).size() == dead_letters_in(one.tables.head()));
+}
+
+TEST_CASE("a reset of the time also ends the leases that were taken in the future") {
+  group one;
+  const auto claim = [&](std::uint64_t holder) {
+    effect_wire::Request::Consume request;
+    request.set_holder(holder);
+    return std::get<effect_wire::Grant>(event_table{one.rows, one.tables.head()}.consume(request));
+  };
+  one.tables.advance_time(9'000'000);
+  CHECK(claim(1).epoch() == 1);
+  Repair reset;
+  reset.set_action(Repair::RESET_TIME);
+  CHECK(repair_effects(one.rows, one.tables, reset, 1'000).count() == 1);
+  CHECK(one.tables.head().now_ms() == 1'000);
+  CHECK(claim(2).wait_ms() == 10'000);
+  CHECK(repair_effects(one.rows, one.tables, reset, 1'000).count() == 0);
+}
+
+}  // namespace quorate::testing::effect_admin_test

@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The events of replicated actors over HTTP, and the tools that inspect and repair their timers and messages."""
+import contextlib
+import json
+import unittest
+
+from cluster import BUILD, Cluster, wait_until
+
+PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
+IN_KEYSPACE = "/keyspaces/misc"
+HOUR_MS = 3_600_000
+
+
+def read_events(response, count):
+    """Returns the next events of a stream as (ID, data)."""
+    events, last_id = [], None
+    while len(events) < count:
+        field, _, value = response.readline().decode().rstrip("\n").partition(": ")
+        if field == "id":
+            last_id = value
+        elif field == "data":
+            events.append((last_id, json.loads(value)))
+        else:
+            assert not response.isclosed(), events
+    return events
+
+
+class ActorToolsTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1))
+        [self.node] = self.cluster.start(program=PROGRAM, BANK_TIMERS="1")
+        self.node.ok("PUT", IN_KEYSPACE + "?timeout_ms=60000", {"shards": 2, "replicas": 1, "machine": "services"})
+        self.node.wait_until_stable("misc")
+
+    def remind(self, account, prefix=IN_KEYSPACE, **fields):
+        self.node.ok("POST", prefix + "/actors/reminders/Remind?timeout_ms=60000", {"account": account, **fields})
+
+    def stream(self, path, headers=None, identity="admin"):
+        connection = self.enterContext(contextlib.closing(self.node.connect(identity)))
+        connection.request("GET", path, None, headers or {})
+        return self.enterContext(connection.getresponse())
+
+    def actor_cli(self, *arguments):
+        result = self.cluster.cli("actor", *arguments, "--json", "--timeout=60s")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return json.loads(result.stdout)
+
+    def findings(self):
+        report = json.loads(self.cluster.cli("doctor", "--json", "--actor-delay-max=200ms").stdout)
+        return {one["check"]: one["message"] for one in report["problems"] + report["warnings"]
+                if one["check"].startswith("actor_")}
+
+    def metric(self, series):
+        lines = self.node.ok("GET", "/metrics").body.decode().splitlines()
+        return next(float(line.split()[-1]) for line in lines if line.startswith("quorate_actor_" + series))
+
+    def test_events_arrive_once_and_only_for_readable_keys(self):
+        path = "/actors/reminders/events"
+        self.remind("early", "")
+        live = self.stream(path)
+        self.remind("alice", "")
+        self.remind("bob", "", after_ms=1)
+        events = read_events(live, 4)
+        self.assertEqual([(event["key"], event["type"]) for _, event in events],
+                         [(key, name) for key in ("alice", "bob") for name in ("bank.Remind", "Reminded")])
+        self.assertEqual(events[0][1]["body"], {"account": "alice", "after_ms": 0, "amount": 0})
+        self.assertEqual(events[1][1]["body"], {"account": "alice", "rate": 1e-9, "history": [["a\x01", [1, 2]]]})
+        self.assertEqual(read_events(self.stream(path, {"Last-Event-ID": events[1][0]}), 2), events[2:])
+        self.assertEqual(read_events(self.stream(path + "?from=0"), 6)[2:], events)
+        self.assertEqual(self.stream(path, {"Last-Event-ID": "x"}).status, 400)
+        self.assertEqual(self.stream("/actors/remindres/events").status, 404)
+
+        grant = {"verbs": ["read"], "service": "actors", "key": "reminders/bob"}
+        self.node.ok("PUT", "/access/roles/bob", {"grants": [grant, grant | {"keyspace": "misc"}]})
+        self.node.ok("PUT", "/access/users/bob", {"roles": ["bob"]})
+        bob = {"Authorization": "Bearer " + self.node.ok("POST", "/access/tokens", {"user": "bob"}).json()["token"]}
+        self.assertEqual(read_events(self.stream(path + "?from=0&key=bob", bob, None), 2), events[2:])
+        for refused in path, path + "?key=alice", IN_KEYSPACE + path + "?shard=0":
+            self.assertEqual(self.stream(refused, bob, None).status, 403, refused)
+        self.assertEqual(self.stream(IN_KEYSPACE + path).status, 400)
+        in_shard = self.stream(IN_KEYSPACE + path + "?key=bob", bob, None)
+        for account in "a", "b", "bobby", "bob":
+            self.remind(account)
+        [(position, event)] = read_events(in_shard, 1)
+        self.assertEqual((event["key"], event["id"]), ("bob", f"misc/{in_shard.headers['X-Quorate-Shard']}/{position}"))
+        repair = b"\x80\x32\x02\x08\x02"  # resets the time
+        for prefix, shard in ("", ""), (IN_KEYSPACE, "&shard=0"):
+            target = prefix + "/command?service=2" + shard
+            self.assertEqual(self.node.request("POST", target, repair, bob, identity=None).status, 403)
+            self.node.ok("POST", target, repair)
+
+    def test_timers_are_listed_and_cancelled(self):
+        keys = ["", "zoë &=", *(f"k{number}" for number in range(5))]
+        for key in keys:
+            self.remind(key, after_ms=HOUR_MS)
+        timers = self.actor_cli("timers", "--keyspace=misc")["timers"]
+        self.assertCountEqual([timer["key"] for timer in timers], keys)
+        self.assertEqual(len(self.actor_cli("timers", "--keyspace=misc", "--limit=2")["timers"]), 2)
+        self.assertEqual(self.actor_cli("timers", "--keyspace=misc", "--actor=bank")["timers"], [])
+        for key in keys[:2]:
+            [timer] = self.actor_cli("timers", "--keyspace=misc", "--actor=reminders", "--key", key)["timers"]
+            self.assertEqual((timer["timer"], timer["body"]["account"]), ("due", key))
+            delete = "timers", "delete", "reminders", "due", "--keyspace=misc", "--key", key
+            self.assertEqual(self.actor_cli(*delete), {"count": 1})
+            self.assertEqual(self.cluster.cli("actor", *delete).returncode, 3)
+        wait_until("the gauge", lambda: self.metric('timers{keyspace="misc"}') == 5)
+        self.assertEqual(self.metric('commands_total{actor="reminders"}'), len(keys))
+        self.assertGreater(self.metric('handler_seconds_sum{actor="reminders"}'), 0)
+        self.assertEqual(self.actor_cli("reset-time", "--keyspace=misc"), {"count": 0})
+        self.assertEqual(self.findings(), {})
+
+    def test_doctor_finds_what_is_stuck_and_the_cli_repairs_it(self):
+        self.remind("poor", amount=-5)
+        self.remind("rich", amount=2_000)  # also sends to the keyspace "orders", which does not exist
+        self.remind("broken", after_ms=1)
+        consume = b"\x0a\x09reminders\x12\x06mailer"
+        self.node.ok("POST", "/command?service=2", b"\x80\x2a" + bytes([len(consume)]) + consume)
+        self.remind("unmailed", "")
+        wait_until("dead letters", lambda: self.actor_cli("dead-letters", "--keyspace=misc")["dead_letters"]
+                   and self.actor_cli("dead-letters")["dead_letters"])
+        wait_until("the findings", lambda: "orders in keyspace orders" in self.findings().get("actor_messages", "")
+                   and set(self.findings()) == {"actor_messages", "actor_consumers", "actor_dead_letters"})
+        self.assertGreater(self.metric('message_age_seconds{actor="orders"}'), 0)
+        self.assertGreater(self.metric('consumer_lag_seconds{actor="reminders",consumer="mailer"}'), 0)
+        self.assertEqual(self.metric('rejections_total{actor="bank"}'), 1)
+        self.assertEqual(self.metric('exceptions_total{actor="reminders"}'), 1)
+        self.assertEqual(self.metric('timer_lateness_seconds_count{actor="reminders"}'), 1)
+
+        [dead] = self.actor_cli("dead-letters")["dead_letters"]
+        self.node.ok("POST", "/actors/bank/Deposit", {"account": "poor", "amount": 7})
+        self.assertEqual(self.actor_cli("dead-letters", "retry", str(dead["id"])), {"count": 1})
+        wait_until("the retry", lambda: self.node.ok("POST", "/actors/bank/GetBalance", {"account": "poor"})
+                   .json()["amount"] == 2)
+        self.assertEqual(self.cluster.cli("actor", "dead-letters", "retry", str(dead["id"])).returncode, 3)
+        self.assertEqual(self.cluster.cli("actor", "dead-letters", "delete").returncode, 2)
+        self.assertEqual(self.actor_cli("dead-letters", "delete", "--all", "--keyspace=misc"), {"count": 1})
+
+        [waiting] = self.actor_cli("outbox", "--keyspace=misc", "--actor=orders")["outbox"]
+        self.assertEqual((waiting["keyspace"], waiting["key"]), ("orders", "rich"))
+        self.assertEqual(self.actor_cli("outbox", "delete", str(waiting["id"]), "--keyspace=misc",
+                                        f"--shard={waiting['shard']}"), {"count": 1})
+        [consumer] = self.actor_cli("consumers")["consumers"]
+        self.assertEqual((consumer["consumer"], consumer["cursor"]), ("mailer", 0))
+        self.assertEqual(self.actor_cli("consumers", "delete", "reminders", "mailer"), {"count": 1})
+        wait_until("a healthy cluster", lambda: not self.findings())
