@@ -14,6 +14,8 @@ constexpr std::size_t letters_read_max = 4'096;  // in one step of the replica
 constexpr std::size_t deliver_letters_max = 1'024;
 constexpr std::size_t deliver_bytes_max = std::size_t{256} << 10;  // the last letter may exceed it
 constexpr std::size_t ack_numbers_max = 8'192;
+// Each Ack costs a batch, so those of a steady stream of letters are gathered for this long.
+constexpr duration ack_pause = std::chrono::milliseconds{100};
 constexpr duration deliver_pause_min = std::chrono::milliseconds{20};
 constexpr duration deliver_pause_max = std::chrono::seconds{2};
 
@@ -138,11 +140,16 @@ std::vector<std::uint64_t> courier::take_acknowledgements(const store_view& rows
     acknowledging_.pop_back();
   if (!acknowledging_.empty() && now < acknowledge_again_at_)
     return {};
+  const auto is_delivering =
+      std::ranges::any_of(lanes_, [](const auto& one) { return one.second.request != token{}; });
+  if (acknowledging_.empty() && (executed_.empty() || (is_delivering && now < acknowledged_at_ + ack_pause)))
+    return {};
   const auto end =
       executed_.begin() +
       static_cast<std::ptrdiff_t>(std::min(executed_.size(), ack_numbers_max - acknowledging_.size()));
   acknowledging_.insert(acknowledging_.end(), executed_.begin(), end);
   executed_.erase(executed_.begin(), end);
+  acknowledged_at_ = now;
   acknowledge_again_at_ = now + patience;
   return acknowledging_;
 }
