@@ -3,6 +3,7 @@
 
 #include "actors/cached_view.hpp"
 #include "actors/ensure.hpp"
+#include "actors/joined_key.hpp"
 
 #include <algorithm>
 #include <string>
@@ -25,7 +26,7 @@ public:
   part_of(service_id id, const store_view& whole) : id_(static_cast<char>(id)), whole_(whole) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    return whole_.get(full(key));
+    return whole_.get(joined_key{{&id_, 1}, key}.view());
   }
   [[nodiscard]] std::vector<std::optional<std::string>>
   get_many(std::span<const std::string> keys) const override {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replicated/collection.hpp"
 
+#include "actors/joined_key.hpp"
 #include "actors/wording.hpp"
 #include "runtime/replicated/ordered_keys.hpp"
 
@@ -74,7 +75,7 @@ std::string collection::row(std::string_view key) const {
 }
 
 std::optional<std::string> collection::get(std::string_view key) const {
-  return call_->rows.get(row(key));
+  return call_->rows.get(joined_key{prefix_, key}.view());
 }
 
 collection::entries collection::scan(std::string_view prefix, std::string_view from,

@@ -24,11 +24,11 @@ void append_key_integer(std::string& out, bool negative, std::uint64_t bits) {
 }
 
 void append_key_prefix(std::string& out, std::string_view text) {
-  for (const auto c : text) {
-    out.push_back(c);
-    if (c == '\0')
-      out.push_back(escaped_zero);
+  for (auto zero = text.find('\0'); zero != std::string_view::npos; zero = text.find('\0')) {
+    out.append(text.substr(0, zero + 1)).push_back(escaped_zero);
+    text.remove_prefix(zero + 1);
   }
+  out.append(text);
 }
 
 void append_key_string(std::string& out, std::string_view text) {

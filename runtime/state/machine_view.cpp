@@ -2,6 +2,7 @@
 #include "runtime/state/machine_view.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/joined_key.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -254,7 +255,7 @@ void batch_state::keep(batch_state& to) {
 }
 
 std::optional<std::string> machine_view::get(std::string_view key) const {
-  return whole_.get(full(key));
+  return whole_.get(joined_key{store_keys::machine, key}.view());
 }
 
 std::vector<std::optional<std::string>> machine_view::get_many(std::span<const std::string> keys) const {
