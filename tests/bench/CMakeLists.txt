@@ -25,6 +25,7 @@ endforeach()
 
 # As who wants that many commands a second from the C++ client would.
 quorate_fast_allocation(client_load)
+quorate_fast_allocation(effects_load)
 quorate_fast_allocation(length_load)
 quorate_fast_allocation(steady_load)
 quorate_fast_allocation(typed_load)
@@ -33,6 +34,7 @@ set(whats compare failover client kv sync length steady typed)
 set(programs compare failover client_load kv_load sync_load length_load steady_load typed_load)
 # The programs that start whole clusters, through the script that people call.
 add_dependencies(sync_load sync_costs)
+add_dependencies(typed_load effects_load actor_node)
 foreach(what program IN ZIP_LISTS whats programs)
   add_dependencies(${program} node_runtime)
   add_test(NAME bench_${what}_smoke

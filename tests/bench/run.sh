@@ -21,7 +21,8 @@ Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady
   sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
-  typed      a typed handle compared with the byte API, at 256 outstanding commands
+  typed      replicated actors: a handle compared with the byte API, messages, timers, and speed and compile time
+             against release 9d0d5fa. Select parts with -- --only=handle,messages,plain,timers,lateness,compiling
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
   admission  a node's memory and a client's p99 beside a client without credentials that floods both ports; fails
              above 64 MiB or twice the p99 of the quiet phases
@@ -164,7 +165,7 @@ case "$what" in
   kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
-  typed) programs=(typed_load) ;;
+  typed) programs=(typed_load effects_load actor_node) ;;
   growth | admission) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;
   sync) programs=(sync_load sync_costs) ;;
@@ -189,7 +190,7 @@ elif [[ $what == etcd ]]; then
 elif [[ $what == wan ]]; then
   QUORATE_BUILD=$built tests/bench/wan.py $smoke --output="$output" "$@" | tee "$output/wan.md"
 elif [[ $what == typed ]]; then
-  "$built/tests/bench/typed_load" $smoke "$@" | tee "$output/typed.txt"
+  QUORATE_BUILD=$built tests/bench/typed.py $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth || $what == admission || $what == scale ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
 else
