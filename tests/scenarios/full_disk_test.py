@@ -25,12 +25,16 @@ def in_private_mounts(test):
     return run
 
 
-def start_on_small_disks(cluster, **settings):
-    for node in cluster.nodes:
+def mount_small_disks(cluster, nodes):
+    for node in nodes:
         node.directory.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "small", node.directory],
                        check=True)
         cluster.callback(subprocess.run, ["umount", "--lazy", node.directory])
+
+
+def start_on_small_disks(cluster, **settings):
+    mount_small_disks(cluster, cluster.nodes)
     return cluster.start(**settings)
 
 

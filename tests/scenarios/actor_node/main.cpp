@@ -66,6 +66,10 @@ struct standing_orders {
   }
 };
 
+struct standing_orders_in_group_0 : standing_orders {
+  static constexpr std::string_view keyspace{};
+};
+
 /// It runs in any group.
 struct reminders {
   static std::string key(const bank::Remind& remind) { return remind.account(); }
@@ -101,7 +105,8 @@ int main(int argc, char** argv) {
   if (std::getenv("BANK_TIMERS") != nullptr)
     parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
                     quorate::replicate<standing_orders, Drip>("orders"),
-                    quorate::replicate<reminders, Remind>("reminders")};
+                    quorate::replicate<reminders, Remind>("reminders"),
+                    quorate::replicate<standing_orders_in_group_0, Drip>("local_orders")};
   else if (std::getenv("BANK_UPGRADED") == nullptr)
     parts.actors = {quorate::replicate<accounts<1>, Deposit, GetBalance, Count, std::string>("bank")};
   else
