@@ -1,34 +1,64 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Places and pays an order in an in-memory cluster, and waits for the mailer.
+// The shop's processes: durable nodes, the mailer, and a client. The last two connect to QUORATE_ENDPOINTS.
 #include "orders.hpp"
 
-#include <caf/all.hpp>
-
 #include <iostream>
-#include <thread>
+#include <unistd.h>
 
-int main() {
-  using namespace shop;
+using namespace shop;
+
+/// A worker may do I/O. It can see an event twice, so a mail service would get `info.id` as an idempotency key.
+[[noreturn]] void run_mailer(quorate::cluster_access& cluster) {
+  std::cout << std::unitbuf;
+  const caf::scoped_actor self{cluster.system()};
+  for (; !cluster.consume<orders, Paid>("orders", "mailer", caf::actor{self}); sleep(1))
+    std::cerr << "waiting for the keyspace \"orders\"\n";
+  for (;;)
+    self->receive(
+        [](const Paid& paid, const quorate::event_info& info) {
+          std::cout << "mail " + info.id + " to " + paid.customer + ": " + paid.order + " is paid\n";
+        },
+        [](const quorate::subscription_ended& end) {
+          throw std::runtime_error{quorate::error_message(end.reason)};
+        });
+}
+
+template <class Response>
+int print(const caf::expected<Response>& response) {
+  if (!response)
+    throw std::runtime_error{quorate::error_message(response.error())};
+  if constexpr (!std::is_void_v<Response>)
+    std::cout << *response << "\n";
+  return 0;
+}
+
+int main(int argc, char** argv) try {
+  const std::string_view verb = argc > 1 ? argv[1] : "";
   caf::actor_system_config config;
-  caf::actor_system system{config};
-  quorate::cluster cluster{system, {}, actors()};
-  const auto book = cluster.actor<orders>("orders");
-  if (!cluster.call(cluster.actor<amounts>("stock"), Add{"lamp", 1}) ||
-      !cluster.call(cluster.actor<amounts>("payments"), Add{"ada", 50}) ||
-      !cluster.call(book, Place{"o1", "ada", "lamp", 30}))
+  caf::actor_system system{config.set("caf.scheduler.policy", "sharing")};
+  if (verb == "node" && argc == 5) {
+    const auto log = [](quorate::log_level, std::string_view line) { std::cerr << line << "\n"; };
+    const quorate::embedded_node node{
+        system, argv[2], {.name = argv[3], .data_dir = argv[4], .on_log = log}, actors()};
+    while (!node.fatal_error())
+      sleep(1);
     return 1;
-  // An order can be paid once its item is reserved.
-  for (auto attempt = 0; !cluster.call(book, Pay{"o1"}); ++attempt) {
-    if (attempt == 500)
-      return 1;
-    std::this_thread::sleep_for(20ms);
   }
-
-  // A worker may do I/O. It can see an event twice, so a mail service would get `info.id` as an idempotency key.
-  const caf::scoped_actor mailer{system};
-  if (!cluster.consume<orders, Paid>("orders", "mailer", caf::actor{mailer}))
-    return 1;
-  mailer->receive([](const Paid& paid, const quorate::event_info& info) {
-    std::cout << "mail " << info.id << " to " << paid.customer << ": " << paid.order << " is paid\n";
-  });
+  quorate::remote_cluster cluster{system};
+  const auto book = cluster.actor<orders>("orders");
+  const auto number = [&](int index) { return std::stoll(argv[index]); };
+  if (verb == "mailer" && argc == 2)
+    run_mailer(cluster);
+  if ((verb == "stock" || verb == "payments") && argc == 4)
+    return print(cluster.call(cluster.actor<amounts>(argv[1]), Add{argv[2], number(3)}));
+  if (verb == "place" && argc == 7)
+    return print(cluster.call(book, Place{argv[2], argv[3], argv[4], number(5), number(6)}));
+  if ((verb == "pay" || verb == "status") && argc == 3)
+    return verb == "pay" ? print(cluster.call(book, Pay{argv[2]}))
+                         : print(cluster.call(book, Status{argv[2]}));
+  throw std::invalid_argument{"usage: orders node CONFIG NAME DIR | mailer | stock ITEM N | payments NAME N |"
+                              " place ORDER NAME ITEM PRICE SECONDS | pay ORDER | status ORDER"};
+} catch (const std::exception& error) {
+  std::cerr << error.what() << "\n";
+  return 1;
 }

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An order reserves an item, and is paid or expires. Each step is a message between actors, so no crash leaves one half done.
 #pragma once
-
 #include <quorate/quorate.hpp>
 
 namespace shop {
 
-using namespace std::chrono_literals;
-
 struct Place {
   std::string order, customer, item;
-  std::int64_t price = 0;
-  QUORATE_FIELDS(Place, order, customer, item, price)
+  std::int64_t price = 0, seconds_to_pay = 900;
+  QUORATE_FIELDS(Place, order, customer, item, price, seconds_to_pay)
 };
 struct Pay {
   std::string order;
@@ -52,8 +49,6 @@ QUORATE_MESSAGES(shop::Place, shop::Pay, shop::Status, shop::Add, shop::Take, sh
 
 namespace shop {
 
-struct orders;
-
 /// Amounts that never fall below zero. It runs twice: as "stock" and as "payments".
 struct amounts {
   static constexpr std::string_view keyspace = "amounts";
@@ -86,20 +81,19 @@ struct orders {
       throw quorate::rejection{"the order exists, or its price is negative"};
     state.entity().value<Place>("order").put(place);
     status(state).put("reserving");
-    state.send<amounts>("stock", Take{place.item, place.order, 1});
+    state.send<amounts>("stock", Take{place.item, place.order, 1});  // exactly once, to any shard
   }
-  void on(const Pay&, quorate::state& state) const {
+  void on(const Pay& pay, quorate::state& state) const {
     if (status(state).get() != "unpaid")
       throw quorate::rejection{"the order is " + status(state).get_or("unknown")};
     state.cancel("expiry");
     status(state).put("paying");
-    const auto order = placed(state);
-    state.send<amounts>("payments", Take{order.customer, order.order, order.price});
+    state.send<amounts>("payments", Take{placed(state).customer, pay.order, placed(state).price});
   }
   void on(const Advance&, quorate::state& state) const {
     if (status(state).get() == "reserving") {
       status(state).put("unpaid");
-      state.schedule("expiry", 15min, Expire{});
+      state.schedule("expiry", std::chrono::seconds{placed(state).seconds_to_pay}, Expire{});
     } else {
       status(state).put("paid");
       state.publish(Paid{placed(state).order, placed(state).customer});

@@ -6,6 +6,7 @@
 #include <quorate/test_cluster.hpp>
 
 using namespace shop;
+using namespace std::chrono_literals;
 
 TEST_CASE("no order stays pending, and stock and money are conserved, while nodes crash") {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {

@@ -39,11 +39,10 @@ class Result:
 
 def check_text(page: Path, blocks: list[pages.Block], build: Path) -> list[str]:
     faults = pages.check_markers(blocks)
-    # tests/package/run.sh compiles the tutorial's blocks.
-    if page.name != "tutorial.md":
-        for block in blocks:
-            if block.language == "cpp":
-                faults += snippets.check_snippet(block)
+    for block in blocks:
+        # tests/package/run.sh compiles the tutorial's own files.
+        if block.language == "cpp" and (page.name != "tutorial.md" or block.markers):
+            faults += snippets.check_snippet(block)
     if page.name == "cli.md":
         faults += reference.check_cli(page.read_text(), reference.cli_interface(build / "runtime/quorate"))
     if page.name == "configuration.md":

@@ -13,6 +13,7 @@ folder.mkdir(parents=True, exist_ok=True)
 blocks = re.findall(r"^`([\w.]+)`[^\n]*:\n\n```\w*\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
 for name, text in blocks:
     (folder / name).write_text(text)
-code = len(re.findall(r"^```(?:cpp|cmake)$", page, re.MULTILINE))
+# tests/docs checks the blocks that quote a source file.
+code = len(re.findall(r"(?<!-->\n)^```(?:cpp|cmake)$", page, re.MULTILINE))
 if len([1 for name, _ in blocks if name.endswith((".cpp", ".hpp", ".txt"))]) != code:
     sys.exit(f"{sys.argv[1]}: a block of code has no name, so nobody builds it")
