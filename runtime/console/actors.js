@@ -29,7 +29,7 @@ const delayCell = ms => html`<td class=${ms > lateAfterMs ? "warn" : ""}>${ms < 
 function actorRow(actor, first, last) {
   const before = first.actors.find(one => one.name === actor.name) ?? actor;
   /** @param {Exclude<keyof Actor, "name" | "keyspace">} field */
-  const growth = field => (actor[field] >= before[field] ? actor[field] - before[field] : NaN);
+  const growth = field => (actor[field] >= before[field] ? actor[field] - before[field] : Number.NaN);
   const seconds = (last.at - first.at) / 1000;
   const messages = last.groups.flatMap(group => group.oldest_messages).filter(one => one.actor === actor.name);
   const consumers = last.groups.flatMap(group => group.consumers).filter(one => one.actor === actor.name);
@@ -126,7 +126,9 @@ export function Actors() {
       setTimeout(() => shown && poll(), pollMs);
     }
     poll();
-    return () => (shown = false);
+    return () => {
+      shown = false;
+    };
   }, []);
   return html`${problem && html`<${Failed} text=${problem} />`}
   ${samples.length > 0 && html`<${ActorTables} first=${samples[0]} last=${samples.at(-1)} />`}`;

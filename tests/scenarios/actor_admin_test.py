@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The events of replicated actors over HTTP, and the tools that inspect and repair their timers and messages."""
+"""The actors' events over HTTP, and the tools that inspect and repair their timers and messages."""
 import contextlib
 import json
 import unittest
@@ -29,11 +29,13 @@ class ActorToolsTest(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1))
         [self.node] = self.cluster.start(program=PROGRAM, BANK_TIMERS="1")
-        self.node.ok("PUT", IN_KEYSPACE + "?timeout_ms=60000", {"shards": 2, "replicas": 1, "machine": "services"})
+        self.node.ok("PUT", IN_KEYSPACE + "?timeout_ms=60000",
+                     {"shards": 2, "replicas": 1, "machine": "services"})
         self.node.wait_until_stable("misc")
 
     def remind(self, account, prefix=IN_KEYSPACE, **fields):
-        self.node.ok("POST", prefix + "/actors/reminders/Remind?timeout_ms=60000", {"account": account, **fields})
+        self.node.ok("POST", prefix + "/actors/reminders/Remind?timeout_ms=60000",
+                     {"account": account, **fields})
 
     def stream(self, path, headers=None, identity="admin"):
         connection = self.enterContext(contextlib.closing(self.node.connect(identity)))
@@ -64,7 +66,8 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual([(event["key"], event["type"]) for _, event in events],
                          [(key, name) for key in ("alice", "bob") for name in ("bank.Remind", "Reminded")])
         self.assertEqual(events[0][1]["body"], {"account": "alice", "after_ms": 0, "amount": 0})
-        self.assertEqual(events[1][1]["body"], {"account": "alice", "rate": 1e-9, "history": [["a\x01", [1, 2]]]})
+        self.assertEqual(events[1][1]["body"],
+                         {"account": "alice", "rate": 1e-9, "history": [["a\x01", [1, 2]]]})
         self.assertEqual(read_events(self.stream(path, {"Last-Event-ID": events[1][0]}), 2), events[2:])
         self.assertEqual(read_events(self.stream(path + "?from=0"), 6)[2:], events)
         self.assertEqual(self.stream(path, {"Last-Event-ID": "x"}).status, 400)
@@ -73,7 +76,8 @@ class ActorToolsTest(unittest.TestCase):
         grant = {"verbs": ["read"], "service": "actors", "key": "reminders/bob"}
         self.node.ok("PUT", "/access/roles/bob", {"grants": [grant, grant | {"keyspace": "misc"}]})
         self.node.ok("PUT", "/access/users/bob", {"roles": ["bob"]})
-        bob = {"Authorization": "Bearer " + self.node.ok("POST", "/access/tokens", {"user": "bob"}).json()["token"]}
+        token = self.node.ok("POST", "/access/tokens", {"user": "bob"}).json()["token"]
+        bob = {"Authorization": "Bearer " + token}
         self.assertEqual(read_events(self.stream(path + "?from=0&key=bob", bob, None), 2), events[2:])
         for refused in path, path + "?key=alice", IN_KEYSPACE + path + "?shard=0":
             self.assertEqual(self.stream(refused, bob, None).status, 403, refused)
@@ -82,7 +86,8 @@ class ActorToolsTest(unittest.TestCase):
         for account in "a", "b", "bobby", "bob":
             self.remind(account)
         [(position, event)] = read_events(in_shard, 1)
-        self.assertEqual((event["key"], event["id"]), ("bob", f"misc/{in_shard.headers['X-Quorate-Shard']}/{position}"))
+        self.assertEqual((event["key"], event["id"]),
+                         ("bob", f"misc/{in_shard.headers['X-Quorate-Shard']}/{position}"))
         repair = b"\x80\x32\x02\x08\x02"  # resets the time
         for prefix, shard in ("", ""), (IN_KEYSPACE, "&shard=0"):
             target = prefix + "/command?service=2" + shard
@@ -118,7 +123,8 @@ class ActorToolsTest(unittest.TestCase):
         self.remind("unmailed", "")
         wait_until("dead letters", lambda: self.actor_cli("dead-letters", "--keyspace=misc")["dead_letters"]
                    and self.actor_cli("dead-letters")["dead_letters"])
-        wait_until("the findings", lambda: "orders in keyspace orders" in self.findings().get("actor_messages", "")
+        wait_until("the findings",
+                   lambda: "orders in keyspace orders" in self.findings().get("actor_messages", "")
                    and set(self.findings()) == {"actor_messages", "actor_consumers", "actor_dead_letters"})
         self.assertGreater(self.metric('message_age_seconds{actor="orders"}'), 0)
         self.assertGreater(self.metric('consumer_lag_seconds{actor="reminders",consumer="mailer"}'), 0)
