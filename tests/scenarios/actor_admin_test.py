@@ -42,8 +42,8 @@ class ActorToolsTest(unittest.TestCase):
         connection.request("GET", path, None, headers or {})
         return self.enterContext(connection.getresponse())
 
-    def actor_cli(self, *arguments):
-        result = self.cluster.cli("actor", *arguments, "--json", "--timeout=60s")
+    def json_of(self, *arguments):
+        result = self.cluster.cli(*arguments, "--json", "--timeout=60s")
         self.assertEqual(result.returncode, 0, result.stderr)
         return json.loads(result.stdout)
 
@@ -71,6 +71,11 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual(read_events(self.stream(path, {"Last-Event-ID": events[1][0]}), 2), events[2:])
         self.assertEqual(read_events(self.stream(path + "?from=0"), 6)[2:], events)
         self.assertEqual(self.stream(path, {"Last-Event-ID": "x"}).status, 400)
+        self.cluster.spawn("events", BUILD / "runtime/quorate", "actor", "events", "reminders", "--from=0",
+                           "--key=bob", **self.cluster.client_environment())
+        wait_until("the CLI", lambda: self.cluster.log("events").count("\n") >= 2)
+        self.assertEqual([json.loads(line) for line in self.cluster.log("events").splitlines()],
+                         [event for _, event in events[2:]])
         self.assertEqual(self.stream("/actors/remindres/events").status, 404)
 
         grant = {"verbs": ["read"], "service": "actors", "key": "reminders/bob"}
@@ -98,20 +103,21 @@ class ActorToolsTest(unittest.TestCase):
         keys = ["", "zoë &=", *(f"k{number}" for number in range(5))]
         for key in keys:
             self.remind(key, after_ms=HOUR_MS)
-        timers = self.actor_cli("timers", "--keyspace=misc")["timers"]
+        timers = self.json_of("actor", "timers", "--keyspace=misc")["timers"]
         self.assertCountEqual([timer["key"] for timer in timers], keys)
-        self.assertEqual(len(self.actor_cli("timers", "--keyspace=misc", "--limit=2")["timers"]), 2)
-        self.assertEqual(self.actor_cli("timers", "--keyspace=misc", "--actor=bank")["timers"], [])
+        listing = "actor", "timers", "--keyspace=misc"
+        self.assertEqual(len(self.json_of(*listing, "--limit=2")["timers"]), 2)
+        self.assertEqual(self.json_of(*listing, "--actor=bank")["timers"], [])
         for key in keys[:2]:
-            [timer] = self.actor_cli("timers", "--keyspace=misc", "--actor=reminders", "--key", key)["timers"]
+            [timer] = self.json_of(*listing, "--actor=reminders", "--key", key)["timers"]
             self.assertEqual((timer["timer"], timer["body"]["account"]), ("due", key))
-            delete = "timers", "delete", "reminders", "due", "--keyspace=misc", "--key", key
-            self.assertEqual(self.actor_cli(*delete), {"count": 1})
-            self.assertEqual(self.cluster.cli("actor", *delete).returncode, 3)
+            delete = "actor", "timers", "delete", "reminders", "due", "--keyspace=misc", "--key", key
+            self.assertEqual(self.json_of(*delete), {"count": 1})
+            self.assertEqual(self.cluster.cli(*delete).returncode, 3)
         wait_until("the gauge", lambda: self.metric('timers{keyspace="misc"}') == 5)
         self.assertEqual(self.metric('commands_total{actor="reminders"}'), len(keys))
         self.assertGreater(self.metric('handler_seconds_sum{actor="reminders"}'), 0)
-        self.assertEqual(self.actor_cli("reset-time", "--keyspace=misc"), {"count": 0})
+        self.assertEqual(self.json_of("actor", "reset-time", "--keyspace=misc"), {"count": 0})
         self.assertEqual(self.findings(), {})
 
     def test_doctor_finds_what_is_stuck_and_the_cli_repairs_it(self):
@@ -121,8 +127,9 @@ class ActorToolsTest(unittest.TestCase):
         consume = b"\x0a\x09reminders\x12\x06mailer"
         self.node.ok("POST", "/command?service=2", b"\x80\x2a" + bytes([len(consume)]) + consume)
         self.remind("unmailed", "")
-        wait_until("dead letters", lambda: self.actor_cli("dead-letters", "--keyspace=misc")["dead_letters"]
-                   and self.actor_cli("dead-letters")["dead_letters"])
+        wait_until("dead letters",
+                   lambda: self.json_of("actor", "dead-letters", "--keyspace=misc")["dead_letters"]
+                   and self.json_of("actor", "dead-letters")["dead_letters"])
         wait_until("the findings",
                    lambda: "orders in keyspace orders" in self.findings().get("actor_messages", "")
                    and set(self.findings()) == {"actor_messages", "actor_consumers", "actor_dead_letters"})
@@ -132,20 +139,21 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual(self.metric('exceptions_total{actor="reminders"}'), 1)
         self.assertEqual(self.metric('timer_lateness_seconds_count{actor="reminders"}'), 1)
 
-        [dead] = self.actor_cli("dead-letters")["dead_letters"]
+        [dead] = self.json_of("actor", "dead-letters")["dead_letters"]
         self.node.ok("POST", "/actors/bank/Deposit", {"account": "poor", "amount": 7})
-        self.assertEqual(self.actor_cli("dead-letters", "retry", str(dead["id"])), {"count": 1})
+        self.assertEqual(self.json_of("actor", "dead-letters", "retry", str(dead["id"])), {"count": 1})
         wait_until("the retry", lambda: self.node.ok("POST", "/actors/bank/GetBalance", {"account": "poor"})
                    .json()["amount"] == 2)
         self.assertEqual(self.cluster.cli("actor", "dead-letters", "retry", str(dead["id"])).returncode, 3)
         self.assertEqual(self.cluster.cli("actor", "dead-letters", "delete").returncode, 2)
-        self.assertEqual(self.actor_cli("dead-letters", "delete", "--all", "--keyspace=misc"), {"count": 1})
+        self.assertEqual(self.json_of("actor", "dead-letters", "delete", "--all", "--keyspace=misc"),
+                         {"count": 1})
 
-        [waiting] = self.actor_cli("outbox", "--keyspace=misc", "--actor=orders")["outbox"]
+        [waiting] = self.json_of("actor", "outbox", "--keyspace=misc", "--actor=orders")["outbox"]
         self.assertEqual((waiting["keyspace"], waiting["key"]), ("orders", "rich"))
-        self.assertEqual(self.actor_cli("outbox", "delete", str(waiting["id"]), "--keyspace=misc",
-                                        f"--shard={waiting['shard']}"), {"count": 1})
-        [consumer] = self.actor_cli("consumers")["consumers"]
+        self.assertEqual(self.json_of("actor", "outbox", "delete", str(waiting["id"]), "--keyspace=misc",
+                                      f"--shard={waiting['shard']}"), {"count": 1})
+        [consumer] = self.json_of("actor", "consumers")["consumers"]
         self.assertEqual((consumer["consumer"], consumer["cursor"]), ("mailer", 0))
-        self.assertEqual(self.actor_cli("consumers", "delete", "reminders", "mailer"), {"count": 1})
+        self.assertEqual(self.json_of("actor", "consumers", "delete", "reminders", "mailer"), {"count": 1})
         wait_until("a healthy cluster", lambda: not self.findings())
