@@ -62,12 +62,11 @@ effect_wire::Listing::Cursor describe_consumer(const store_view& rows, const eff
 
 void reset_group_time(machine_state& rows, effect_wire::Head& head, std::uint64_t time_ms) {
   head.set_now_ms(time_ms);
-  constexpr std::uint64_t lease_ms = consumer_lease / std::chrono::milliseconds{1};
   std::vector<std::pair<std::string, std::string>> shortened;
   rows.scan(effect_rows::consumer, store_keys::end_of(effect_rows::consumer),
             [&](std::string_view key, std::string_view row) {
               auto consumer = effect_rows::parse<effect_wire::Consumer>(row);
-              consumer.set_until_ms(std::min(consumer.until_ms(), time_ms + lease_ms));
+              consumer.set_until_ms(std::min(consumer.until_ms(), time_ms + consumer_lease_ms));
               shortened.emplace_back(key, consumer.SerializeAsString());
               return true;
             });

@@ -15,6 +15,7 @@ namespace quorate {
 inline constexpr std::uint32_t actor_effects_level = 6;
 
 inline constexpr duration consumer_lease = std::chrono::seconds{10};
+inline constexpr std::uint64_t consumer_lease_ms = consumer_lease / std::chrono::milliseconds{1};
 inline constexpr std::size_t consumer_name_bytes_max = 255;
 
 /// The first byte of a request for the service itself. No envelope of a message begins with it.

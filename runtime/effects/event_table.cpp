@@ -83,8 +83,7 @@ std::variant<effect_wire::Grant, failure> event_table::consume(const effect_wire
     grant.set_wait_ms(std::max(consumer.until_ms(), head_.now_ms()) - head_.now_ms());
     return grant;
   }
-  constexpr std::uint64_t lease_ms = consumer_lease / std::chrono::milliseconds{1};
-  consumer.set_until_ms(request.release() ? 0 : head_.now_ms() + lease_ms);
+  consumer.set_until_ms(request.release() ? 0 : head_.now_ms() + consumer_lease_ms);
   rows_.put(std::move(key), consumer.SerializeAsString());
   grant.set_cursor(consumer.cursor());
   grant.set_epoch(consumer.epoch());
