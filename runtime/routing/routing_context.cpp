@@ -56,14 +56,29 @@ payload why_refused(errc code, const shard_selector& shard) {
   }
 }
 
+bool routing_context::has_room_for(const client_request& request) const {
+  const auto own_writes = request.from_node ? node_writes : writes - node_writes;
+  const auto own_bytes = request.from_node ? node_bytes : bytes - node_bytes;
+  return (request.kind == request_kind::write ? own_writes < setup.writes_max : reads < setup.reads_max) &&
+         own_bytes + request.body.size() <= setup.bytes_max;
+}
+
 void routing_context::count(const routed_request& r) {
   ++(r.request.kind == request_kind::write ? writes : reads);
   bytes += r.request.body.size();
+  if (r.request.from_node) {
+    ++node_writes;
+    node_bytes += r.request.body.size();
+  }
 }
 
 void routing_context::uncount(const routed_request& r) {
   --(r.request.kind == request_kind::write ? writes : reads);
   bytes -= r.request.body.size();
+  if (r.request.from_node) {
+    --node_writes;
+    node_bytes -= r.request.body.size();
+  }
 }
 
 void routing_context::finish(routed_request& r, client_reply reply, bool routed) {

@@ -55,6 +55,8 @@ struct merged_read {
 struct routing_context {
   explicit routing_context(shard_router_setup given) : setup(std::move(given)) {}
 
+  /// Clients and actors have the limits of `setup` each, so that neither can starve the other.
+  [[nodiscard]] bool has_room_for(const client_request& request) const;
   void count(const routed_request& r);
   /// Gives the request its reply. `routed`: the reply names the request's shard.
   void finish(routed_request& r, client_reply reply, bool routed = true);
@@ -73,6 +75,9 @@ struct routing_context {
   std::size_t writes = 0;
   std::size_t reads = 0;
   std::size_t bytes = 0;
+  // The part of these that carries out actors' timers and messages.
+  std::size_t node_writes = 0;
+  std::size_t node_bytes = 0;
 
   // The output of the current turn.
   message_batches<node_id, shard_calls> calls;

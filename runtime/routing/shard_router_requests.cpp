@@ -34,15 +34,12 @@ std::string why_no_lookup(std::string_view keyspace) {
 // --- requests ------------------------------------------------------------------------------------
 
 void shard_router::submit(client_request request, time_point now) {
-  const auto& setup = context_.setup;
-  const auto is_write = request.kind == request_kind::write;
-  if ((is_write ? context_.writes >= setup.writes_max : context_.reads >= setup.reads_max) ||
-      context_.bytes + request.body.size() > setup.bytes_max) {
+  if (!context_.has_room_for(request)) {
     static const payload full{"too many keyspace requests are pending; the request was not executed"};
     context_.replies.push_back({request.id, errc::overloaded, full});
     return;
   }
-  if (!is_write)
+  if (request.kind != request_kind::write)
     request.line = 0;
   const auto deadline = now + std::min(request.timeout, request_timeout_max);
   routed_request r{std::move(request), deadline};
