@@ -117,9 +117,12 @@ std::optional<duration> effects_driver::until_next_timer(std::span<const member>
   constexpr std::uint64_t day_ms = 86'400'000;
   if (head_.timers() == 0)
     return std::nullopt;
-  const auto now_ms = std::max(head_.now_ms(), clock_.guess(members));
-  const auto due_ms = std::clamp(effect_rows::number_in(head_.first_timer()), now_ms, now_ms + day_ms);
-  return std::chrono::milliseconds{due_ms - now_ms};
+  const auto due_ms = effect_rows::number_in(head_.first_timer());
+  if (due_ms <= head_.now_ms())
+    return duration{0};
+  // Not from the group's time: if that is ahead, it stands still until the clocks reach it.
+  const auto now_ms = clock_.guess(members);
+  return std::chrono::milliseconds{std::clamp(due_ms, now_ms, now_ms + day_ms) - now_ms};
 }
 
 void effects_driver::run_timers(std::span<const member> members, duration patience, time_point now,

@@ -56,6 +56,20 @@ public:
     return reached;
   }
 
+  /// The estimate for a command. While the clocks that have reported disagree, one slow clock may have decided it, and a
+  /// timer set at that time would run early. Then this returns nothing until all members have reported, or for `patience`.
+  [[nodiscard]] std::optional<std::uint64_t> stamp(std::span<const member> members, duration patience) {
+    const auto reached = estimate(members);
+    if (!reached || times_.size() == members.size() || std::ranges::max(times_) - *reached <= agreement_ms) {
+      disputed_since_.reset();
+      return reached;
+    }
+    if (!disputed_since_ || now_ - disputed_at_ > sample_lifetime)
+      disputed_since_ = now_;
+    disputed_at_ = now_;
+    return now_ - *disputed_since_ >= patience ? reached : std::nullopt;
+  }
+
   /// The estimate, or else this node's clock corrected by the last one. It must not enter the state.
   [[nodiscard]] std::uint64_t guess(std::span<const member> members) {
     const auto known = estimate(members).value_or(0);
@@ -67,6 +81,8 @@ public:
   }
 
 private:
+  static constexpr std::uint64_t agreement_ms = 1'000;
+
   struct sample {
     std::uint64_t wall_ms = 0;
     time_point at{};
@@ -76,6 +92,8 @@ private:
   time_point now_{};
   duration wall_{};
   std::int64_t skew_ = 0;  ///< in ms: the last estimate minus this node's clock
+  std::optional<time_point> disputed_since_;
+  time_point disputed_at_{};  ///< the last time
   std::map<node_id, sample> samples_;
   std::vector<std::uint64_t> times_;  ///< kept for its capacity
 };

@@ -43,7 +43,9 @@ void replica::stamp(propose& fresh, out& o) {
     return (c.kind == command_kind::machine || c.kind == command_kind::node) &&
            machine.needs_time({c.id, c.done_below, c.kind, c.key, c.body.view()});
   };
-  if (const auto time_ms = effects_->clock().estimate(roster_.members)) {
+  if (unstamped_.empty() && std::ranges::none_of(fresh.commands, needs_time))
+    return;
+  if (const auto time_ms = effects_->clock().stamp(roster_.members, effects_patience)) {
     fresh.commands.insert(fresh.commands.begin(), unstamped_.begin(), unstamped_.end());
     unstamped_.clear();
     for (auto& c : fresh.commands)
