@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/cluster.hpp"
 
+#include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
@@ -46,7 +47,7 @@ cluster::cluster(caf::actor_system& system, const cluster_options& options,
 
 cluster::cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
                  std::vector<replicated_actor> actors)
-    : cluster_access(system), size_(options.nodes) {
+    : cluster_access(system), size_(options.nodes), first_size_(options.nodes) {
   check(options.handles);
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
@@ -92,8 +93,39 @@ void cluster::crash(int node) {
 
 void cluster::restart(int node) {
   const auto id = id_of(node);
+  if (finish_crashes_)
+    finish_crashes_();
   nodes_->restart(id);
-  backend_->attach(id.value - 1, nodes_->client_service_of(id));
+  if (node <= first_size_)
+    backend_->attach(id.value - 1, nodes_->client_service_of(id));
+}
+
+void cluster::set_program(int node, std::vector<replicated_actor> actors) {
+  if (const auto failed = check_actors(actors))
+    throw std::invalid_argument{failed->message};
+  nodes_->set_program(id_of(node), actor_machine(std::move(actors)));
+}
+
+int cluster::add_node() {
+  const auto name = "n" + std::to_string(size_ + 1);
+  if (size_ == static_cast<int>(limits::members_max))
+    throw std::runtime_error{"a cluster may have " + std::to_string(limits::members_max) + " nodes"};
+  const auto is_founded = [this] {
+    return std::ranges::any_of(nodes_->nodes(), [this](node_id one) {
+      const auto figures = nodes_->figures(one);
+      return figures.founded && figures.replica.member;
+    });
+  };
+  const auto outcome = std::make_shared<std::optional<client_reply>>();
+  if (drive_(is_founded))
+    nodes_->add(name, [outcome](client_reply reply) { *outcome = std::move(reply); });
+  const auto is_answered = drive_([&] { return outcome->has_value(); });
+  size_ = static_cast<int>(nodes_->nodes().size());
+  if (!is_answered || (*outcome)->code != errc::ok)
+    throw std::runtime_error{name + " was not added: " +
+                             (is_answered ? std::string{(*outcome)->body.view()} : "no majority answers")};
+  ENSURE(nodes_->find(name) == id_of(size_), "the nodes are not numbered in the order of their addition");
+  return size_;
 }
 
 void cluster::partition(const std::vector<int>& nodes) {

@@ -57,9 +57,17 @@ protected:
   [[nodiscard]] const std::set<std::string>& keyspaces() const { return keyspaces_; }
   /// Throws std::out_of_range for an unknown node.
   [[nodiscard]] node_id id_of(int node) const;
+  /// The node runs these actors from its next start on. Throws std::invalid_argument for an invalid name.
+  void set_program(int node, std::vector<replicated_actor> actors);
+  /// Adds a voting node and returns its number. Throws std::runtime_error if the cluster refuses. \pre `drive_` is set
+  int add_node();
+
+  /// If set, lets the actors of crashed nodes end, so that they no longer write to their disks.
+  std::function<void()> finish_crashes_;
 
 private:
   int size_;
+  int first_size_;  ///< handles connect to these nodes
   std::set<std::string> keyspaces_;
   std::unique_ptr<local_cluster> nodes_;
   std::shared_ptr<in_process_backend> backend_;

@@ -127,6 +127,18 @@ public:
   /// Those of all groups. Throws std::runtime_error if a group has no majority.
   [[nodiscard]] std::vector<dead_letter> dead_letters();
 
+  using cluster::restart;
+  /// Crashes the node and starts it with these actors, as in a rolling upgrade. It creates no keyspaces. If they lack one
+  /// that the cluster has enabled, the node fails.
+  void restart(int node, std::vector<replicated_actor> actors);
+  template <std::derived_from<replicated_actor>... Actors>
+  void restart(int node, replicated_actor first, Actors... more) {
+    restart(node, std::vector<replicated_actor>{std::move(first), std::move(more)...});
+  }
+  /// Adds a node with the actors that were given last, runs the cluster until it votes, and returns its number. Shards move
+  /// to it as the cluster runs on. Handles connect only to the first nodes. Throws std::runtime_error without a majority.
+  using cluster::add_node;
+
   /// Applies these faults from now on; `{}` ends them.
   void set_network_faults(const network_faults& faults);
 

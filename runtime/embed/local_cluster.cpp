@@ -123,7 +123,8 @@ local_cluster::site& local_cluster::at(node_id node) const {
 void local_cluster::start(site& s) {
   s.boot = s.boot.next();
   node_host_setup h;
-  h.node = node_of_spec(spec_, s.spec, s.disk, s.boot, options_.make_machine, options_.ordering);
+  h.node = node_of_spec(spec_, s.spec, s.disk, s.boot, s.program ? s.program : options_.make_machine,
+                        options_.ordering);
   h.node.addresses.clear();  // nobody dials
   if (options_.keyspaces) {
     h.shards = s.shards;
@@ -131,7 +132,7 @@ void local_cluster::start(site& s) {
       h.node.shards.machines[std::string{own.name}] = own.make;
     if (options_.ordering != nullptr && std::ranges::count(h.node.protocols, options_.ordering->name) == 0)
       h.node.protocols.push_back(options_.ordering->name);
-  } else {
+  } else if (!s.program) {
     h.node.protocols.clear();  // all run the same program, so nodes need not describe themselves
   }
   if (options_.balancing.make)
@@ -266,6 +267,14 @@ void local_cluster::restart(node_id node) {
   s.state->crash();
   s.shards->crash();
   start(s);
+}
+
+void local_cluster::set_program(node_id node, machine_factory make_machine) {
+  ENSURE(make_machine && make_machine()->name() == spec_.machine,
+         "a node's program must have the state machine \"" + spec_.machine + "\"");
+  at(node).program = make_machine;
+  const std::unique_lock lock{mutex_};
+  newest_program_ = std::move(make_machine);
 }
 
 void local_cluster::update_link(site& s, site& other) const {

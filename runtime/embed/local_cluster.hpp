@@ -103,6 +103,9 @@ public:
   void crash(node_id node, std::size_t keep = 0);
   /// Starts a crashed node again on its disk.
   void restart(node_id node);
+  /// The node runs this machine from its next start on, and so do nodes that are added later. It stands for another release
+  /// of the program. \pre it has the name of the spec's machine
+  void set_program(node_id node, machine_factory make_machine);
   /// A new node of this name, on an empty disk: it follows the log, and is a member as soon as it has caught up. `done` of this and
   /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/membership.md.
   void add(const std::string& name, answer done);
@@ -163,7 +166,8 @@ private:
   std::map<node_id, std::shared_ptr<site>> sites_;  ///< guarded by `mutex_`
   /// The spec's keyspaces, until they are dropped. Guarded by `mutex_`.
   std::set<std::string, std::less<>> configured_keyspaces_;
-  std::uint64_t disks_ = 0;  ///< guarded by `mutex_`
+  std::uint64_t disks_ = 0;         ///< guarded by `mutex_`
+  machine_factory newest_program_;  ///< guarded by `mutex_`
 };
 
 }  // namespace quorate

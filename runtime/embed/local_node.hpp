@@ -14,7 +14,8 @@ namespace quorate {
 
 /// Its disk outlives the host that runs on it.
 struct local_cluster::site : std::enable_shared_from_this<local_cluster::site> {
-  node_spec spec;  ///< only its name, ID and settings for shards; it has no addresses
+  node_spec spec;           ///< only its name, ID and settings for shards; it has no addresses
+  machine_factory program;  ///< empty: `local_options::make_machine`
   disk_id disk;
   boot_id boot;
   std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();

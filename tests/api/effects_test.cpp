@@ -421,6 +421,67 @@ TEST_CASE("the fixture throws when replicas differ") {
   CHECK(mentions(thrown, "unsound"));
 }
 
+TEST_CASE("a node that restarts at once does not share its disk with its earlier actors") {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    branch b{{.seed = seed}};
+    quorate::prng random{seed};
+    b.act("now");
+    for (auto round = 0; round < 30; ++round) {
+      const auto reply = b.cluster.request(b.accounts, Transfer{"a", "b", 1});
+      static_cast<void>(b.cluster.run_until([steps = random.below(120)]() mutable { return steps-- == 0; }));
+      b.cluster.crash(1 + round % 3);
+      b.cluster.restart(1 + round % 3);
+      REQUIRE(reply.get());
+    }
+    b.cluster.skip(1min);
+    b.cluster.run_for(3s);
+    CHECK(b.look("b").balance == 30);
+  }
+}
+
+/// The next release of `ledger`, with a new command.
+struct reminding_ledger : ledger {
+  using ledger::on;
+  void on(const Act&, state& rows) const { rows.schedule("later", 1h, Record{5}); }
+};
+
+TEST_CASE("a rolling upgrade and a new node enable a command, and keep its timers") {
+  const auto next_release = quorate::replicate<reminding_ledger, Record, Act>("ledger");
+  quorate::test_cluster cluster{{}, quorate::replicate<ledger, Record>("ledger")};
+  const auto book = cluster.actor<reminding_ledger>("ledger");
+  CHECK(cluster.add_node() == 4);
+  for (auto node = 1; node <= 4; ++node) {
+    CHECK(!cluster.call(book, Act{}));
+    cluster.restart(node, next_release);
+    cluster.run_for(2s);
+  }
+  REQUIRE(cluster.call(book, Act{}));
+  CHECK(cluster.add_node() == 5);
+  cluster.crash(1);
+  cluster.crash(2);
+  cluster.skip(2h);
+  CHECK(cluster.call(book, Record{0}) == 5);
+
+  const auto go_back = [&] {
+    cluster.restart(1, quorate::replicate<ledger, Record>("ledger"));
+    cluster.run_for(5s);
+  };
+  CHECK_THROWS_WITH_AS(go_back(), doctest::Contains{"which this program lacks"}, std::runtime_error);
+}
+
+TEST_CASE("timers move with their shards to a new node") {
+  branch b;
+  for (auto i = 0; i < 20; ++i)
+    REQUIRE(b.cluster.call(b.accounts, Transfer{"t" + std::to_string(i), "b", 1, 60'000}));
+  CHECK(b.cluster.add_node() == 4);
+  b.cluster.run_for(20s);
+  b.cluster.crash(1);
+  b.cluster.skip(1min);
+  CHECK(b.look("b").balance == 20);
+  b.cluster.crash(2);
+  CHECK_THROWS_AS(b.cluster.add_node(), std::runtime_error);
+}
+
 /// Returns the sum of the transfers that were acknowledged and of those that may have been executed.
 std::pair<std::int64_t, std::int64_t> transfer_under_faults(branch& b, quorate::prng& random) {
   const auto any_account = [&] { return "k" + std::to_string(random.below(8)); };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/test_cluster.hpp"
 
+#include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
@@ -65,6 +66,19 @@ struct detail::simulation_owner::parts {
     return options;
   }
 
+  /// While the result lives, a node that cannot continue with its state fails the test instead of ending the process.
+  [[nodiscard]] storage_failure_scope contain_failures() {
+    return storage_failure_scope{[this](const std::string& why) {
+      if (failure.empty())
+        failure = "a node failed with seed " + std::to_string(seed) + ": " + why;
+    }};
+  }
+
+  void drain() {
+    const auto contained = contain_failures();
+    scheduler.drain();
+  }
+
   [[nodiscard]] duration calendar_time() const {
     constexpr std::chrono::sys_days start{std::chrono::year{2030} / 1 / 1};
     return start.time_since_epoch() + scheduler.passed() + skipped;
@@ -91,7 +105,7 @@ detail::simulation_owner::~simulation_owner() {
   system.await_actors_before_shutdown(false);
   auto& coordinator = dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler());
   do {
-    parts_->scheduler.drain();
+    parts_->drain();
     static_cast<void>(std::exchange(coordinator.clock().schedule, {}));
   } while (coordinator.has_job());
 }
@@ -108,6 +122,13 @@ test_cluster::test_cluster(const test_options& options, std::vector<replicated_a
     names.push_back(std::move(actor.name));
   parts_->actor_names = " (" + listed(names) + ")";
   drive_ = [this](const std::function<bool()>& done) { return run_until(done, response_time_max_); };
+  finish_crashes_ = [this] { parts_->drain(); };
+}
+
+void test_cluster::restart(int node, std::vector<replicated_actor> actors) {
+  set_program(node, std::move(actors));
+  crash(node);
+  restart(node);
 }
 
 void test_cluster::run_for(std::chrono::nanoseconds time) {
@@ -115,6 +136,7 @@ void test_cluster::run_for(std::chrono::nanoseconds time) {
 }
 
 bool test_cluster::run_until(const std::function<bool()>& done, std::chrono::nanoseconds time_max) {
+  const auto contained = parts_->contain_failures();
   const auto reached =
       parts_->scheduler.run_until([&] { return !parts_->failure.empty() || done(); }, time_max);
   if (!parts_->failure.empty())
