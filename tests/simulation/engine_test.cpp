@@ -329,8 +329,9 @@ TEST_CASE("every kind of fault is drawn") {
   }
   for (auto kind = fault_kind::crash; to_string(kind) != "unknown";
        kind = static_cast<fault_kind>(static_cast<int>(kind) + 1))
-    // These two have directed scenarios in tests/shards.
-    if (kind != fault_kind::upgrade && kind != fault_kind::restore_keyspace)
+    // These have their scenarios in tests/shards.
+    if (kind != fault_kind::upgrade && kind != fault_kind::restore_keyspace &&
+        kind != fault_kind::calendar_ahead && kind != fault_kind::calendar_behind)
       CHECK_MESSAGE(drawn[kind] > 20, to_string(kind));
 }
 

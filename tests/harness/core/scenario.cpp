@@ -64,6 +64,9 @@ constexpr fault_shape shapes[] = {
     // See wide_scenario.
     {fault_kind::reroute, "reroute", 0, 0, 0},
     {fault_kind::clock_stands, "clock_stands", 0, 0, 0},
+    // Only scenarios with replicated actors have these.
+    {fault_kind::calendar_ahead, "calendar_ahead", 0, 0, 0},
+    {fault_kind::calendar_behind, "calendar_behind", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {

@@ -51,12 +51,15 @@ enum class fault_kind : std::uint8_t {
   set_shard_protocol,  ///< the same with the protocol of number `amount`
   drop_keyspace,       ///< an operator drops `keyspace`, and creates it again after `lasts` unless that is 0
   upgrade,  ///< the nodes restart with the current program, `lasts` apart, and an operator raises the feature level
-  /// An operator backs up `keyspace`, which must be of `key_value`. From `lasts` later until the faults end,
+  /// An operator backs up `keyspace`, which must not be of `append_log`. From `lasts` later until the faults end,
   /// each of its shards that has no majority is restored through the node.
   restore_keyspace,
   // For wide-area runs:
   reroute,       ///< messages from the first node to the second travel `amount` milliseconds, until healing
   clock_stands,  ///< the node's clock stands still, while its timers keep firing
+  // For replicated actors:
+  calendar_ahead,   ///< the node's calendar clock is `amount` milliseconds ahead
+  calendar_behind,  ///< or behind
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);
@@ -154,6 +157,9 @@ struct scenario {
     return from_seed(seed, members_of(seed), protocol);
   }
 };
+
+/// What a right calendar clock shows when a run begins, since 1970.
+inline constexpr duration simulated_calendar_start = std::chrono::days{50 * 365};
 
 /// Options of this protocol, drawn from their ranges; none for those that have none.
 [[nodiscard]] std::map<std::string, std::string> draw_options(std::string_view protocol, prng& random);

@@ -6,6 +6,10 @@
 #include "actors/wording.hpp"
 #include "tests/harness/core/check.hpp"
 
+namespace quorate {
+struct keyspace_spec;
+}
+
 namespace quorate::testing {
 
 /// What a client is to ask.
@@ -42,6 +46,14 @@ public:
   [[nodiscard]] virtual std::unique_ptr<check> make_check(verdict& result) = 0;
   /// Whether `check::ended` relies on a final `read_all`. If so, it is not called for the shards of a dropped keyspace.
   [[nodiscard]] virtual bool needs_final_read() const { return true; }
+  /// Called once if the workload is that of a keyspace and not of group 0.
+  virtual void run_in(const keyspace_spec&) {}
+  /// Names work that the machine has yet to do by itself, such as a timer that is due soon; empty if there is none. A run
+  /// with keyspaces waits for that in all groups. `calendar` is the right time since 1970.
+  [[nodiscard]] virtual std::string work_left(const store_view& /*machine_rows*/,
+                                              duration /*calendar*/) const {
+    return {};
+  }
 };
 
 /// Appends to the built-in `append_log`.

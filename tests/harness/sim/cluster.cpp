@@ -517,6 +517,13 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::clock_stands:
     n.stop_clock(f.lasts);
     break;
+  case fault_kind::calendar_ahead:
+  case fault_kind::calendar_behind: {
+    const auto error = std::chrono::milliseconds(f.amount) * (f.kind == fault_kind::calendar_ahead ? 1 : -1);
+    n.move_calendar(error);
+    during(f.lasts, [&n, error] { n.move_calendar(-error); });
+    break;
+  }
   case fault_kind::slow_disk:
     n.slow_disk(std::chrono::milliseconds(f.amount));
     during(f.lasts, [&n] { n.slow_disk({}); });

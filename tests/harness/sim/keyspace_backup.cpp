@@ -28,7 +28,7 @@ keyspace_backup::keyspace_backup(sim_context& around, std::string_view keyspace,
                                  std::span<const std::unique_ptr<sim_node>> nodes)
     : around_(&around) {
   const auto* found = around.shards->map()->find(keyspace);
-  if (found == nullptr || found->settings.machine() != "key_value")
+  if (found == nullptr || found->settings.machine() == "append_log")
     return;
   for (const auto& row : found->shards) {
     const group_id group{row->group()};

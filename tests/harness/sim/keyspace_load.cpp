@@ -20,6 +20,7 @@ keyspace_load::keyspace_load(const scenario& plan, workload& group_0,
     else
       throw std::invalid_argument{"keyspace " + k.name + " has the machine " + quoted(k.machine) +
                                   ", for which there is no workload: set options::work"};
+    workloads_[k.name]->run_in(k);
   }
 }
 

@@ -18,6 +18,7 @@ public:
                 const std::function<std::unique_ptr<workload>()>& own);
 
   [[nodiscard]] workload& of(std::string_view keyspace) const { return *workloads_.find(keyspace)->second; }
+  [[nodiscard]] workload& of_group_0() const { return group_0_; }
   /// A call to any keyspace or to group 0. `number` is as for workload::write.
   [[nodiscard]] client_call draw(bool read, prng& random, std::uint64_t number, std::uint64_t bytes_max);
   /// A write to this shard, or the workload's final read. Returns nothing if the workload has no key there.

@@ -203,6 +203,25 @@ std::string shard_convergence::stream_behind() const {
   return {};
 }
 
+void shard_convergence::await_idle_machines() {
+  fail("idle", await([this] { return work_left(); }));
+}
+
+std::string shard_convergence::work_left() const {
+  const auto calendar = simulated_calendar_start + around_.events.now();
+  const auto left_in = [&](const workload& work, const std::vector<node_outcome>& stores) -> std::string {
+    for (const auto& one : stores)
+      if (auto left = one.wiped ? "" : work.work_left(machine_view{*one.state}, calendar); !left.empty())
+        return " on " + quorate::text(one.node) + " still has " + left;
+    return {};
+  };
+  for (const auto& [group, shard] : around_.shards->shards())
+    if (auto left = left_in(*shard.work, replicas(group)); !left.empty())
+      return shard_label(*shard.row) + left;
+  const auto left = left_in(load_.of_group_0(), cluster_.outcome().nodes);
+  return left.empty() ? left : "group 0" + left;
+}
+
 // --- sleep ---------------------------------------------------------------------------------------
 
 std::string shard_convergence::awake(bool allow_clocks) {

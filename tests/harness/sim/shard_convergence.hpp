@@ -19,6 +19,8 @@ public:
   void await_placement();
   /// Every shard executes a write and a read through every node, and every stream delivers all rows.
   void probe();
+  /// No replica of any group has `workload::work_left`.
+  void await_idle_machines();
   /// All shards fall asleep and stay silent, but none while a TTL is pending.
   void await_sleep();
   /// The stores of the shard's live members.
@@ -36,6 +38,7 @@ private:
   [[nodiscard]] std::string unfinished(group_id group, const shard_checks::shard& shard) const;
   [[nodiscard]] std::string wrong_on_disk(const sim_node& n) const;
   [[nodiscard]] std::string stream_behind() const;
+  [[nodiscard]] std::string work_left() const;
   /// Names a replica that is awake. With `allow_clocks`, it skips those whose machine waits for its clock.
   [[nodiscard]] std::string awake(bool allow_clocks);
   void probe_shard(const keyspace_spec& keyspace, std::uint32_t shard, bool read);

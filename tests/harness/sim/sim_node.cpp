@@ -267,6 +267,7 @@ void sim_node::thaw() {
 void sim_node::recover() {
   slowness_ = 1;
   sync_extra_ = {};
+  calendar_error_ = {};
   disk_broken_ = false;
   disk_full_ = 0;
   if (std::exchange(disk_low_, 0) > 0)

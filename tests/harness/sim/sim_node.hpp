@@ -89,6 +89,7 @@ public:
   /// From its next start on it runs the current program.
   void upgrade() { setup_.level = level_newest; }
   void jump_clock(duration ahead) { clock_offset_ += ahead; }
+  void move_calendar(duration ahead) { calendar_error_ += ahead; }
   /// Its clock shows the same time for this long, and then goes on from there.
   void stop_clock(duration lasts);
   /// No fault of its own any more; it may still be down.
@@ -181,6 +182,9 @@ private:
   [[nodiscard]] std::uint64_t all_writes() const override { return disk_->written(); }
   void broken(std::string_view check, const std::string& why) override;
   [[nodiscard]] time_point clock() const override;
+  [[nodiscard]] duration calendar_time() const override {
+    return simulated_calendar_start + around_.events.now() + calendar_error_;
+  }
   [[nodiscard]] time_point begin_step(const role_address& role) override;
 
   /// Runs `what` after some time, unless the node has crashed by then; not while it is frozen.
@@ -289,6 +293,7 @@ private:
   time_point reads_end_{};
   double clock_rate_ = 1;
   duration clock_offset_{};
+  duration calendar_error_{};
   time_point clock_stands_until_{};  ///< in simulated time
 };
 

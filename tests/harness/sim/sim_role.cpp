@@ -18,8 +18,7 @@ sim_role::sim_role(std::unique_ptr<any_role> role, const role_identity& identity
 void sim_role::before() {
   role_->out().set_now(home_.begin_step(identity_.at));
   role_->out().set_node_now(home_.clock());
-  // Clock faults move it too. Any date would do.
-  role_->out().set_wall_time(home_.clock() + std::chrono::hours{24 * 365 * 50});
+  role_->out().set_wall_time(home_.calendar_time());
 }
 
 void sim_role::after() {

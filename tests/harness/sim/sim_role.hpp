@@ -5,6 +5,7 @@
 #include "actors/gate.hpp"
 #include "actors/role.hpp"
 #include "tests/harness/core/check.hpp"
+#include "tests/harness/core/scenario.hpp"
 
 #include <deque>
 #include <map>
@@ -36,6 +37,8 @@ public:
   [[nodiscard]] virtual std::uint64_t all_writes() const = 0;
   virtual void broken(std::string_view check, const std::string& why) = 0;
   [[nodiscard]] virtual time_point clock() const = 0;
+  /// Since 1970.
+  [[nodiscard]] virtual duration calendar_time() const { return simulated_calendar_start + clock(); }
   /// Called before each step of a role. Returns the time that the role sees.
   [[nodiscard]] virtual time_point begin_step(const role_address&) { return clock(); }
 };

@@ -116,6 +116,8 @@ private:
     if (convergence_ && !result_.failed())
       convergence_->probe();
     if (convergence_ && !result_.failed())
+      convergence_->await_idle_machines();
+    if (convergence_ && !result_.failed())
       convergence_->await_sleep();
     // Somebody may have ordered a command meanwhile that nobody waits for any more.
     run_until(events_.now() + plan.converge_within, [this] {

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares what the bank's groups have recorded with a sequential model.
+#pragma once
+
+#include "runtime/effects/effects.pb.h"
+#include "tests/harness/sim/simulator.hpp"
+#include "tests/shards/bank/bank.hpp"
+
+namespace quorate::testing::bank {
+
+/// What is left of one group after a run.
+struct group_books {
+  Statement statement;
+  effect_wire::Head head;
+  std::vector<std::uint64_t> events;  ///< the IDs of their credits
+  std::vector<operation> operations;  ///< of clients
+};
+
+/// What the scenario's clocks allow to conclude.
+struct time_bounds {
+  bool never_ahead = true;    ///< a majority of each group's clocks is not ahead
+  bool never_behind = false;  ///< a majority is right, and always reachable
+};
+
+/// The checks "time", "timers", "atomicity", "events" and "consumers".
+void audit_group(const group_books& books, const time_bounds& bounds, verdict& result);
+
+/// The checks "messages" and "money". `is_restored` tells whether an account's group has lost a part of its history.
+void audit_transfers(std::span<const group_books> groups,
+                     const std::function<bool(const std::string&)>& is_restored, verdict& result);
+
+/// Returns the request if the operation is a worker's.
+[[nodiscard]] std::optional<effect_wire::Request::Consume> consume_of(const operation& op);
+
+}  // namespace quorate::testing::bank

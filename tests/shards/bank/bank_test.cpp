@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Time, timers, messages and events of replicated actors under seeded faults, and their mutants.
+#include "protocols/registry.hpp"
+#include "tests/harness/sim/explore.hpp"
+#include "tests/harness/sim/shrink.hpp"
+#include "tests/known_seeds.hpp"
+#include "tests/shards/bank/bank_mutants.hpp"
+#include "tests/shards/bank/bank_shapes.hpp"
+#include "tests/tier.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstdio>
+
+namespace quorate::testing::bank {
+
+namespace {
+
+const protocol& protocol_of(std::uint64_t seed) {
+  return all_protocols()[seed % all_protocols().size()];
+}
+
+/// Runs the seeds that the environment asks for, or else `usual` of them. Returns how often each rare path was taken.
+std::map<std::string, std::uint64_t> explore_bank(std::uint64_t usual,
+                                                  const std::function<scenario(std::uint64_t)>& shape) {
+  const auto wanted = run_options_of_environment();
+  exploration what;
+  what.first = wanted.first;
+  what.seeds = wanted.counted ? wanted.seeds : seeds_for_tier(20 * usual);
+  what.workers = wanted.workers;
+  what.stop_at_failure = !wanted.all;
+  bank_options how;
+  how.simulation.trace = wanted.steps ? stdout : nullptr;
+  auto found = explore(
+      what, [&](std::uint64_t seed, std::size_t) { return run_bank(shape(seed), protocol_of(seed), how); });
+  for (const auto& one : found.failures)
+    FAIL_CHECK(one.failure << "\nreplay this test with QUORATE_SEEDS=1 QUORATE_FIRST=" << one.seed);
+  return std::move(found.rare);
+}
+
+bool is_replay() {
+  return run_options_of_environment().one_run();
+}
+
+}  // namespace
+
+TEST_CASE("the bank's actors keep their invariants under every fault") {
+  if (is_replay())
+    return;
+  auto reached =
+      explore_bank(30, [](std::uint64_t seed) { return any_faults(seed, protocol_of(seed).name); });
+  if (run_options_of_environment().counted)
+    return;
+  for (const std::string event : {"bank: received", "bank: refunded", "bank: released", "bank: expired",
+                                  "shards: a plan is finished", "shards: a replica wakes"})
+    CHECK_MESSAGE(reached[event] > 0, "no seed reaches this: " << event);
+}
+
+TEST_CASE("the bank's messages arrive at most once when a shard is restored") {
+  if (!is_replay())
+    CHECK(explore_bank(3, restored_shard)["shards: a shard is restored"] > 0);
+}
+
+TEST_CASE("one slow clock does not make the bank's timers early") {
+  if (!is_replay())
+    CHECK(explore_bank(6, one_clock_behind)["bank: held"] > 0);
+}
+
+TEST_CASE("the bank's shards sleep while their time stands still") {
+  if (!is_replay())
+    CHECK(explore_bank(3, all_clocks_ahead)["bank: held"] > 0);
+}
+
+TEST_CASE("every mutant of the bank is caught") {
+  if (is_replay())
+    return;
+  for (const auto& mutant : bank_mutants()) {
+    const auto name = "bank: " + std::string{mutant.name};
+    SUBCASE(name.c_str()) {
+      bank_options how;
+      mutant.plant(how);
+      std::uint64_t last = 0;
+      const auto caught = any_seed(name, 100, [&](std::uint64_t seed) {
+        const auto result = run_bank(mutant.shape(seed), protocol_of(seed), how);
+        if (!result.ok)
+          std::printf("%-50s %4llu  %.150s\n", name.c_str(), static_cast<unsigned long long>(seed),
+                      result.failure.c_str());
+        last = seed;
+        return check_of(result.failure) == mutant.expected;
+      });
+      CHECK_MESSAGE(caught, "not caught by the check " << std::string{mutant.expected});
+      // The failure must come from the mutant.
+      how = {.late_holds = how.late_holds};
+      const auto sound = run_bank(mutant.shape(last), protocol_of(last), how);
+      CHECK_MESSAGE(sound.ok, sound.failure);
+    }
+  }
+}
+
+}  // namespace quorate::testing::bank
