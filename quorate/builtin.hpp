@@ -64,7 +64,7 @@ struct event_info {
   /// Unique in the cluster, and the same in every delivery: use it as an outside system's idempotency key.
   std::string id = {};
   std::uint32_t shard = 0;
-  /// For a worker: grows whenever another process takes over the shard, so it can serve as a fencing token.
+  /// For a worker: grows whenever another process takes over the shard, also after a restore, so it can serve as a fencing token.
   std::uint64_t epoch = 0;
 };
 

@@ -26,6 +26,13 @@ shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint3
           std::string{actor_machine_name}};
 }
 
+effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer) {
+  effect_wire::Request request;
+  request.mutable_consume()->set_actor(actor);
+  request.mutable_consume()->set_name(consumer);
+  return request;
+}
+
 }  // namespace
 
 actor_request detail::apply_options(actor_request request, const caf::message& message) {
@@ -158,9 +165,19 @@ caf::expected<subscription> cluster_access::read_events(const std::string& keysp
     return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
   if (consumer && (consumer->empty() || consumer->size() > consumer_name_bytes_max))
     return detail::to_error({errc::invalid_command, "a consumer's name must have 1 to 255 bytes"});
-  const auto ends = ask_groups(keyspace, last_event_query);
+  if (actor.empty())
+    return detail::to_error({errc::invalid_command, "the actor's name is empty"});
+  const auto ends = ask_groups(keyspace, std::string{last_event_query} + actor);
   if (!ends)
     return ends.error();
+  if (consumer) {
+    // Releasing a lease that it does not hold changes nothing, but needs the same grants as taking one.
+    auto request = consumer_request(actor, *consumer);
+    request.mutable_consume()->set_release(true);
+    if (const auto allowed = exchange(encode_effects_request(request), false, keyspace, 0); !allowed)
+      return error_cause(allowed.error()) == "forbidden" ? detail::to_error(worker_forbidden(actor))
+                                                         : allowed.error();
+  }
   const auto make_request = [decode = type.decode, keyspace](const effect_wire::Event& event,
                                                              std::uint32_t shard, std::uint64_t epoch) {
     event_info info{event.from().has_key() ? std::optional{event.from().key()} : std::nullopt,
@@ -199,9 +216,7 @@ caf::expected<void> cluster_access::erase_cursors(const std::string& keyspace, c
   const auto groups = ask_groups(keyspace, last_event_query);
   if (!groups)
     return groups.error();
-  effect_wire::Request request;
-  request.mutable_consume()->set_actor(actor);
-  request.mutable_consume()->set_name(consumer);
+  auto request = consumer_request(actor, consumer);
   request.mutable_consume()->set_remove(true);
   for (std::uint32_t shard = 0; shard < groups->size(); ++shard)
     if (const auto done = exchange(encode_effects_request(request), false, keyspace, shard); !done)

@@ -22,65 +22,105 @@ std::string delay_text(std::int64_t ms) {
                              : std::to_string(seconds / 86'400) + " days";
 }
 
-std::vector<actor_symptom> symptoms_of_group(const nlohmann::json& group, std::int64_t delay_ms_max) {
-  const auto keyspace = text_of(group, "keyspace");
-  const auto place =
-      keyspace.empty() ? "group 0" : "shard " + text_of(group, "shard") + " of keyspace " + keyspace;
-  const auto option = keyspace.empty() ? "" : " --keyspace=" + keyspace;
-  const auto number = [](const nlohmann::json& object, const char* name) {
-    return object.value(name, std::int64_t{0});
-  };
-  std::vector<actor_symptom> symptoms;
-  const auto add = [&](const std::string& check, const std::string& about, std::int64_t size,
-                       std::string message, std::string remedy, bool is_warning) {
-    symptoms.push_back({keyspace + "/" + check + "/" + about,
-                        size,
-                        {check, "", std::move(message), std::move(remedy), is_warning, keyspace}});
-  };
-  if (const auto ahead = number(group, "time_ahead_ms"); ahead > delay_ms_max)
-    add("actor_time", "", ahead,
-        "the actors' time in " + place + " is " + delay_text(ahead) + " ahead, and stands still",
-        "Correct the nodes' clocks, then run quorate actor reset-time" + option + ".", false);
-  if (const auto overdue = number(group, "timer_overdue_ms"); overdue > delay_ms_max)
-    add("actor_timers", "", overdue, "a timer in " + place + " has been due for " + delay_text(overdue),
-        "Check that the group has a majority and disk space; see quorate actor timers" + option + ".", false);
-  for (const auto& message : list_of(group, "oldest_messages"))
-    if (const auto age = number(message, "age_ms"); age > delay_ms_max) {
-      const auto target =
-          text_of(message, "keyspace").empty() ? "group 0" : "keyspace " + text_of(message, "keyspace");
-      add("actor_messages", text_of(message, "actor"), age,
-          std::string{"a message from "}
-              .append(place)
-              .append(" to the actor ")
-              .append(text_of(message, "actor"))
-              .append(" in ")
-              .append(target)
-              .append(" has waited for ")
-              .append(delay_text(age)),
-          std::string{"Check that "}
-              .append(target)
-              .append(" exists and has a majority and disk space; see quorate actor outbox")
-              .append(option)
-              .append("."),
-          false);
-    }
-  for (const auto& consumer : list_of(group, "consumers"))
-    if (const auto lag = number(consumer, "lag_ms"); lag > delay_ms_max)
-      add("actor_consumers", text_of(consumer, "actor") + "/" + text_of(consumer, "name"), lag,
-          "the consumer " + text_of(consumer, "name") + " of the actor " + text_of(consumer, "actor") +
-              " is " + delay_text(lag) + " behind in " + place,
-          "Run its worker, or remove it with quorate actor consumers delete" + option + ".", true);
-  if (const auto dead = number(group, "dead_letters"); dead > 0)
-    add("actor_dead_letters", "", dead,
-        place + " has " + count_text(static_cast<std::size_t>(dead), "dead letter"),
-        "Review quorate actor dead-letters" + option + ", then retry or delete them.", true);
-  for (const auto& actor : list_of(group, "misplaced"))
-    add("actor_placement", actor.get<std::string>(), 0,
-        place + " holds data of the actor " + actor.get<std::string>() +
-            ", whose class names another keyspace",
-        "Read it through a handle for that group, move it, and clear it there.", true);
-  return symptoms;
+std::int64_t number_of(const nlohmann::json& object, const char* name) {
+  return object.value(name, std::int64_t{0});
 }
+
+/// Finds the symptoms in one replica's entry of /actors/status.
+class group_examiner {
+public:
+  group_examiner(const nlohmann::json& group, std::int64_t delay_ms_max)
+      : group_(group), delay_ms_max_(delay_ms_max), keyspace_(text_of(group, "keyspace")),
+        place_(keyspace_.empty() ? "group 0"
+                                 : "shard " + text_of(group, "shard") + " of keyspace " + keyspace_) {}
+
+  [[nodiscard]] std::vector<actor_symptom> symptoms() && {
+    if (group_.value("paused", false))
+      add("actor_paused", "", 0, "the timers and messages of " + place_ + " are paused",
+          "Delete those that must not run, then run " + command("resume") + ".", true);
+    else
+      check_delays();
+    if (const auto ahead = number_of(group_, "time_ahead_ms"); ahead > delay_ms_max_)
+      add("actor_time", "", ahead,
+          "the actors' time in " + place_ + " is " + delay_text(ahead) + " ahead, and stands still",
+          "Correct the nodes' clocks, then run " + command("reset-time") + ".", false);
+    for (const auto& consumer : list_of(group_, "consumers"))
+      check_consumer(consumer);
+    if (const auto dead = number_of(group_, "dead_letters"); dead > 0)
+      add("actor_dead_letters", "", dead,
+          place_ + " has " + count_text(static_cast<std::size_t>(dead), "dead letter"),
+          "Review " + command("dead-letters") + ", then retry or delete them.", true);
+    for (const auto& actor : list_of(group_, "misplaced"))
+      add("actor_placement", actor.get<std::string>(), 0,
+          place_ + " holds data of the actor " + actor.get<std::string>() +
+              ", whose class names another keyspace",
+          "Read it through a handle for that group, move it, and clear it there.", true);
+    return std::move(symptoms_);
+  }
+
+private:
+  [[nodiscard]] std::string command(const std::string& words) const {
+    return "quorate actor " + words + (keyspace_.empty() ? "" : " --keyspace=" + keyspace_);
+  }
+
+  void add(const std::string& check, const std::string& about, std::int64_t size, std::string message,
+           std::string remedy, bool is_warning) {
+    symptoms_.push_back({keyspace_ + "/" + check + "/" + about,
+                         size,
+                         {check, "", std::move(message), std::move(remedy), is_warning, keyspace_}});
+  }
+
+  void check_delays() {
+    if (const auto overdue = number_of(group_, "timer_overdue_ms"); overdue > delay_ms_max_)
+      add("actor_timers", "", overdue, "a timer in " + place_ + " has been due for " + delay_text(overdue),
+          "Check that the group has a majority and disk space; see " + command("timers") + ".", false);
+    for (const auto& message : list_of(group_, "oldest_messages"))
+      check_message(message);
+  }
+
+  void check_message(const nlohmann::json& message) {
+    const auto age = number_of(message, "age_ms");
+    const auto is_full = group_.value("outbox_full", false);
+    if (age <= delay_ms_max_ && !is_full)
+      return;
+    const auto is_local = message.value("local", false);
+    const auto actor = text_of(message, "actor");
+    const auto target =
+        text_of(message, "keyspace").empty() ? "group 0" : "keyspace " + text_of(message, "keyspace");
+    add("actor_messages", actor + (is_local ? "/local" : ""), age,
+        "a message from " + place_ + " to the actor " + actor + " in " +
+            (is_local ? "the same group" : target) + " has waited for " + delay_text(age) +
+            (is_full ? "; with " + text_of(group_, "messages") + " waiting, commands that send are refused"
+                     : ""),
+        is_local
+            ? "If handlers send in a loop, run " + command("pause") + ", and see " + command("inbox") + "."
+            : "Check that " + target +
+                  " exists, runs actors, is not paused, and has a majority and disk space; see " +
+                  command("outbox") + ".",
+        false);
+  }
+
+  void check_consumer(const nlohmann::json& consumer) {
+    const auto lag = number_of(consumer, "lag_ms");
+    const auto blocks = consumer.value("blocks_publishing", false);
+    if (lag <= delay_ms_max_ && !blocks)
+      return;
+    add("actor_consumers",
+        text_of(consumer, "actor") + "/" + text_of(consumer, "name") + (blocks ? "/blocks" : ""), lag,
+        "the consumer " + text_of(consumer, "name") + " of the actor " + text_of(consumer, "actor") + " is " +
+            delay_text(lag) + " behind in " + place_ +
+            (blocks ? ", so commands that publish are refused" : ""),
+        "Check that its worker runs and succeeds. " + command("consumers") +
+            " can skip an event or delete the consumer.",
+        !blocks);
+  }
+
+  const nlohmann::json& group_;
+  std::int64_t delay_ms_max_;
+  std::string keyspace_;
+  std::string place_;
+  std::vector<actor_symptom> symptoms_;
+};
 
 }  // namespace
 
@@ -89,7 +129,7 @@ std::vector<finding> diagnose_actors(const std::vector<node_report>& reports,
   std::map<std::pair<std::string, std::string>, std::vector<actor_symptom>> agreed;  // by keyspace and shard
   for (const auto& report : reports)
     for (const auto& group : list_of(report.actors, "groups")) {
-      auto symptoms = symptoms_of_group(group, delay_max.count());
+      auto symptoms = group_examiner{group, delay_max.count()}.symptoms();
       const auto [known, is_first] =
           agreed.try_emplace({text_of(group, "keyspace"), text_of(group, "shard")}, symptoms);
       if (!is_first)

@@ -62,7 +62,7 @@ std::string with_parameter(const std::string& target, const std::string& name, c
 }
 
 std::string with_filters(const invocation& args, std::string target) {
-  for (const std::string name : {"--actor", "--key", "actor", "timer", "consumer", "id"})
+  for (const std::string name : {"--actor", "--key", "actor", "timer", "consumer", "id", "position"})
     if (args.has(name))
       target = with_parameter(target, name.substr(name.find_first_not_of('-')), args.text(name));
   return target;
@@ -73,10 +73,23 @@ int run_actor_backlog(const invocation& args) {
                                                          {"TIMERS", "timers"},
                                                          {"MESSAGES", "messages"},
                                                          {"EVENTS", "events"},
-                                                         {"DEAD LETTERS", "dead_letters"}});
+                                                         {"DEAD LETTERS", "dead_letters"},
+                                                         {"PAUSED", "paused"}});
   const auto response = args.send({"GET", "/actors/backlog"});
   print_listing(args.as_json(), response.body, effect_table(columns, groups_in(response.body)));
   return done;
+}
+
+void note_keyspace_of(const std::string& name, endpoints& to, const common& settings) {
+  const auto body = parse_object(ask(to, {"GET", "/actors"}).body);
+  const auto& actors = list_of(body, "actors");
+  const auto actor = std::find_if(actors.begin(), actors.end(),
+                                  [&](const auto& one) { return text_of(one, "name") == name; });
+  if (actor == actors.end() || !actor->contains("keyspace"))
+    return;
+  if (const auto keyspace = text_of(*actor, "keyspace"); keyspace != settings.keyspace)
+    print_note("the actor " + name + " runs " +
+               (keyspace.empty() ? "outside keyspaces" : "in --keyspace=" + keyspace));
 }
 
 /// Reads the pages of one group after the other, up to --limit entries.
@@ -102,6 +115,9 @@ int list_effects_in(const invocation& args, const std::string& list, std::span<c
       page = groups_in(ask(to, {"GET", group.scoped(next)}).body).at(0);
     }
   }
+  // A message's actor is its target, which may run anywhere.
+  if (entries.empty() && args.has("--actor") && list != "outbox")
+    note_keyspace_of(args.text("--actor"), to, settings);
   if (entries.size() > limit) {
     entries.resize(limit);
     print_note("only the first " + std::to_string(limit) + " are shown; raise --limit for more");
@@ -118,6 +134,16 @@ int run_list_timers(const invocation& args) {
                                                          {"DUE", "due_ms"},
                                                          {"MESSAGE", "message"}});
   return list_effects_in(args, "timers", columns);
+}
+
+int run_list_inbox(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
+                                                         {"ID", "id"},
+                                                         {"SENT", "time_ms"},
+                                                         {"ACTOR", "actor"},
+                                                         {"KEY", "key"},
+                                                         {"MESSAGE", "message"}});
+  return list_effects_in(args, "inbox", columns);
 }
 
 int run_list_outbox(const invocation& args) {
@@ -148,6 +174,7 @@ int run_list_consumers(const invocation& args) {
                                                          {"CONSUMER", "consumer"},
                                                          {"CURSOR", "cursor"},
                                                          {"EPOCH", "epoch"},
+                                                         {"NEXT", "waiting_position"},
                                                          {"WAITING SINCE", "waiting_since_ms"}});
   return list_effects_in(args, "consumers", columns);
 }
@@ -166,14 +193,14 @@ std::uint64_t repair_group(endpoints& to, const common& group, const std::string
   }
 }
 
-/// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed` is not 0.
+/// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed`, if any, is not 0.
 std::uint64_t repair_groups(const invocation& args, const std::string& method, const std::string& target,
                             const std::string& needed) {
   const auto settings = args.settings();
   auto to = settings.cluster();
   std::uint64_t count = 0;
   for (const auto& group : groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body))
-    if (group.value(needed, std::uint64_t{0}) > 0)
+    if (needed.empty() || group.value(needed, std::uint64_t{0}) > 0)
       count += repair_group(to, settings_for_group(settings, group), method, target);
   return count;
 }
@@ -213,6 +240,23 @@ int run_delete_consumer(const invocation& args) {
       args, repair_groups(args, "DELETE", with_filters(args, "/actors/consumers"), "time_ms"), "consumer");
 }
 
+int run_skip_event(const invocation& args) {
+  const auto settings = args.settings();
+  if (!settings.keyspace.empty() && settings.shard.empty())
+    throw std::invalid_argument{"each shard has its own positions; add --shard"};
+  auto to = settings.cluster();
+  return print_repaired_one(args, repair_group(to, settings, "POST", with_filters(args, "/actors/skip")),
+                            "consumer with an event waiting at that position");
+}
+
+int run_pause_actors(const invocation& args) {
+  return print_repaired(args, repair_groups(args, "POST", "/actors/pause", ""));
+}
+
+int run_resume_actors(const invocation& args) {
+  return print_repaired(args, repair_groups(args, "POST", "/actors/resume", "time_ms"));
+}
+
 int run_reset_time(const invocation& args) {
   return print_repaired(args, repair_groups(args, "POST", "/actors/reset_time", "time_ms"));
 }
@@ -236,6 +280,14 @@ void add_effect_commands(command& actor) {
           {name, text_value("timer", "Name of the timer").required(), text_value("--key", "The timer's key")},
           run_delete_timer);
   actor
+      .add_data("inbox", "List the messages that wait within a group", "quorate actor inbox",
+                {of_actor, of_key, limit}, run_list_inbox)
+      .add_data("delete", "Delete waiting messages and print their number",
+                "quorate actor inbox delete --all --actor=stock", {id, all, of_actor, of_key},
+                [](const invocation& args) {
+                  return change_letters_in(args, "DELETE", "/actors/inbox", "messages");
+                });
+  actor
       .add_data("outbox", "List the messages that wait for other groups", "quorate actor outbox",
                 {of_actor, of_key, limit}, run_list_outbox)
       .add_data("delete", "Delete waiting messages and print their number",
@@ -255,12 +307,21 @@ void add_effect_commands(command& actor) {
                 [](const invocation& args) {
                   return change_letters_in(args, "DELETE", "/actors/dead_letters", "dead_letters");
                 });
-  actor
-      .add_data("consumers", "List the consumers of events, with their cursors", "quorate actor consumers",
-                {of_actor, limit}, run_list_consumers)
-      .add_data("delete", "Delete a consumer's cursors and print their number",
-                "quorate actor consumers delete orders mailer --keyspace=orders",
-                {name, text_value("consumer", "Name of the consumer").required()}, run_delete_consumer);
+  const auto consumer = text_value("consumer", "Name of the consumer").required();
+  auto& consumers = actor.add_data("consumers", "List the consumers of events, with their cursors",
+                                   "quorate actor consumers", {of_actor, limit}, run_list_consumers);
+  consumers.add_data("delete", "Delete a consumer's cursors and print their number",
+                     "quorate actor consumers delete orders mailer --keyspace=orders", {name, consumer},
+                     run_delete_consumer);
+  consumers.add_data(
+      "skip", "Move a consumer's cursor past an event",
+      "quorate actor consumers skip orders mailer 1798500000000000 --keyspace=orders --shard=2",
+      {name, consumer, number_value("position", "The event's position: NEXT in the listing").required()},
+      run_skip_event);
+  actor.add_data("pause", "Hold timers and messages; print the number of changed groups",
+                 "quorate actor pause --keyspace=orders", {}, run_pause_actors);
+  actor.add_data("resume", "Let timers and messages run again; print the number of changed groups",
+                 "quorate actor resume --keyspace=orders", {}, run_resume_actors);
   actor.add_data("reset-time",
                  "Set the actors' time back to the members' clocks; print the number of changed groups",
                  "quorate actor reset-time --keyspace=orders", {}, run_reset_time);

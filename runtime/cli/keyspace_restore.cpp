@@ -6,6 +6,7 @@
 #include "runtime/cli/shard_replacer.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -136,6 +137,10 @@ int run_keyspace_restore(const invocation& args) {
   for (const auto shard : shards)
     cluster.replace(shard, directory / backup.shards[shard].file, backup.replicas);
   cluster.finish(lacking == 0);
+  if (backup.machine == actor_keyspace_machine && backup.keyspace != args.text("name"))
+    print_note("shards with pending timers or messages of actors are paused until you run quorate actor "
+               "resume --keyspace=" +
+               args.text("name"));
   if (lacking == 0)
     return done;
   print_note("still unavailable, because the backup lacks them: " + count_text(lacking, "shard") +

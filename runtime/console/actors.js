@@ -9,7 +9,7 @@ import {ask} from "./node.js";
 /**
  * @typedef {{name: string, keyspace?: string, commands: number, queries: number, rejections: number,
  *            exceptions: number, handler_ms: number, timers_run: number, timer_lateness_ms: number}} Actor
- * @typedef {{keyspace: string, timers: number, messages: number, events: number, dead_letters: number,
+ * @typedef {{keyspace: string, timers: number, messages: number, events: number, dead_letters: number, paused: boolean,
  *            timer_overdue_ms: number, time_ahead_ms: number, oldest_messages: {actor: string, age_ms: number}[],
  *            consumers: {actor: string, name: string, lag_ms: number}[]}} Group
  * @typedef {{at: number, actors: Actor[], groups: Group[]}} Sample
@@ -50,7 +50,9 @@ function backlogRow(keyspace, groups) {
   /** @param {"timers" | "messages" | "events" | "dead_letters"} field */
   const sum = field => groups.reduce((total, group) => total + group[field], 0);
   return html`<tr key=${keyspace} data-backlog=${keyspace}>
-    <th scope="row" class="left">${keyspace || "(group 0)"}</th>
+    <th scope="row" class="left">
+      ${keyspace || "(group 0)"}${groups.some(group => group.paused) && html` <span class="warn">paused</span>`}
+    </th>
     <td>${number(sum("timers"))}</td>
     <td>${number(sum("messages"))}</td>
     <td>${number(sum("events"))}</td>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/effects/effect_admin.hpp"
 
+#include "runtime/effects/event_table.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
@@ -9,6 +10,7 @@ namespace quorate {
 
 namespace {
 
+using effect_wire::Repair;
 using effect_wire::Selection;
 
 bool is_selected(const Selection& selection, const effect_wire::Address& address) {
@@ -54,62 +56,98 @@ effect_wire::Listing::Cursor describe_consumer(const store_view& rows, const eff
   if (found.state().cursor() < head.event_last())
     rows.scan(effect_rows::key(effect_rows::event, found.state().cursor() + 1),
               store_keys::end_of(effect_rows::event), [&](std::string_view, std::string_view event) {
-                found.set_waiting_since_ms(effect_rows::parse<effect_wire::Event>(event).time_ms());
+                const auto waiting = effect_rows::parse<effect_wire::Event>(event);
+                found.set_waiting_since_ms(waiting.time_ms());
+                found.set_waiting_position(waiting.position());
                 return false;
               });
   return found;
 }
 
-void reset_group_time(machine_state& rows, effect_wire::Head& head, std::uint64_t time_ms) {
-  head.set_now_ms(time_ms);
-  std::vector<std::pair<std::string, std::string>> shortened;
-  rows.scan(effect_rows::consumer, store_keys::end_of(effect_rows::consumer),
-            [&](std::string_view key, std::string_view row) {
-              auto consumer = effect_rows::parse<effect_wire::Consumer>(row);
-              consumer.set_until_ms(std::min(consumer.until_ms(), time_ms + consumer_lease_ms));
-              shortened.emplace_back(key, consumer.SerializeAsString());
-              return true;
-            });
-  for (auto& [key, row] : shortened)
-    rows.put(std::move(key), std::move(row));
+/// The rows of the inbox, the outbox or the dead letters have some of the numbers [first, next).
+struct letter_table {
+  std::string prefix;
+  std::uint64_t first = 0;
+  std::uint64_t next = 0;
+};
+
+std::optional<letter_table> letter_table_of(Selection::Table table, const effect_wire::Head& head) {
+  switch (table) {
+  case Selection::INBOX:
+    return {{std::string{effect_rows::inbox}, head.inbox_first(), head.inbox_next()}};
+  case Selection::OUTBOX:
+    return {{std::string{effect_rows::outbox}, head.outbox_first(), head.outbox_next()}};
+  case Selection::DEAD_LETTERS:
+    return {{std::string{effect_rows::dead}, head.dead_first(), head.dead_next()}};
+  default:
+    return std::nullopt;
+  }
 }
 
-effect_wire::Repaired repair_letters(const store_view& rows, effect_tables& tables,
+effect_wire::Repaired repair_letters(const store_view& rows, effect_tables& tables, const letter_table& table,
                                      const effect_wire::Repair& repair) {
-  const auto& head = tables.head();
-  const auto is_dead = repair.of().table() == Selection::DEAD_LETTERS;
   effect_wire::Repaired result;
   // Letters that fail again get later numbers, so a series of retries ends.
-  result.set_before(repair.has_before() ? repair.before() : is_dead ? head.dead_next() : head.outbox_next());
-  const auto from = std::max(repair.from(), is_dead ? head.dead_first() : head.outbox_first());
+  result.set_before(repair.has_before() ? repair.before() : table.next);
+  const auto from = std::max(repair.from(), table.first);
   if (from >= result.before())
     return result;
-  std::vector<std::pair<std::uint64_t, effect_wire::Letter>> chosen;
-  const auto next =
-      scan_page(rows, std::string{is_dead ? effect_rows::dead : effect_rows::outbox}, ordered_key(from),
-                std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
-                [&](std::string_view key, std::string_view row) {
-                  const auto number = effect_rows::number_in(key);
-                  auto letter = effect_rows::parse<effect_wire::Letter>(row);
-                  if (number < result.before() && is_selected(repair.of(), letter.to()))
-                    chosen.emplace_back(number, std::move(letter));
-                  return row.size();
-                });
+  std::vector<std::tuple<std::uint64_t, std::size_t, effect_wire::Letter>> chosen;  // number, bytes
+  const auto next = scan_page(rows, table.prefix, ordered_key(from),
+                              std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
+                              [&](std::string_view key, std::string_view row) {
+                                const auto number = effect_rows::number_in(key);
+                                auto letter = effect_rows::parse<effect_wire::Letter>(row);
+                                if (number < result.before() && is_selected(repair.of(), letter.to()))
+                                  chosen.emplace_back(number, row.size(), std::move(letter));
+                                return row.size();
+                              });
   if (next && effect_rows::number_in(*next) < result.before())
     result.set_next(effect_rows::number_in(*next));
   result.set_count(chosen.size());
-  for (auto& [number, letter] : chosen) {
-    if (!is_dead) {
+  for (auto& [number, bytes, letter] : chosen) {
+    if (repair.of().table() == Selection::INBOX) {
+      tables.erase_local_letter(number, bytes);
+    } else if (repair.of().table() == Selection::OUTBOX) {
       const auto erased = tables.acknowledge({&number, 1});
       ENSURE(erased, "a letter has left the outbox during a repair");
-      continue;
+    } else {
+      tables.erase_dead_letter(number);
+      letter.clear_reason();
+      if (repair.action() == Repair::RETRY)
+        tables.post(std::move(letter), true);
     }
-    tables.erase_dead_letter(number);
-    letter.clear_reason();
-    if (repair.action() == effect_wire::Repair::RETRY)
-      tables.post(std::move(letter), true);
   }
   return result;
+}
+
+/// Applies a repair that concerns no letters. Returns whether it has changed anything.
+bool repair_one(machine_state& rows, effect_tables& tables, const Repair& repair, std::uint64_t time_ms) {
+  auto& head = tables.head();
+  event_table events{rows, head};
+  const auto& of = repair.of();
+  switch (repair.action()) {
+  case Repair::RESET_TIME:
+    if (head.now_ms() <= time_ms)
+      return false;
+    head.set_now_ms(time_ms);
+    events.shorten_leases();
+    return true;
+  case Repair::PAUSE:
+  case Repair::RESUME:
+    if (head.paused() == (repair.action() == Repair::PAUSE))
+      return false;
+    head.set_paused(!head.paused());
+    return true;
+  case Repair::SKIP:
+    return events.skip(of.actor(), repair.name(), repair.from());
+  case Repair::ERASE:
+    return of.table() == Selection::TIMERS
+               ? tables.cancel(selected_owner(of), repair.name())
+               : of.table() == Selection::CONSUMERS && events.erase_consumer(of.actor(), repair.name());
+  default:
+    return false;
+  }
 }
 
 }  // namespace
@@ -137,10 +175,8 @@ effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Ins
       *page.add_consumers() = describe_consumer(rows, head, actor + std::string{key}, row);
       return row.size();
     });
-  } else if (of.table() == Selection::OUTBOX) {
-    scan(std::string{effect_rows::outbox}, ordered_key(head.outbox_first()), add_letter);
-  } else if (of.table() == Selection::DEAD_LETTERS) {
-    scan(std::string{effect_rows::dead}, ordered_key(head.dead_first()), add_letter);
+  } else if (const auto letters = letter_table_of(of.table(), head)) {
+    scan(letters->prefix, ordered_key(letters->first), add_letter);
   } else if (head.timers() > 0 && of.actor().empty()) {
     scan(std::string{effect_rows::timer}, head.first_timer(), add_letter);
   } else if (head.timers() > 0) {
@@ -156,27 +192,14 @@ effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Ins
 
 effect_wire::Repaired repair_effects(machine_state& rows, effect_tables& tables,
                                      const effect_wire::Repair& repair, std::uint64_t time_ms) {
-  effect_wire::Repaired result;
-  const auto table = repair.of().table();
-  if (repair.action() == effect_wire::Repair::RESET_TIME) {
-    result.set_count(tables.head().now_ms() > time_ms ? 1 : 0);
-    if (result.count() > 0)
-      reset_group_time(rows, tables.head(), time_ms);
-    return result;
-  }
-  const auto is_retry = repair.action() == effect_wire::Repair::RETRY && table == Selection::DEAD_LETTERS;
-  if (!is_retry && repair.action() != effect_wire::Repair::ERASE)
-    return result;
   tables.advance_time(time_ms);
-  if (table == Selection::OUTBOX || table == Selection::DEAD_LETTERS)
-    return repair_letters(rows, tables, repair);
-  if (table == Selection::TIMERS) {
-    result.set_count(tables.cancel(selected_owner(repair.of()), repair.name()) ? 1 : 0);
-  } else if (auto key = std::string{effect_rows::consumer} + repair.of().actor() + '/' + repair.name();
-             table == Selection::CONSUMERS && rows.get(key)) {
-    rows.erase(std::move(key));
-    result.set_count(1);
-  }
+  const auto table = repair.of().table();
+  const auto is_retry = repair.action() == Repair::RETRY && table == Selection::DEAD_LETTERS;
+  if (const auto letters = letter_table_of(table, tables.head());
+      letters && (is_retry || repair.action() == Repair::ERASE))
+    return repair_letters(rows, tables, *letters, repair);
+  effect_wire::Repaired result;
+  result.set_count(repair_one(rows, tables, repair, time_ms) ? 1 : 0);
   return result;
 }
 

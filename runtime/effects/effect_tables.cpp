@@ -16,6 +16,10 @@ std::string stored_row(const store_view& rows, const std::string& key) {
   return std::move(*row);
 }
 
+std::uint64_t local_letters_in(const effect_wire::Head& head) {
+  return head.inbox_next() - head.inbox_first() - head.inbox_holes();
+}
+
 }  // namespace
 
 std::string timer_names_of(std::string_view actor) {
@@ -115,10 +119,12 @@ void effect_tables::cancel_all(const effect_wire::Address& owner) {
     erase_timer(name_key, position);
 }
 
-std::optional<effect_tables::letter> effect_tables::take_due_timer() {
+std::optional<effect_tables::letter> effect_tables::take_due_timer(std::uint64_t set_before) {
   if (head_.timers() == 0 || effect_rows::number_in(head_.first_timer()) > head_.now_ms())
     return std::nullopt;
   const auto position = head_.first_timer();
+  if (effect_rows::number_in(std::string_view{position}.substr(sizeof(std::uint64_t))) >= set_before)
+    return std::nullopt;
   auto timer = effect_rows::parse<letter>(stored_row(rows_, std::string{effect_rows::timer} + position));
   erase_timer(timer_names_of(timer.to()) + timer.timer(), position);
   return timer;
@@ -142,10 +148,6 @@ void effect_tables::post(letter message, bool is_local) {
             std::move(row));
 }
 
-bool effect_tables::is_outbox_full() const {
-  return head_.letters() >= limits::outbox_letters_max || head_.letter_bytes() >= limits::outbox_bytes_max;
-}
-
 void effect_tables::erase_letter(std::string key, std::size_t bytes) {
   ENSURE(head_.letters() > 0 && head_.letter_bytes() >= bytes,
          "there is a letter that the head does not count");
@@ -157,11 +159,25 @@ void effect_tables::erase_letter(std::string key, std::size_t bytes) {
 std::optional<effect_tables::letter> effect_tables::take_local_letter() {
   if (head_.inbox_first() == head_.inbox_next())
     return std::nullopt;
-  auto key = effect_rows::key(effect_rows::inbox, head_.inbox_first());
-  const auto row = stored_row(rows_, key);
-  erase_letter(std::move(key), row.size());
-  head_.set_inbox_first(head_.inbox_first() + 1);
+  const auto row = stored_row(rows_, effect_rows::key(effect_rows::inbox, head_.inbox_first()));
+  erase_local_letter(head_.inbox_first(), row.size());
   return effect_rows::parse<letter>(row);
+}
+
+void effect_tables::erase_local_letter(std::uint64_t number, std::size_t bytes) {
+  erase_letter(effect_rows::key(effect_rows::inbox, number), bytes);
+  head_.set_inbox_holes(head_.inbox_holes() + 1);
+  if (number != head_.inbox_first())
+    return;
+  // The first number always has a row.
+  auto first = number + 1;
+  if (local_letters_in(head_) == 0)
+    first = head_.inbox_next();
+  else if (head_.inbox_holes() > 1)
+    first = effect_rows::number_in(first_key(effect_rows::inbox, ordered_key(first)));
+  ENSURE(first - number <= head_.inbox_holes(), "the inbox lacks a letter that was not deleted");
+  head_.set_inbox_holes(head_.inbox_holes() - (first - number));
+  head_.set_inbox_first(first);
 }
 
 bool effect_tables::acknowledge(std::span<const std::uint64_t> numbers) {
@@ -174,7 +190,7 @@ bool effect_tables::acknowledge(std::span<const std::uint64_t> numbers) {
       first_erased = first_erased || number == head_.outbox_first();
     }
   }
-  if (head_.letters() == head_.inbox_next() - head_.inbox_first())
+  if (head_.letters() == local_letters_in(head_))
     head_.set_outbox_first(head_.outbox_next());
   else if (first_erased)
     head_.set_outbox_first(

@@ -37,14 +37,15 @@ public:
   void schedule(letter timer);
   bool cancel(const effect_wire::Address& owner, std::string_view name);
   void cancel_all(const effect_wire::Address& owner);
-  /// Removes and returns the earliest timer, if it is due.
-  [[nodiscard]] std::optional<letter> take_due_timer();
+  /// Removes and returns the earliest timer, if it is due and was set while Head::timer_next was below `set_before`.
+  [[nodiscard]] std::optional<letter> take_due_timer(std::uint64_t set_before = UINT64_MAX);
 
   /// Appends to the inbox if `is_local`, and to the outbox otherwise. \pre the head has a source
   void post(letter message, bool is_local);
-  [[nodiscard]] bool is_outbox_full() const;
   /// Removes and returns the oldest letter of the inbox.
   [[nodiscard]] std::optional<letter> take_local_letter();
+  /// \pre the inbox has a letter with this number, of this size
+  void erase_local_letter(std::uint64_t number, std::size_t bytes);
   /// Erases these letters from the outbox. Returns whether it had any of them.
   bool acknowledge(std::span<const std::uint64_t> numbers);
 
@@ -68,6 +69,11 @@ private:
 
 [[nodiscard]] inline std::uint64_t dead_letters_in(const effect_wire::Head& head) {
   return head.dead_next() - head.dead_first() - head.dead_holes();
+}
+
+/// The inbox counts too.
+[[nodiscard]] inline bool is_outbox_full(const effect_wire::Head& head) {
+  return head.letters() >= limits::outbox_letters_max || head.letter_bytes() >= limits::outbox_bytes_max;
 }
 
 /// What the name rows of all timers of an actor start with, and of those with one key.

@@ -83,6 +83,10 @@ effects_driver::output effects_driver::step(const store_view& state, std::span<c
   const actor_service_rows rows{state};
   head_ = read_effects_head(rows);
   output out;
+  if (head_.paused()) {
+    stop();
+    return out;
+  }
   run_timers(members, patience, now, out);
   carry_letters(rows, members, patience, now, out);
   return out;

@@ -11,7 +11,7 @@ namespace quorate {
 
 /// A part of the replica. Tick and Deliver travel as requests, so that they wait while the disks are full. An Ack frees
 /// space, and the replica proposes it directly.
-/// Invariant: nothing is sent while no timer is due and there are no letters.
+/// Invariant: nothing is sent while no timer is due and there are no letters, or while the group is paused.
 class effects_driver {
 public:
   /// A shard stays awake for a timer that is due within this time.

@@ -14,8 +14,11 @@ struct event_retention {
   std::uint64_t bytes_max = std::uint64_t{1} << 30;
 };
 
-/// Invariants: positions ascend, and are not reused after a restore while the clocks are right. No event above a cursor is
-/// erased. A cursor moves only forward, and only with its current holder and epoch.
+/// Whether a consumer at `cursor` keeps the group from making room for another event.
+[[nodiscard]] bool blocks_publishing(const effect_wire::Head& head, std::uint64_t cursor);
+
+/// Invariants: positions and epochs ascend, and are not reused after a restore while the clocks are right. No event above a
+/// cursor is erased. A cursor moves only forward, and only with its current holder and epoch or by `skip`.
 class event_table {
 public:
   static constexpr std::size_t consumers_of_actor_max = 64;
@@ -31,8 +34,18 @@ public:
   [[nodiscard]] std::variant<effect_wire::Grant, failure>
   consume(const effect_wire::Request::Consume& request);
 
+  /// Returns whether the consumer existed.
+  bool erase_consumer(const std::string& actor, const std::string& name);
+  /// Moves the cursor to `position` and takes the consumer from its holder. Returns false if it is there already, or
+  /// there is no such consumer or event.
+  bool skip(const std::string& actor, const std::string& name, std::uint64_t position);
+  /// After the time was set back.
+  void shorten_leases();
+  /// After a restore: the stored epochs may have been superseded in the lost history.
+  void forget_holders();
+
 private:
-  [[nodiscard]] bool is_full() const;
+  void change_consumers(const std::function<void(effect_wire::Consumer&)>& change);
 
   machine_state& rows_;
   effect_wire::Head& head_;

@@ -58,6 +58,8 @@ private:
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
   static constexpr duration retry_pause_min = std::chrono::milliseconds{100};
   static constexpr duration retry_pause_max = std::chrono::seconds{10};
+  /// A worker that has not handled one event after this time lets its lease run out, so that another can try.
+  static constexpr duration handling_time_max = std::chrono::minutes{5};
 
   /// The events of one group.
   struct lane {
@@ -74,6 +76,7 @@ private:
     std::optional<std::uint64_t> cursor;  ///< as the cluster last reported it
     std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
     instant holds_until{};
+    instant gives_up_at = instant::max();  ///< on the current event, until the others have had their chance
     bool claiming = false;
     std::uint64_t claimed_done = 0;  ///< `done` in the last claim
     instant claim_at{};
@@ -113,14 +116,18 @@ private:
 
   void serve(lane& one) {
     const auto now = clock().now();
+    if (!one.offering && now - 2 * consumer_lease >= one.gives_up_at)
+      one.gives_up_at = instant::max();
     const auto may_deliver = !is_consumer() || now < one.holds_until;
     while (may_deliver && !ended_ && !one.offering && !one.rows.empty() && now >= one.retry_at)
       deliver_next(one);
     if (ended_ || !is_consumer())
       return;
     auto again_at = one.retry_at > now ? one.retry_at : instant::max();
+    if (!one.offering && now >= one.gives_up_at)
+      again_at = std::min(again_at, one.gives_up_at + 2 * consumer_lease);
     const auto is_urgent = one.cursor != one.done || one.stream_failed;
-    if (!one.claiming && (is_urgent || !one.rows.empty())) {
+    if (!one.claiming && (is_urgent || (!one.rows.empty() && now < one.gives_up_at))) {
       const auto due = is_urgent
                            ? one.claim_at
                            : std::max(one.claim_at, one.holds_until - (consumer_lease - 2 * lease_margin));
@@ -146,6 +153,8 @@ private:
       return end({errc::corrupt, "an event cannot be read"});
     if (event.previous() > one.done && !is_consumer())
       return end({errc::compacted, "events were erased before this subscriber received them"});
+    if (event.previous() < one.done && row.position() > one.done && !is_consumer())
+      return end({errc::compacted, "the group was restored or created again, and has lost earlier events"});
     if (row.position() <= one.done || event.from().actor() != setup_.actor || event.type() != setup_.type)
       return finish_next(one);
     auto message = setup_.make_request(event, one.shard.shard, one.epoch);
@@ -154,6 +163,7 @@ private:
                   "an event of the type " + quorate::quoted(setup_.type) +
                       " cannot be decoded; check that this program and the nodes use compatible types"});
     one.offering = true;
+    one.gives_up_at = std::min(one.gives_up_at, clock().now() + handling_time_max);
     request(setup_.receiver, caf::infinite, std::move(message))
         .then([this, &one, round = one.round] { handled(one, round, {}); },
               [this, &one, round = one.round](const caf::error& error) { handled(one, round, error); });
@@ -175,6 +185,8 @@ private:
     one.offering = false;
     one.retry_pause = error ? std::clamp(2 * one.retry_pause, retry_pause_min, retry_pause_max) : duration{0};
     one.retry_at = clock().now() + one.retry_pause;
+    if (!error)
+      one.gives_up_at = instant::max();
     if (!error && round == one.round)
       finish_next(one);
     serve(one);
@@ -204,8 +216,9 @@ private:
   }
 
   void claimed(lane& one, instant sent_at, const backend::response& response) {
-    for (const auto lasting :
-         {errc::forbidden, errc::precondition_failed, errc::invalid_command, errc::shutting_down})
+    if (response.code == errc::forbidden)
+      return end(worker_forbidden(setup_.actor));
+    for (const auto lasting : {errc::precondition_failed, errc::invalid_command, errc::shutting_down})
       if (response.code == lasting)
         return end({response.code, std::string{response.body.view()}});
     one.claiming = false;
@@ -214,6 +227,10 @@ private:
       one.claim_at = clock().now() + failure_pause;
       return serve(one);
     }
+    if (grant.shards() != lanes_.size())
+      return end({errc::no_such_keyspace, "the keyspace was created again with " +
+                                              std::to_string(grant.shards()) +
+                                              " shards; call consume again"});
     // The cursor stays behind if the group was recovered from an earlier state.
     const auto continues =
         grant.epoch() != 0 && grant.epoch() == one.epoch && grant.cursor() >= one.claimed_done;
@@ -241,6 +258,11 @@ private:
 };
 
 }  // namespace
+
+failure worker_forbidden(const std::string& actor) {
+  return {errc::forbidden, "a worker needs the grants read and write for the prefix " +
+                               quorate::quoted(actor + '/') + " of the service actors"};
+}
 
 caf::actor spawn_event_reader(caf::actor_system& system, event_reader_setup setup) {
   return system.spawn<event_reader>(std::move(setup));

@@ -30,6 +30,8 @@ struct event_reader_setup {
   std::uint64_t holder = 0;   ///< random
 };
 
+[[nodiscard]] failure worker_forbidden(const std::string& actor);
+
 /// Spawns an actor that has one request at the receiver per group, and sends the group's next event after the response.
 /// As a consumer it does so only while it holds the group's lease, which it renews only while there are events: an idle
 /// shard can sleep. The actor ends with the receiver, the connection, or an exit message.

@@ -16,7 +16,8 @@ namespace {
 constexpr std::size_t rejection_bytes_max = 1024;
 // One Tick runs this much of the timers and as much of the inbox, so that clients' commands get their turn.
 constexpr std::size_t tick_letters_max = 256;
-constexpr std::size_t tick_bytes_max = std::size_t{1} << 20;
+constexpr std::size_t tick_bytes_max = std::size_t{1} << 20;  // of letters and of what their handlers write
+constexpr std::size_t tick_rows_max = 2'048;
 
 machine_answer call_handler(const message_handler& handler, const handler_call& call) {
   // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them
@@ -55,6 +56,15 @@ machine_answer malformed_envelope() {
   return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
 }
 
+std::string where_to_reach(const replicated_actor& actor) {
+  const auto lead = "The actor " + quoted(actor.name) + " runs ";
+  const auto keyspace = actor.keyspace.value_or("");
+  if (keyspace.empty())
+    return lead + "outside keyspaces; use its default handle, /actors/" + actor.name + ", or no --keyspace.";
+  return lead + "in the keyspace " + quoted(keyspace) + "; use its default handle, /keyspaces/" + keyspace +
+         "/actors/" + actor.name + ", or --keyspace=" + keyspace + ".";
+}
+
 std::optional<machine_answer> check_placement(const replicated_actor& actor, const group_location& at,
                                               const store_view& rows) {
   // Every replica's program has the enabled features, so all of them name the same keyspace.
@@ -64,13 +74,7 @@ std::optional<machine_answer> check_placement(const replicated_actor& actor, con
   // Data from before the class had a keyspace must stay reachable.
   if (actor_features::has_rows(rows, actor.name))
     return std::nullopt;
-  const auto path =
-      (actor.keyspace->empty() ? "" : "/keyspaces/" + *actor.keyspace) + "/actors/" + actor.name;
-  return machine_answer{
-      errc::invalid_command,
-      "The actor " + quoted(actor.name) + " runs " +
-          (actor.keyspace->empty() ? "outside keyspaces" : "in the keyspace " + quoted(*actor.keyspace)) +
-          "; use its default handle, or " + path + "."};
+  return machine_answer{errc::invalid_command, where_to_reach(actor)};
 }
 
 // --- handlers ------------------------------------------------------------------------------------
@@ -163,13 +167,16 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
 void actor_batch::commit() {
   writes_.clear();
   pending_.keep(writes_);
-  for (const auto& op : writes_.ops())
+  work_.rows += writes_.ops().size();
+  for (const auto& op : writes_.ops()) {
+    work_.bytes += op.value.size();
     if (op.what == store_batch::op::kind::put)
       state_.put(op.key, op.value);
     else if (op.what == store_batch::op::kind::erase)
       state_.erase(op.key);
     else
       state_.erase_range(op.key, op.value);
+  }
 }
 
 // --- timers and messages -------------------------------------------------------------------------
@@ -194,31 +201,41 @@ machine_answer actor_batch::execute_request(const command_view& command) {
   return {};
 }
 
+bool actor_batch::has_done_enough() const {
+  return work_.rows >= tick_rows_max || work_.bytes >= tick_bytes_max;
+}
+
 void actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
-  for (const auto take : {&effect_tables::take_due_timer, &effect_tables::take_local_letter})
-    for (std::size_t count = 0, bytes = 0; count < tick_letters_max && bytes < tick_bytes_max; ++count) {
+  const auto before = read_effects_head(state_);
+  if (before.paused())
+    return;
+  for (const auto of_timers : {true, false}) {
+    work_ = {};
+    for (std::size_t count = 0; count < tick_letters_max && !has_done_enough(); ++count) {
       effect_tables tables{state_};
       tables.advance_time(time_ms);
-      const auto letter = (tables.*take)();
+      // A timer that sets itself without a delay runs once per Tick.
+      const auto letter = of_timers ? tables.take_due_timer(before.timer_next()) : tables.take_local_letter();
       if (!letter)
         break;
       tables.head().set_ticks(tables.head().ticks() + 1);
       tables.head().set_ticker(node);
       tables.save();
-      bytes += letter->body().size();
-      if (auto* meter = meter_of(find_actor(actors_, letter->to().actor()));
-          meter != nullptr && take == &effect_tables::take_due_timer)
+      work_.bytes += letter->body().size();
+      if (auto* meter = meter_of(find_actor(actors_, letter->to().actor())); meter != nullptr && of_timers)
         meter->timer_lateness.add(std::chrono::milliseconds{tables.head().now_ms() - letter->time_ms()});
       run_letter(*letter, time_ms);
     }
+  }
 }
 
 effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& request,
                                           std::uint64_t time_ms) {
   effect_wire::Receipt receipt;
   receipt.set_shards(at_.shards);
-  if (request.shards() != at_.shards || request.letters().empty())
+  if (request.shards() != at_.shards || request.letters().empty() || read_effects_head(state_).paused())
     return receipt;
+  work_ = {};
   receipt.set_source(request.letters().rbegin()->source());
   for (const auto& letter : request.letters()) {
     auto mark = effect_rows::key(effect_rows::mark, letter.source());
@@ -226,7 +243,7 @@ effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& r
       // During an upgrade, the source may have enabled the command earlier than this group.
       const auto needed =
           letter.to().has_key() && !letter.returned() ? actor_features::keyed : actor_features::unkeyed;
-      if (!at_.holds(letter.to()) ||
+      if (has_done_enough() || !at_.holds(letter.to()) ||
           actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
         break;
       state_.put(std::move(mark), ordered_key(letter.number() + 1));
@@ -248,11 +265,13 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
     return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
   effect_tables tables{state_};
   tables.advance_time(time_ms);
-  const auto result = event_table{state_, tables.head()}.consume(request);
+  auto result = event_table{state_, tables.head()}.consume(request);
   if (const auto* failed = std::get_if<failure>(&result))
     return {failed->code, failed->message};
   tables.save();
-  return {errc::ok, std::get<effect_wire::Grant>(result).SerializeAsString()};
+  auto& grant = std::get<effect_wire::Grant>(result);
+  grant.set_shards(at_.shards);
+  return {errc::ok, grant.SerializeAsString()};
 }
 
 effect_wire::Repaired actor_batch::repair(const effect_wire::Repair& request, std::uint64_t time_ms) {

@@ -14,6 +14,8 @@ namespace quorate {
 /// Turns a `rejection` and a malformed message into responses. Other exceptions pass.
 [[nodiscard]] machine_answer run_handler(const message_handler& handler, const handler_call& call);
 [[nodiscard]] machine_answer malformed_envelope();
+/// The error message for a request that has reached another group than the one that its actor is bound to.
+[[nodiscard]] std::string where_to_reach(const replicated_actor& actor);
 /// Returns the response for a message that has reached another group than its actor's; nothing if it may run here.
 [[nodiscard]] std::optional<machine_answer> check_placement(const replicated_actor& actor,
                                                             const group_location& at, const store_view& rows);
@@ -39,6 +41,11 @@ private:
     actor_meter* meter = nullptr;
   };
 
+  struct work {
+    std::size_t rows = 0;
+    std::size_t bytes = 0;
+  };
+
   [[nodiscard]] command_type describe(std::string_view actor, std::string_view message,
                                       std::uint32_t enabled) const;
   [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
@@ -51,6 +58,8 @@ private:
   void commit();
 
   [[nodiscard]] machine_answer execute_request(const command_view& command);
+  /// Whether the current Tick or Deliver should leave its other letters to the next one.
+  [[nodiscard]] bool has_done_enough() const;
   void tick(std::uint32_t node, std::uint64_t time_ms);
   [[nodiscard]] effect_wire::Receipt deliver(const effect_wire::Request::Deliver& request,
                                              std::uint64_t time_ms);
@@ -70,6 +79,7 @@ private:
   machine_state& state_;
   batch_state pending_;  ///< the writes of the current handler
   store_batch writes_;
+  work work_;  ///< of the current Tick or Deliver
   std::map<std::pair<std::string_view, std::string_view>, command_type> types_;  ///< of clients' commands
 };
 

@@ -25,6 +25,11 @@ std::string describe_feature(std::string_view feature, std::uint32_t version, bo
          " of " + actor;
 }
 
+machine_answer unknown_actor(std::string_view name) {
+  return {errc::invalid_command,
+          "This node's program has no actor " + quoted(name.substr(0, limits::actor_name_bytes_max)) + "."};
+}
+
 std::vector<access_need> actor_needs(access_verb verb, std::string_view request) {
   const auto envelope = parse_envelope(request);
   if (!envelope)
@@ -60,14 +65,24 @@ void actor_host::apply(log_index index, std::span<const command_view> commands, 
     answers.push_back(batch.execute(c));
 }
 
+machine_answer actor_host::last_event(std::string_view of_actor, const store_view& view) const {
+  if (!of_actor.empty()) {
+    const auto* actor = find_actor(*actors_, of_actor);
+    if (actor == nullptr)
+      return unknown_actor(of_actor);
+    if (actor->keyspace.value_or(keyspace_) != keyspace_ && !actor_features::has_rows(view, actor->name))
+      return {errc::invalid_command, where_to_reach(*actor)};
+  }
+  effect_wire::Head head;
+  head.set_event_last(read_effects_head(view).event_last());
+  return {errc::ok, head.SerializeAsString()};
+}
+
 machine_answer actor_host::query(std::string_view request, const store_view& view) const {
   if (request == effects_head_query)
     return {errc::ok, read_effects_head(view).SerializeAsString()};
-  if (request == last_event_query) {
-    effect_wire::Head head;
-    head.set_event_last(read_effects_head(view).event_last());
-    return {errc::ok, head.SerializeAsString()};
-  }
+  if (request.starts_with(last_event_query))
+    return last_event(request.substr(last_event_query.size()), view);
   if (request == dead_letters_query)
     return {errc::ok, read_dead_letters(view).SerializeAsString()};
   if (effect_wire::Inspection wanted;
@@ -79,7 +94,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     return malformed_envelope();
   const auto* actor = find_actor(*actors_, envelope->actor);
   if (actor == nullptr)
-    return {errc::invalid_command, "This node's program has no actor " + quoted(envelope->actor) + "."};
+    return unknown_actor(envelope->actor);
   const auto* handler = actor->find(envelope->message_name);
   if (handler == nullptr || !handler->is_query)
     return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
@@ -123,10 +138,16 @@ partial_access::event_redactor actor_host::redactor_of(service_id) const {
 
 void actor_host::skip_past(machine_state& state, std::uint64_t floor) const {
   effect_tables tables{state};
-  if (tables.head().source() == 0)
+  auto& head = tables.head();
+  if (head.now_ms() == 0)
     return;
-  tables.head().set_source(
-      group_location{keyspace_, shard_, shards_}.mixed_with(tables.head().source(), floor));
+  if (head.source() != 0)
+    head.set_source(group_location{keyspace_, shard_, shards_}.mixed_with(head.source(), floor));
+  // The original may still be running, and a copy must not act on other keyspaces unless it is told to.
+  if (head.keyspace() != keyspace_ && head.timers() + head.letters() > 0)
+    head.set_paused(true);
+  head.set_keyspace(keyspace_);
+  event_table{state, head}.forget_holders();
   tables.save();
 }
 
@@ -165,7 +186,7 @@ std::vector<access_need> actor_host::needs(const command_view& command) const {
 }
 
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
-  if (request.starts_with(effects_request_tag) && request != last_event_query)
+  if (request.starts_with(effects_request_tag) && !request.starts_with(last_event_query))
     return {{access_verb::admin}};
   return actor_needs(access_verb::read, request);
 }

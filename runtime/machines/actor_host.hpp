@@ -82,6 +82,7 @@ public:
   [[nodiscard]] bool uses_features(const command_view&) const override { return true; }
 
 private:
+  [[nodiscard]] machine_answer last_event(std::string_view of_actor, const store_view& view) const;
   /// Returns null if this program has no such handler.
   [[nodiscard]] const message_handler* find_handler(const actor_envelope& envelope) const;
 

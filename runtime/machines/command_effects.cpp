@@ -52,6 +52,7 @@ effect_tables& command_effects::tables() {
   if (cause_.time_ms == 0)
     throw effect_refused{errc::overloaded, "The command has no time and was not executed; send it again."};
   tables_.emplace(rows_).advance_time(cause_.time_ms);
+  tables_->head().set_keyspace(at_.keyspace);
   return *tables_;
 }
 
@@ -120,10 +121,10 @@ void command_effects::cancel_all(const handler_call& by) {
 }
 
 void command_effects::send(const handler_call& by, outgoing_message message) {
-  if (tables().is_outbox_full() && cause_.is_client)
+  if (is_outbox_full(tables().head()) && cause_.is_client)
     throw effect_refused{errc::overloaded,
-                         "The actors' outbox is full, so the command was not executed. Check that the "
-                         "keyspaces that they send to exist and have a majority."};
+                         "The actors' outbox is full, so the command was not executed. quorate doctor shows "
+                         "which messages wait."};
   effect_wire::Address to;
   to.set_actor(std::string{message.actor});
   // During an upgrade, only some programs may give the target a keyspace or the message a key.
@@ -150,7 +151,7 @@ void command_effects::publish(const handler_call& by, outgoing_message event) {
   if (!events.make_room() && cause_.is_client)
     throw effect_refused{errc::overloaded,
                          "A consumer of the actors' events is too far behind, so the command was not "
-                         "executed. Run its worker, or remove it with remove_consumer."};
+                         "executed. quorate doctor names the consumer."};
   effect_wire::Event stored;
   *stored.mutable_from() = address_of(by);
   stored.set_type(std::move(event.type));

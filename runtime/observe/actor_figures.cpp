@@ -25,16 +25,24 @@ nlohmann::ordered_json actor_status_json(const actor_figures::actor& actor) {
 nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
   auto messages = nlohmann::ordered_json::array();
   for (const auto& one : group.oldest_messages)
-    messages.push_back({{"actor", one.actor}, {"keyspace", one.keyspace}, {"age_ms", one.waited.count()}});
+    messages.push_back({{"actor", one.actor},
+                        {"keyspace", one.keyspace},
+                        {"age_ms", one.waited.count()},
+                        {"local", one.is_local}});
   auto consumers = nlohmann::ordered_json::array();
   for (const auto& one : group.consumers)
-    consumers.push_back({{"actor", one.actor}, {"name", one.name}, {"lag_ms", one.lag.count()}});
+    consumers.push_back({{"actor", one.actor},
+                         {"name", one.name},
+                         {"lag_ms", one.lag.count()},
+                         {"blocks_publishing", one.blocks_publishing}});
   return {{"keyspace", group.keyspace},
           {"shard", group.shard},
           {"timers", group.timers},
           {"messages", group.messages},
           {"events", group.events},
           {"dead_letters", group.dead_letters},
+          {"paused", group.paused},
+          {"outbox_full", group.outbox_full},
           {"timer_overdue_ms", group.timer_overdue.count()},
           {"time_ahead_ms", group.time_ahead.count()},
           {"oldest_messages", std::move(messages)},

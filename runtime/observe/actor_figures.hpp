@@ -30,11 +30,13 @@ struct actor_figures {
     std::string actor;  ///< the target
     std::string keyspace;
     age waited = {};
+    bool is_local = false;  ///< its target is in the same group
   };
   struct consumer {
     std::string actor;
     std::string name;
     age lag = {};  ///< of the first event after its cursor
+    bool blocks_publishing = false;
   };
   struct group {
     std::string keyspace;  ///< empty: group 0
@@ -43,10 +45,12 @@ struct actor_figures {
     std::uint64_t messages = 0;
     std::uint64_t events = 0;
     std::uint64_t dead_letters = 0;
+    bool paused = false;
+    bool outbox_full = false;
     age timer_overdue = {};
     age time_ahead = {};
-    std::vector<waiting_message> oldest_messages =
-        {};  ///< one per target actor, from the start of the outbox
+    /// One per target actor from the start of the outbox, and then likewise of the inbox.
+    std::vector<waiting_message> oldest_messages = {};
     std::vector<consumer> consumers = {};
     std::vector<std::string> misplaced = {};  ///< actors with rows here whose class names another keyspace
   };

@@ -3,6 +3,7 @@
 
 #include "actors/storage_failure.hpp"
 #include "runtime/effects/effect_admin.hpp"
+#include "runtime/effects/event_table.hpp"
 #include "runtime/machines/actor_features.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/services.hpp"
@@ -12,6 +13,7 @@
 #include "runtime/transport/accounts.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace quorate {
 
@@ -21,20 +23,23 @@ actor_figures::age age_between(std::uint64_t from_ms, std::uint64_t to_ms) {
   return actor_figures::age{static_cast<std::int64_t>(std::max(from_ms, to_ms) - from_ms)};
 }
 
-void add_oldest_messages(actor_figures::group& group, const store_view& rows, std::uint64_t now_ms) {
+void add_oldest_messages(actor_figures::group& group, const store_view& rows, bool is_local,
+                         std::uint64_t now_ms) {
   effect_wire::Inspection wanted;
-  wanted.mutable_of()->set_table(effect_wire::Selection::OUTBOX);
+  wanted.mutable_of()->set_table(is_local ? effect_wire::Selection::INBOX : effect_wire::Selection::OUTBOX);
   wanted.set_limit(16);
   const auto oldest = list_effects(rows, wanted);
+  std::set<std::string_view> targets;
   for (const auto& letter : oldest.letters())
-    if (std::ranges::count(group.oldest_messages, letter.to().actor(),
-                           &actor_figures::waiting_message::actor) == 0)
-      group.oldest_messages.push_back({letter.to().actor(),
-                                       letter.within_keyspace() ? group.keyspace : letter.to().keyspace(),
-                                       age_between(letter.time_ms(), now_ms)});
+    if (targets.insert(letter.to().actor()).second)
+      group.oldest_messages.push_back(
+          {letter.to().actor(),
+           is_local || letter.within_keyspace() ? group.keyspace : letter.to().keyspace(),
+           age_between(letter.time_ms(), now_ms), is_local});
 }
 
-void add_consumers(actor_figures::group& group, const store_view& rows, std::uint64_t now_ms) {
+void add_consumers(actor_figures::group& group, const store_view& rows, const effect_wire::Head& head,
+                   std::uint64_t now_ms) {
   effect_wire::Inspection wanted;
   wanted.mutable_of()->set_table(effect_wire::Selection::CONSUMERS);
   wanted.set_limit(limits::inspected_rows_max);
@@ -42,7 +47,8 @@ void add_consumers(actor_figures::group& group, const store_view& rows, std::uin
   for (const auto& one : cursors.consumers())
     group.consumers.push_back(
         {one.actor(), one.name(),
-         age_between(one.has_waiting_since_ms() ? one.waiting_since_ms() : now_ms, now_ms)});
+         age_between(one.has_waiting_since_ms() ? one.waiting_since_ms() : now_ms, now_ms),
+         blocks_publishing(head, one.state().cursor())});
 }
 
 /// Returns nothing if there is nothing to report.
@@ -60,12 +66,16 @@ std::optional<actor_figures::group> survey_group(actor_figures::group group, con
   group.messages = head.letters();
   group.events = head.events();
   group.dead_letters = dead_letters_in(head);
+  group.paused = head.paused();
+  group.outbox_full = is_outbox_full(head);
   group.time_ahead = age_between(now_ms, head.now_ms());
   if (head.timers() > 0)
     group.timer_overdue = age_between(effect_rows::number_in(head.first_timer()), now_ms);
   if (head.outbox_first() < head.outbox_next())
-    add_oldest_messages(group, *rows, now_ms);
-  add_consumers(group, *rows, now_ms);
+    add_oldest_messages(group, *rows, false, now_ms);
+  if (head.inbox_first() < head.inbox_next())
+    add_oldest_messages(group, *rows, true, now_ms);
+  add_consumers(group, *rows, head, now_ms);
   return group;
 }
 

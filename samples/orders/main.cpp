@@ -11,8 +11,9 @@ using namespace shop;
 [[noreturn]] void run_mailer(quorate::cluster_access& cluster) {
   std::cout << std::unitbuf;
   const caf::scoped_actor self{cluster.system()};
-  for (; !cluster.consume<orders, Paid>("orders", "mailer", caf::actor{self}); sleep(1))
-    std::cerr << "waiting for the keyspace \"orders\"\n";
+  const auto start = [&] { return cluster.consume<orders, Paid>("orders", "mailer", caf::actor{self}); };
+  for (auto started = start(); !started; sleep(1), started = start())
+    std::cerr << quorate::error_message(started.error()) << "\n";
   for (;;)
     self->receive(
         [](const Paid& paid, const quorate::event_info& info) {

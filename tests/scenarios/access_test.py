@@ -92,9 +92,8 @@ EXPECTED = {
     "GET /actors/backlog": (ADMINS,),
     "GET /actors/{name}/events": (KNOWN, "/actors/missing/events"),
     **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
-       for table in ("timers", "outbox", "dead_letters", "consumers")},
-    "POST /actors/retry": (ADMINS,),
-    "POST /actors/reset_time": (ADMINS,),
+       for table in ("timers", "inbox", "outbox", "dead_letters", "consumers")},
+    **{f"POST /actors/{action}": (ADMINS,) for action in ("retry", "skip", "pause", "resume", "reset_time")},
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
     "DELETE /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa"),

@@ -155,5 +155,45 @@ class ActorToolsTest(unittest.TestCase):
                                       f"--shard={waiting['shard']}"), {"count": 1})
         [consumer] = self.json_of("actor", "consumers")["consumers"]
         self.assertEqual((consumer["consumer"], consumer["cursor"]), ("mailer", 0))
+        skip = "actor", "consumers", "skip", "reminders", "mailer", str(consumer["waiting_position"])
+        self.assertEqual(self.json_of(*skip), {"count": 1})
+        self.assertEqual(self.cluster.cli(*skip).returncode, 3)
+        [skipped] = self.json_of("actor", "consumers")["consumers"]
+        self.assertEqual(skipped["cursor"], consumer["waiting_position"])
         self.assertEqual(self.json_of("actor", "consumers", "delete", "reminders", "mailer"), {"count": 1})
         wait_until("a healthy cluster", lambda: not self.findings())
+
+    def balance(self, account):
+        return self.node.ok("POST", "/actors/bank/GetBalance", {"account": account}).json().get("amount", 0)
+
+    def test_messages_wait_while_paused_and_can_be_deleted(self):
+        self.assertEqual(self.json_of("actor", "pause"), {"count": 1})
+        for account in "kept", "deleted", "kept":
+            self.remind(account, "", amount=1)
+        self.remind("kept", amount=10)
+        self.remind("kept", "", after_ms=1, amount=100)
+        wait_until("the finding", lambda: set(self.findings()) >= {"actor_paused", "actor_messages"})
+        self.assertEqual([one["key"] for one in self.json_of("actor", "inbox")["inbox"]],
+                         ["kept", "deleted", "kept"])
+        self.assertGreater(self.metric('message_age_seconds{actor="bank"}'), 0)
+        self.assertEqual(self.json_of("actor", "inbox", "delete", "--all", "--actor=bank", "--key=deleted"),
+                         {"count": 1})
+        self.assertEqual(self.balance("kept"), 0)
+        self.assertEqual(self.json_of("actor", "resume"), {"count": 1})
+        wait_until("the deposits", lambda: self.balance("kept") == 112)
+        self.assertEqual(self.balance("deleted"), 0)
+
+    def test_a_restored_copy_sends_nothing_until_it_is_resumed(self):
+        self.remind("ann", after_ms=HOUR_MS, amount=1)
+        self.assertEqual(self.cluster.cli("keyspace", "backup", "misc", "saved").returncode, 0)
+        restored = self.cluster.cli("--timeout=60s", "keyspace", "restore", "copy", "saved")
+        self.assertIn(b"quorate actor resume --keyspace=copy", restored.stderr)
+        wait_until("the finding", lambda: "keyspace copy" in self.findings().get("actor_paused", ""))
+        self.remind("ann", "/keyspaces/copy", amount=1)
+        self.assertEqual(len(self.json_of("actor", "outbox", "--keyspace=copy")["outbox"]), 1)
+        self.assertEqual(self.json_of("actor", "resume", "--keyspace=copy"), {"count": 1})
+        wait_until("the copy's deposit", lambda: self.balance("ann") == 1)
+
+    def test_the_wrong_keyspace_is_named(self):
+        for words in ("events", "orders"), ("timers", "--actor=orders"):
+            self.assertIn(b"--keyspace=orders", self.cluster.cli("actor", *words).stderr)

@@ -159,12 +159,24 @@ class KillTest(unittest.TestCase):
             shop.kill(name)
 
 
-class BackupTest(unittest.TestCase):
-    def test_timers_messages_events_and_cursors_survive_in_another_cluster(self):
-        def keyspace(shop, verb, name, *arguments):
-            result = shop.cli("--timeout=60s", "keyspace", verb, name, *arguments)
-            self.assertEqual(result.returncode, 0, result.stderr)
+def keyspace(shop, verb, name, *arguments):
+    result = shop.cli("--timeout=60s", "keyspace", verb, name, *arguments)
+    assert result.returncode == 0, result.stderr
 
+
+class BackupTest(unittest.TestCase):
+    def test_a_worker_ends_if_its_keyspace_comes_back_with_more_shards(self):
+        shop = self.enterContext(Shop(1, keyspaces=[]))
+        shop.open()
+        keyspace(shop, "create", "orders", "--shards=1", "--replicas=1", "--machine=services")
+        shop.launch("mailer")
+        wait_until("the cursor",
+                   lambda: b"mailer" in shop.cli("actor", "consumers", "--keyspace=orders").stdout)
+        keyspace(shop, "drop", "orders")
+        keyspace(shop, "create", "orders", "--shards=3", "--replicas=1", "--machine=services")
+        wait_until("the worker's end", lambda: "created again with 3 shards" in shop.log("mailer"))
+
+    def test_timers_messages_events_and_cursors_survive_in_another_cluster(self):
         def are_cursors_current():
             shards = old.nodes[0].ok("GET", "/keyspaces/orders/actors/consumers").json()["shards"]
             return all(one["waiting_since_ms"] is None for shard in shards for one in shard["consumers"])

@@ -9,6 +9,8 @@
 
 #include <doctest/doctest.h>
 
+#include <deque>
+
 namespace quorate::testing::effect_admin_test {
 
 using effect_wire::Repair;
@@ -66,6 +68,45 @@ TEST_CASE("dead letters are listed and counted like a set, whichever are deleted
   }
 }
 
+TEST_CASE("the inbox is a queue, whichever letters are deleted") {
+  group one;
+  prng random{7};
+  std::deque<std::uint64_t> expected;
+  for (auto step = 0; step < 2'000; ++step) {
+    const auto& head = one.tables.head();
+    if (random.chance(55)) {
+      expected.push_back(head.inbox_next());
+      one.tables.post({}, true);
+    } else if (random.chance(50)) {
+      const auto taken = one.tables.take_local_letter();
+      REQUIRE(taken.has_value() == !expected.empty());
+      if (taken) {
+        CHECK(taken->number() == expected.front());
+        expected.pop_front();
+      }
+    } else {
+      Repair repair;
+      repair.mutable_of()->set_table(Selection::INBOX);
+      repair.set_from(random.between(head.inbox_first(), head.inbox_next()));
+      repair.set_before(repair.from() + random.below(5));
+      const auto erased = std::erase_if(
+          expected, [&](auto number) { return number >= repair.from() && number < repair.before(); });
+      CHECK(repair_effects(one.rows, one.tables, repair, 1).count() == erased);
+    }
+    CHECK(head.letters() == expected.size());
+    CHECK((head.letter_bytes() == 0) == expected.empty());
+  }
+}
+
+TEST_CASE("only a consumer at the oldest event of a full table blocks publishing") {
+  effect_wire::Head head;
+  head.set_event_erased(5);
+  CHECK(!blocks_publishing(head, 5));
+  head.set_events(event_retention{}.events_max);
+  CHECK(blocks_publishing(head, 5));
+  CHECK(!blocks_publishing(head, 6));
+}
+
 TEST_CASE("retrying all dead letters of an actor ends, although they fail again") {
   group one;
   for (std::uint64_t i = 0; i < limits::dead_letters_max + 10; ++i)
@@ -96,7 +137,7 @@ TEST_CASE("a reset of the time also ends the leases that were taken in the futur
     return std::get<effect_wire::Grant>(event_table{one.rows, one.tables.head()}.consume(request));
   };
   one.tables.advance_time(9'000'000);
-  CHECK(claim(1).epoch() == 1);
+  CHECK(claim(1).epoch() != 0);
   Repair reset;
   reset.set_action(Repair::RESET_TIME);
   CHECK(repair_effects(one.rows, one.tables, reset, 1'000).count() == 1);

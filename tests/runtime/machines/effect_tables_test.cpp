@@ -68,10 +68,10 @@ TEST_CASE("retention stops at a cursor, which only its current holder moves") {
   CHECK(!events.make_room());
   CHECK(consume(8, 1, 3).wait_ms() == 10'000);
   head.set_now_ms(10'000);
-  CHECK(consume(8, 0, 3).epoch() == 2);
+  CHECK(consume(8, 0, 3).epoch() == 10'000);
   CHECK(consume(7, 1, 3).cursor() == 0);
   CHECK(!events.make_room());
-  CHECK(consume(8, 2, 1).cursor() == 1);
+  CHECK(consume(8, 10'000, 1).cursor() == 1);
   CHECK(events.make_room());
   CHECK(head.event_erased() == 1);
 }
@@ -107,6 +107,15 @@ struct relay_group : empty_rows {
                                                     call.message == "slash" ? "sink/" : "sink", "k", "far"});
                                 return std::string{};
                               }});
+    relay.handlers.push_back({.name = "spread", .response_name = "void", .run = [](const handler_call& call) {
+                                for (auto i = 0; i < 500; ++i)
+                                  call.effects->send(call, {"spread", "", "relay"});
+                                return std::string{};
+                              }});
+    relay.handlers.push_back({.name = "repeat", .response_name = "void", .run = [](const handler_call& call) {
+                                call.effects->schedule(call, "again", 0, {"repeat", ""});
+                                return std::string{};
+                              }});
     sink.handlers.push_back({.name = "take", .response_name = "void", .run = [](const handler_call& call) {
                                call.writable->put("taken",
                                                   call.rows.get("taken").value_or("").append(call.message));
@@ -126,6 +135,25 @@ struct relay_group : empty_rows {
   }
   machine_answer send(std::string_view text, machine_state& state) {
     return apply(make_actor_request({"relay", "send", {}, text}, false).body, command_kind::machine, state);
+  }
+
+  void call(std::string_view message) {
+    CHECK(
+        apply(make_actor_request({"relay", message, {}, ""}, false).body, command_kind::machine, rows).code ==
+        errc::ok);
+  }
+  /// Returns how many timers and letters have run.
+  std::uint64_t tick() {
+    const auto before = read_effects_head(rows).ticks();
+    effect_wire::Request request;
+    request.mutable_tick();
+    apply(encode_effects_request(request), command_kind::node, rows);
+    return read_effects_head(rows).ticks() - before;
+  }
+  void repair(effect_wire::Repair::Action action) {
+    effect_wire::Request request;
+    request.mutable_repair()->set_action(action);
+    CHECK(apply(encode_effects_request(request), command_kind::machine, rows).code == errc::ok);
   }
 
   /// Has a new courier deliver the outbox in `source` to this group, and loses the acknowledgement.
@@ -155,6 +183,60 @@ TEST_CASE("a restored source repeats no old message and loses no new one, and cl
   source.send("c", source.rows);
   target.receive(source.rows);
   CHECK(target.rows.get("taken") == "abc");
+}
+
+TEST_CASE("a Tick ends early if its handlers write much, and does not run the timers that it sets") {
+  relay_group spreading{""};
+  spreading.call("spread");
+  CHECK(spreading.tick() == 5);
+  relay_group repeating{""};
+  repeating.call("repeat");
+  CHECK(repeating.tick() == 1);
+}
+
+TEST_CASE("a paused group runs no timer and takes no message") {
+  relay_group source{""};
+  relay_group target{"far"};
+  source.send("a", source.rows);
+  target.call("repeat");
+  target.repair(effect_wire::Repair::PAUSE);
+  target.receive(source.rows);
+  CHECK((target.tick() == 0 && !target.rows.get("taken")));
+  target.repair(effect_wire::Repair::RESUME);
+  target.receive(source.rows);
+  CHECK((target.tick() == 1 && target.rows.get("taken") == "a"));
+}
+
+TEST_CASE("a restored group starts paused only under another name") {
+  relay_group group{"far"};
+  group.call("repeat");
+  group.host.skip_past(group.rows, 42);
+  CHECK(group.tick() == 1);
+  group.host.set_shard("copy", 0);
+  group.host.skip_past(group.rows, 43);
+  CHECK(group.tick() == 0);
+}
+
+TEST_CASE("no worker gets an earlier epoch after a restore") {
+  relay_group group{"far"};
+  const auto claim = [](machine_state& rows, std::uint64_t holder, std::uint64_t epoch,
+                        std::uint64_t now_ms) {
+    effect_tables tables{rows};
+    tables.advance_time(now_ms);
+    effect_wire::Request::Consume request;
+    request.set_holder(holder);
+    request.set_epoch(epoch);
+    const auto grant = std::get<effect_wire::Grant>(event_table{rows, tables.head()}.consume(request));
+    tables.save();
+    return grant.epoch();
+  };
+  const auto saved = claim(group.rows, 1, 0, 1'000);
+  batch_state lost{&group.rows};
+  claim(lost, 2, 0, 20'000);
+  const auto latest = claim(lost, 3, 0, 40'000);
+  CHECK(latest > saved);
+  group.host.skip_past(group.rows, 42);
+  CHECK(claim(group.rows, 1, saved, 41'000) > latest);
 }
 
 TEST_CASE("effects are refused below feature level 6, and a client's when the outbox is full") {

@@ -23,7 +23,7 @@ nlohmann::ordered_json backlog_json(const effect_wire::Head& head) {
   nlohmann::ordered_json page{{"timers", head.timers()},    {"next_timer_ms", nullptr},
                               {"messages", head.letters()}, {"message_bytes", head.letter_bytes()},
                               {"events", head.events()},    {"dead_letters", dead_letters_in(head)},
-                              {"time_ms", head.now_ms()}};
+                              {"time_ms", head.now_ms()},   {"paused", head.paused()}};
   if (head.timers() > 0)
     page["next_timer_ms"] = effect_rows::number_in(head.first_timer());
   return page;
@@ -64,14 +64,16 @@ nlohmann::ordered_json consumer_json(const effect_wire::Listing::Cursor& consume
   entry.update({{"cursor", consumer.state().cursor()},
                 {"epoch", consumer.state().epoch()},
                 {"lease_until_ms", consumer.state().until_ms()},
-                {"waiting_since_ms", nullptr}});
+                {"waiting_since_ms", nullptr},
+                {"waiting_position", nullptr}});
   if (consumer.has_waiting_since_ms())
-    entry["waiting_since_ms"] = consumer.waiting_since_ms();
+    entry.update({{"waiting_since_ms", consumer.waiting_since_ms()},
+                  {"waiting_position", consumer.waiting_position()}});
   return entry;
 }
 
 nlohmann::ordered_json listing_json(const effect_wire::Listing& listing, Selection::Table table) {
-  constexpr std::array names{"timers", "outbox", "dead_letters", "consumers"};
+  constexpr std::array names{"timers", "outbox", "dead_letters", "consumers", "inbox"};
   auto list = nlohmann::ordered_json::array();
   for (const auto& letter : listing.letters())
     list.push_back(letter_json(letter, table));
@@ -162,10 +164,9 @@ own_request repair_request(Repair repair) {
   return write;
 }
 
-/// Erases the timer or consumer that the parameter `name` identifies.
-page_result erase_named(const page_request& asked, const edge_backend& node, Selection::Table table,
-                        const std::string& name) {
-  Repair repair;
+/// Changes the timer or consumer that the parameter `name` identifies. By default it is erased.
+page_result change_named(const page_request& asked, const edge_backend& node, Selection::Table table,
+                         const std::string& name, Repair repair = {}) {
   repair.mutable_of()->set_table(table);
   if (auto wrong = read_selection(asked, node, *repair.mutable_of()))
     return std::move(*wrong);
@@ -198,6 +199,14 @@ page_result change_letters(const page_request& asked, const edge_backend& node, 
   repair.set_from(all ? from : id);
   if (!all || before != unset)
     repair.set_before(all ? before : id + 1);
+  return repair_request(std::move(repair));
+}
+
+page_result change_group(const edge_backend& node, Repair::Action action) {
+  if (auto refusal = refuse_without_effects(node, nullptr))
+    return std::move(*refusal);
+  Repair repair;
+  repair.set_action(action);
   return repair_request(std::move(repair));
 }
 
@@ -238,6 +247,10 @@ page_result get_actor_outbox(const page_request& asked, const edge_backend& node
   return list_table(asked, node, Selection::OUTBOX);
 }
 
+page_result get_actor_inbox(const page_request& asked, const edge_backend& node) {
+  return list_table(asked, node, Selection::INBOX);
+}
+
 page_result get_dead_letters(const page_request& asked, const edge_backend& node) {
   return list_table(asked, node, Selection::DEAD_LETTERS);
 }
@@ -247,11 +260,25 @@ page_result get_actor_consumers(const page_request& asked, const edge_backend& n
 }
 
 page_result delete_actor_timer(const page_request& asked, const edge_backend& node) {
-  return erase_named(asked, node, Selection::TIMERS, "timer");
+  return change_named(asked, node, Selection::TIMERS, "timer");
 }
 
 page_result delete_actor_consumer(const page_request& asked, const edge_backend& node) {
-  return erase_named(asked, node, Selection::CONSUMERS, "consumer");
+  return change_named(asked, node, Selection::CONSUMERS, "consumer");
+}
+
+page_result skip_actor_events(const page_request& asked, const edge_backend& node) {
+  std::uint64_t position = 0;
+  if (const auto wrong = asked.query.read("position", 1, INT64_MAX, position); wrong || position == 0)
+    return bad_parameter(wrong.value_or(R"(The parameter "position" is required.)"));
+  Repair repair;
+  repair.set_action(Repair::SKIP);
+  repair.set_from(position);
+  return change_named(asked, node, Selection::CONSUMERS, "consumer", std::move(repair));
+}
+
+page_result delete_from_actor_inbox(const page_request& asked, const edge_backend& node) {
+  return change_letters(asked, node, Selection::INBOX, Repair::ERASE);
 }
 
 page_result delete_from_actor_outbox(const page_request& asked, const edge_backend& node) {
@@ -267,11 +294,15 @@ page_result retry_dead_letters(const page_request& asked, const edge_backend& no
 }
 
 page_result reset_actor_time(const page_request&, const edge_backend& node) {
-  if (auto refusal = refuse_without_effects(node, nullptr))
-    return std::move(*refusal);
-  Repair repair;
-  repair.set_action(Repair::RESET_TIME);
-  return repair_request(std::move(repair));
+  return change_group(node, Repair::RESET_TIME);
+}
+
+page_result pause_actors(const page_request&, const edge_backend& node) {
+  return change_group(node, Repair::PAUSE);
+}
+
+page_result resume_actors(const page_request&, const edge_backend& node) {
+  return change_group(node, Repair::RESUME);
 }
 
 }  // namespace quorate::pages

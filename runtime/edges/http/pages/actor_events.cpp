@@ -7,6 +7,8 @@
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/encoding/base64.hpp"
+#include "runtime/machines/actor_batch.hpp"
+#include "runtime/machines/actor_machine.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
 
 #include <charconv>
@@ -39,6 +41,9 @@ page_result watch_actor_events(const page_request& asked, const edge_backend& no
   const std::string actor{asked.name};
   if (auto refusal = refuse_without_effects(node, &actor))
     return std::move(*refusal);
+  if (const auto& own = *find_actor(actors_of(*node.data->hosted_machine()), actor);
+      own.keyspace && *own.keyspace != asked.keyspace)
+    return bad_parameter(where_to_reach(own));
   stream_wish wish;
   wish.service = actor_service;
   wish.prefix = actor + '/';

@@ -106,6 +106,8 @@ page_result get_actors(const page_request&, const edge_backend& node) {
                     {"version", actor.version},
                     {"enabled_version", actor_host::enabled_version(*rows, actor.name).value_or(0)},
                     {"messages", std::move(messages)}});
+    if (actor.keyspace)
+      list.back()["keyspace"] = *actor.keyspace;
   }
   return http_answer{.body = nlohmann::ordered_json{{"actors", std::move(list)}}.dump()};
 }

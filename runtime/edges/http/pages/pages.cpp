@@ -57,6 +57,8 @@ constexpr std::array<std::string_view, 6> consumer_list_parameters{"actor",     
                                                                    "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 5> timer_parameters{"actor", "key", "timer", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> consumer_parameters{"actor", "consumer", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> skip_parameters{"actor", "consumer", "position", "timeout_ms",
+                                                          "wait"};
 constexpr std::array<std::string_view, 8> letter_parameters{"id",   "all",    "actor",      "key",
                                                             "from", "before", "timeout_ms", "wait"};
 
@@ -212,6 +214,8 @@ constexpr auto table = std::to_array<http_page>({
     actor_admin_page(get, "/actors/backlog", lease_parameters, get_actor_backlog),
     actor_admin_page(get, "/actors/timers", effect_list_parameters, get_actor_timers),
     actor_admin_page(del, "/actors/timers", timer_parameters, delete_actor_timer),
+    actor_admin_page(get, "/actors/inbox", effect_list_parameters, get_actor_inbox),
+    actor_admin_page(del, "/actors/inbox", letter_parameters, delete_from_actor_inbox),
     actor_admin_page(get, "/actors/outbox", effect_list_parameters, get_actor_outbox),
     actor_admin_page(del, "/actors/outbox", letter_parameters, delete_from_actor_outbox),
     actor_admin_page(get, "/actors/dead_letters", effect_list_parameters, get_dead_letters),
@@ -219,6 +223,9 @@ constexpr auto table = std::to_array<http_page>({
     actor_admin_page(post, "/actors/retry", letter_parameters, retry_dead_letters),
     actor_admin_page(get, "/actors/consumers", consumer_list_parameters, get_actor_consumers),
     actor_admin_page(del, "/actors/consumers", consumer_parameters, delete_actor_consumer),
+    actor_admin_page(post, "/actors/skip", skip_parameters, skip_actor_events),
+    actor_admin_page(post, "/actors/pause", access_parameters, pause_actors),
+    actor_admin_page(post, "/actors/resume", access_parameters, resume_actors),
     actor_admin_page(post, "/actors/reset_time", access_parameters, reset_actor_time),
     {{get}, "/actors/{name}/events", stream, watch_parameters, watch_actor_events, nullptr, actor_events},
     {{post}, "/actors/{name}/{message}", write, txn_parameters, post_actor_message, bytes_answer},

@@ -85,6 +85,8 @@ handler get_actor_status;
 handler get_actor_backlog;
 handler get_actor_timers;
 handler delete_actor_timer;
+handler get_actor_inbox;
+handler delete_from_actor_inbox;
 handler get_actor_outbox;
 handler delete_from_actor_outbox;
 handler get_dead_letters;
@@ -92,7 +94,10 @@ handler delete_dead_letters;
 handler retry_dead_letters;
 handler get_actor_consumers;
 handler delete_actor_consumer;
+handler skip_actor_events;
 handler reset_actor_time;
+handler pause_actors;
+handler resume_actors;
 /// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
 [[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,
                                                                 const std::string* actor);
