@@ -175,7 +175,7 @@ class TimerTest(unittest.TestCase):
             self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.", listed)
             self.assertNotIn("\x1b", listed)
             backlog = cluster.cli("actor", "backlog", "--keyspace=orders").stdout.decode()
-            self.assertIn("2\t0\t0\t0\t0", backlog.splitlines())
+            self.assertIn("2\t0\t0\t0\t0\tfalse", backlog.splitlines())
             n1.ok("PUT", "/access/roles/all", {"grants": [{"verbs": ["read", "write"], "service": "actors"}]})
             n1.ok("PUT", "/access/users/clerk", {"roles": ["all"]})
             token = n1.ok("POST", "/access/tokens", {"user": "clerk"}).json()["token"]
