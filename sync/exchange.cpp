@@ -58,6 +58,8 @@ void exchange::on(timer_tag tag, out& o) {
     resume(o);
   } else if (tag == spool_due) {
     poll_spool(o);
+  } else if (tag == views_due) {
+    check_views(o);
   } else if (tag == read_on) {
     reading_ = false;
     slices_.slice_ended(o.now());
@@ -69,7 +71,7 @@ void exchange::on(timer_tag tag, out& o) {
   } else if (tag == hash_on && hashing_) {
     auto bytes = std::clamp(hashing_->seen() / hashed_share, hashed_first, hashed_most);
     // The receiver of a snapshot must not wait long for this role.
-    if (std::ranges::any_of(serving_, [](const auto& one) { return one.second.answers != nullptr; }))
+    if (holds_a_view())
       bytes = std::min(bytes, slices_.bytes());
     if (!hashing_->go_on(bytes)) {
       o.set_timer(hash_on, hash_pause);

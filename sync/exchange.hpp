@@ -140,14 +140,15 @@ protected:
     std::uint64_t part = 0;  ///< to be sent next
     std::uint64_t made = 0;  ///< parts of this answer so far; the last ones are kept
     std::deque<with_payload<wire::SnapshotPart>> kept;
-    bool ended = false;  ///< the last part is made
-    time_point heard{};
+    bool ended = false;   ///< the last part is made
+    time_point heard{};   ///< in the node's time
     bool beside = false;  ///< for the peer's spool
     std::uint64_t history = 0;
     state_size size = {};
     time_point reported_at{};  ///< when the question came, or the last part was made
     bool has_read = false;     ///< since then
     time_point held_at{};      ///< when the replica was last told to keep the log
+    std::function<bool()> is_disk_nearly_full = {};
   };
 
   /// Whether this node follows the log without a vote.
@@ -240,6 +241,9 @@ private:
   void tell_news(const log_part& msg, out& o);
   void ask_for_news(out& o);
   void forget_the_silent(out& o);
+  /// Also runs while the shard sleeps, which it soon does when the receiver of a snapshot has gone.
+  void check_views(out& o);
+  [[nodiscard]] bool holds_a_view() const;
   /// Of a chunk, as the one behind wants it.
   [[nodiscard]] std::size_t wanted(std::uint64_t bytes) const;
   void verify_serving(node_id peer, const serving& s) const;
@@ -252,6 +256,7 @@ private:
   static constexpr timer_tag throttle_ends{4};
   static constexpr timer_tag read_on{5};
   static constexpr timer_tag spool_due{6};
+  static constexpr timer_tag views_due{7};
   static constexpr std::uint32_t credits_max = 16;  ///< chunks on their way at once
   static constexpr std::uint32_t entries_max = 4;   ///< of them chunks of log entries, which are larger
 

@@ -75,9 +75,10 @@ struct log_gone {
   node_id peer;
   token transfer;
   std::shared_ptr<const store_view> view;
-  log_index at;                           ///< batches that the view has applied
-  std::uint64_t history = 0;              ///< see wire::SnapshotPart
-  std::function<state_size()> size = {};  ///< empty: unknown
+  log_index at;                                    ///< batches that the view has applied
+  std::uint64_t history = 0;                       ///< see wire::SnapshotPart
+  std::function<state_size()> size = {};           ///< empty: unknown
+  std::function<bool()> is_disk_nearly_full = {};  ///< empty: no
 };
 
 /// sync -> replica: batches from `from` on, from a peer. Answered by `came_to`.

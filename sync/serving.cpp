@@ -14,8 +14,10 @@ namespace quorate::sync {
 namespace {
 
 constexpr std::uint64_t serving_idle_max_ms = 10'000;
-/// A view that is being copied is kept this many times as long, since losing it costs a pass over the state.
+/// A view that is being copied is kept this many times as long, since losing it costs a pass over the state. That does
+/// not apply on a nearly full disk, because a view keeps deleted rows from being reclaimed.
 constexpr int copied_view_idle_factor = 12;
+constexpr duration views_checked_every = std::chrono::seconds{5};
 constexpr duration hold_renewed_every = std::chrono::seconds{1};
 constexpr std::uint64_t reports_per_list_max = 8;
 constexpr token news{UINT64_MAX};  // the transfer of those that have all there is
@@ -89,7 +91,7 @@ void exchange::on(node_id from, const wire::Pull& msg, out& o) {
   }
   s.credits = std::min(msg.credits(), credits_max);
   s.chunk_bytes = wanted(msg.bytes());
-  s.heard = o.now();
+  s.heard = o.node_now();
   hold_log(from, s, o);
   // What it asked for before would go twice. The link does not tell a snapshot's parts from the spool's entries.
   const auto may_repeat = s.answers ? s.part < s.made && !beside_.contains(from) : !s.beside;
@@ -121,7 +123,7 @@ void exchange::on(node_id from, const wire::Credit& msg, out& o) {
     s.reported_at = o.now();  // it was not this node that kept the other waiting
   s.credits = std::min(s.credits + msg.chunks(), credits_max);
   s.chunk_bytes = wanted(msg.bytes());
-  s.heard = o.now();
+  s.heard = o.node_now();
   hold_log(from, s, o);
   if (!s.waits)
     pump(from, s, o);
@@ -145,7 +147,7 @@ void exchange::offer(node_id to, log_index next, out& o) {
   s.unasked = true;
   s.credits = 1;
   s.chunk_bytes = chunk_bytes_min_;
-  s.heard = o.now();
+  s.heard = o.node_now();
   pump(to, s, o);
 }
 
@@ -293,6 +295,8 @@ void exchange::on(node_id, const log_gone& msg, out& o) {
   s.history = msg.history;
   s.size = msg.size ? msg.size() : state_size{};
   s.held_at = o.now();
+  s.is_disk_nearly_full = msg.is_disk_nearly_full;
+  o.set_alarm(views_due, views_checked_every);
   o.note(severity::info, "created a snapshot at index " + std::to_string(msg.at.value) + " for " +
                              name_of(msg.peer, setup_.members, observers_));
   o.send(msg.peer, part_of_view(s));
@@ -372,8 +376,11 @@ void exchange::forget_the_silent(out& o) {
   // Who has all there is has nothing to say.
   const auto silent = [&](const auto& one) {
     const auto& [peer, s] = one;
-    return !s.awaits && o.now() - s.heard > idle_max * (s.question > 0 ? copied_view_idle_factor : 1) &&
-           !setup_.account->background_on_its_way(peer);
+    const auto idle = o.node_now() - s.heard;
+    if (s.awaits || idle <= idle_max || setup_.account->background_on_its_way(peer))
+      return false;
+    return s.question == 0 || idle > idle_max * copied_view_idle_factor ||
+           (s.is_disk_nearly_full && s.is_disk_nearly_full());
   };
   std::erase_if(beside_, silent);
   if (std::erase_if(serving_, silent) > 0)
@@ -383,6 +390,16 @@ void exchange::forget_the_silent(out& o) {
       s.waits = false;
       pump(peer, s, o);
     }
+}
+
+void exchange::check_views(out& o) {
+  forget_the_silent(o);
+  if (holds_a_view())
+    o.set_alarm(views_due, views_checked_every);
+}
+
+bool exchange::holds_a_view() const {
+  return std::ranges::any_of(serving_, [](const auto& one) { return one.second.answers != nullptr; });
 }
 
 void exchange::verify_serving(node_id peer, const serving& s) const {

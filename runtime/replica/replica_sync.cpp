@@ -62,8 +62,13 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
     log_gone gone{msg.peer, msg.transfer, setup_.state->view(), next()};
     // A forced epoch changes the state without a batch.
     gone.history = hash_bytes(epoch().value, encode(executor_.point())) | 1;
-    if (const auto* disk = disk_backed::of(*setup_.state))
+    if (const auto* disk = disk_backed::of(*setup_.state)) {
       gone.size = [disk] { return disk->size(); };
+      gone.is_disk_nearly_full = [disk] {
+        const auto space = disk->space();
+        return space.free < 2 * space.reserve + space.headroom;
+      };
+    }
     o.send_now(setup_.self, std::move(gone));
   }
 }

@@ -45,6 +45,8 @@ public:
   /// What the role draws from now on.
   void seed(std::uint64_t s) { random_ = prng{s}; }
   void pass(duration time) { out_.set_now(out_.now() + time); }
+  /// Only the node's time passes, as in a sleeping shard.
+  void sleep_until(time_point node_time) { out_.set_node_now(node_time); }
   [[nodiscard]] time_point now() const { return out_.now(); }
 
   /// Every message of this type that the last call sent, in order.
