@@ -196,6 +196,7 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
       auto& shard = keyspace.shards[row->shard()];
       shard.barred = history.barred(group_id{row->group()});
       shard.bytes = std::max(shard.bytes, history.bytes_before_move(group_id{row->group()}));
+      std::erase_if(shard.outdated, [&](const auto& one) { return history.has_just_filled(one.first); });
     }
   auto candidates = placement_nodes(nodes);
   for (auto& node : candidates)

@@ -21,7 +21,8 @@ void move_history::observe(const shard_view& view, time_point now) {
   for (const auto& [node, health] : view.health) {
     if (health.disk < disk_level::full)
       continue;
-    auto& state = full[node] = full_[node];
+    auto& state = full[node] =
+        full_.try_emplace(node, full_node{0, std::nullopt, now + sizes_settle_within}).first->second;
     std::size_t replicas = 0;
     for (const auto& row : view.map->held_by(node)) {
       if (std::ranges::count(row->stable_members(), node.value) > 0)
@@ -84,6 +85,11 @@ bool move_history::is_erasing(node_id node) const {
   return found != full_.end() && found->second.erasing_until;
 }
 
+bool move_history::has_just_filled(node_id node) const {
+  const auto found = full_.find(node);
+  return found != full_.end() && found->second.new_until;
+}
+
 time_point move_history::expire(time_point now) {
   auto next = time_point::max();
   for (auto& [group, copies] : failed_) {
@@ -101,11 +107,12 @@ time_point move_history::expire(time_point now) {
     next = std::min(next, moved.settled_at.value_or(next));
   for (const auto& [copy, stall] : stalled_)
     next = std::min(next, stall.since + stall_max);
-  for (auto& [node, state] : full_) {
-    if (state.erasing_until && *state.erasing_until <= now)
-      state.erasing_until.reset();
-    next = std::min(next, state.erasing_until.value_or(next));
-  }
+  for (auto& [node, state] : full_)
+    for (auto* until : {&state.erasing_until, &state.new_until}) {
+      if (*until && **until <= now)
+        until->reset();
+      next = std::min(next, until->value_or(next));
+    }
   return next;
 }
 

@@ -34,6 +34,8 @@ public:
   [[nodiscard]] std::uint64_t bytes_before_move(group_id group) const;
   /// Whether the node's excess may include replicas that have already left.
   [[nodiscard]] bool is_erasing(node_id node) const;
+  /// Whether the node has only just become full. The other replicas may then still report sizes from before that.
+  [[nodiscard]] bool has_just_filled(node_id node) const;
   /// Ends all that is due. Returns when the next one ends or a copy may fail, or time_point::max().
   time_point expire(time_point now);
 
@@ -56,6 +58,7 @@ private:
   struct full_node {
     std::size_t replicas = 0;
     std::optional<time_point> erasing_until;
+    std::optional<time_point> new_until;
   };
 
   std::map<group_id, std::map<node_id, failed_copy>> failed_;

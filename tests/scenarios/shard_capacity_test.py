@@ -3,7 +3,6 @@
 import os
 import shutil
 import subprocess
-import time
 import unittest
 
 from cluster import BUILD, Cluster, Node, wait_until
@@ -114,14 +113,9 @@ class ShardCapacity(unittest.TestCase):
         mount_small_disk(cluster.nodes[0])
         _, n2, _ = cluster.start()
         create(n2, shards=1)
-        count = 180
-        put_all(n2, count)
-        # How much fits depends on when the replica's store is flushed.
-        while "stopped" not in shards(n2)[0].get("why", ""):
-            self.assertLess(count, 600, "the replica does not pause")
-            count += put(n2, count) == 200
-            time.sleep(0.1)
-        delete_all(n2, count)
+        put_all(n2, 180)
+        wait_until("the pause", lambda: "stopped" in shards(n2)[0].get("why", ""))
+        delete_all(n2, 180)
         n2.wait_until_stable("k", lambda shards: len(shards[0]["members"]) == 3)
         self.check_never_restarted(cluster)
 

@@ -62,6 +62,8 @@ struct cluster : stored_map {
       for (const auto& [other, described] : nodes_in(record))
         if (const auto is_dead = dead.contains(other.value); id <= 3)
           view.health[other] = {!is_dead, is_dead};
+      if (adjust_view)
+        adjust_view(view);
       if (!dead.contains(id) && !stuck.contains(id))
         tell(id, planner_view{std::make_shared<const shard_view>(std::move(view))});
     }
@@ -153,6 +155,7 @@ struct cluster : stored_map {
   std::uint32_t via = 1;  ///< the node that takes requests
   std::set<std::uint32_t> dead;
   std::set<std::uint32_t> stuck;  ///< reachable, but without new views
+  std::function<void(shard_view&)> adjust_view;
   bool majority = true;
   bool lose_response = false;
   time_point now{};
@@ -191,6 +194,35 @@ TEST_CASE("creating a keyspace fills in the defaults, is idempotent, and leaves 
   c.pass(10s);
   CHECK(c.map->version() == 1);
   CHECK(c.is_idle());
+}
+
+TEST_CASE("a paused replica is not erased because the others' sizes are out of date") {
+  cluster c{3};
+  REQUIRE(c.put("k", 1).code == errc::ok);
+  c.finish_moves();
+  const auto report_others = [&](std::uint64_t bytes) {
+    c.adjust_view = [bytes, group = group_id{c.row("k")->group()}](shard_view& view) {
+      view.health[node_id{1}].disk = disk_level::full;
+      view.reports[node_id{1}] = std::make_shared<const node_report>(
+          node_report{{{group, {replica_state::stopped, {}, {}, {1'000}}}}, {0, 10, 100}});
+      for (const std::uint32_t id : {2, 3})
+        view.reports[node_id{id}] = std::make_shared<const node_report>(
+            node_report{{{group, {replica_state::serving, {}, {}, {bytes}}}}, {1'000'000, 10}});
+    };
+    c.publish();
+  };
+  report_others(100);
+  c.pass(5s);
+  CHECK(c.targets_on(1) == 1);
+  SUBCASE("their sizes catch up") {
+    report_others(1'100);
+    c.pass(60s);
+    CHECK(c.targets_on(1) == 1);
+  }
+  SUBCASE("the shard has shrunk") {
+    c.pass(15s);
+    CHECK(c.targets_on(1) == 0);
+  }
 }
 
 TEST_CASE("a wrong request for a keyspace is refused with its cause") {

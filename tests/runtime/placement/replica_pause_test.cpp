@@ -146,6 +146,10 @@ TEST_CASE("each copy that fills its destination bars that node for longer") {
   view.health[n1] = {true, false, disk_level::full};
   move_history history;
   time_point now{};
+  auto before_the_move = view;
+  before_the_move.map = std::make_shared<const shard_map>();
+  history.observe(before_the_move, now);
+  now = history.expire(now);
   for (const duration bar : {5s, 20s, 80s}) {
     history.observe(view, now);
     history.observe(view, now);
