@@ -16,7 +16,8 @@ public:
   /// The machine may divide its default limits by that number, and reject features that need a single order
   /// with errc::cross_shard.
   virtual void run_in_shard(std::uint32_t shards) = 0;
-  /// Called once, directly before `run_in_shard`, with the name of the keyspace and the number of the shard.
+  /// Called once, directly before `run_in_shard`, with the name of the keyspace and the number of the shard. A shard that
+  /// returns as NAME-recovered keeps its earlier name.
   virtual void set_shard(std::string_view /*keyspace*/, std::uint32_t /*shard*/) {}
 };
 

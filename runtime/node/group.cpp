@@ -10,6 +10,7 @@
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/timekeeper.hpp"
+#include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/scoped_machine.hpp"
 
 #include <algorithm>
@@ -74,7 +75,7 @@ std::shared_ptr<state_machine> group::make_machine() const {
   const auto& row = *setup_.shard->row;
   auto machine = node_.shards.machines.at(row.machine())();
   if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
-    aware->set_shard(row.keyspace(), row.shard());
+    aware->set_shard(keyspace_of_machine(row), row.shard());
   return make_scoped_machine(std::move(machine), row.shard(), row.shards());
 }
 

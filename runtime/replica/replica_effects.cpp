@@ -98,7 +98,9 @@ void replica::on(node_id, const courier_replies& msg, out& o) {
 void replica::serve_effects(out& o) {
   if (!has_effects())
     return;
-  if (!is_member() || quarantine_.active() || executor_.record().ended())
+  // Another group has taken this one's place, and may run the same timers.
+  const auto is_superseded = shard_ && !shard_->assigned().row->original_keyspace().empty();
+  if (!is_member() || quarantine_.active() || executor_.record().ended() || is_superseded)
     return effects_->stop();
   effects_->clock().set_own(o.node_now(), o.wall_time());
   const auto patience = setup_.account->suspect_after(effects_patience, ids_of(roster_.members));

@@ -174,6 +174,10 @@ void take_claim(map_editor& editor, const shards::Claim& claim) {
   auto row = known ? *known : claim.row();
   if (!known) {
     editor.adopt_group(group);
+    if (place->keyspace != keyspace_of_machine(row))
+      row.set_original_keyspace(std::string{keyspace_of_machine(row)});
+    else
+      row.clear_original_keyspace();
     row.set_keyspace(place->keyspace);
     row.set_protocol(settings.protocol());
     *row.mutable_options() = settings.options();

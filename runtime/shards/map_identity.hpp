@@ -31,4 +31,10 @@ inline constexpr std::uint32_t keyspace_identity_level = 6;
   return row.first().members().empty();
 }
 
+/// The name that the group's state machine sees. It never changes, because commands must give the same results when they are
+/// replayed.
+[[nodiscard]] inline const std::string& keyspace_of_machine(const shards::Shard& row) {
+  return row.original_keyspace().empty() ? row.keyspace() : row.original_keyspace();
+}
+
 }  // namespace quorate

@@ -58,6 +58,39 @@ class SnapshotTest(unittest.TestCase):
         wait_until("the last timer", lambda: node.ok("GET", "/actors/backlog").json()["timers"] == 1)
         wait_until("all deposits, once each", lambda: balance(node, "counted") == 100)
 
+    def test_a_shard_that_returns_under_another_name_keeps_its_state_and_runs_no_timers(self):
+        def create_orders():
+            holder = cluster.add_node(votes=False)
+            holder.start(f"--join={voter.address}", **START).wait_until_ready()
+            voter.ok("PUT", "/keyspaces/orders?wait=true&timeout_ms=60000",
+                     {"shards": 1, "replicas": 1, "machine": "services"})
+            return holder
+
+        def timers_of_the_returned():
+            response = voter.request("GET", "/keyspaces/orders-recovered/actors/timers")
+            return response.status == 200 and response.json()["shards"][0]["timers"]
+
+        cluster = self.enterContext(Cluster(1, tls=False))
+        [voter] = cluster.nodes
+        voter.settings["shards"] = False
+        cluster.start(**START)
+        (cluster.path / "backup").write_bytes(voter.ok("GET", "/snapshot").body)
+        old_holder = create_orders()
+        drip(voter, IN_A_SHARD, "endless", ENDLESS)
+        wait_until("deposits", lambda: balance(voter, "endless") >= 10)
+        old_holder.kill()
+        voter.wipe().start("--restore=backup", **START).wait_until_ready()
+        create_orders()
+        old_holder.start(f"--join={voter.address}", **START)
+        [timer] = wait_until("the old shard", timers_of_the_returned)
+        self.assertLessEqual(int(timer["body"]["left"]), ENDLESS - 10)
+        # This time it starts with the new name, and replays its log.
+        old_holder.kill()
+        old_holder.start(f"--join={voter.address}", **START)
+        wait_until("the same timer", lambda: timers_of_the_returned() == [timer])
+        time.sleep(1)
+        self.assertEqual(timers_of_the_returned(), [timer])
+
 
 class FullDiskTest(unittest.TestCase):
     @in_private_mounts

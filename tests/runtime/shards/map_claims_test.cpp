@@ -118,6 +118,7 @@ TEST_CASE("a replica that returns after its lost shard was restored keeps its da
   REQUIRE(m.run(claiming(held, {2})) == errc::ok);
   CHECK(m.row("users")->upload() != 0);
   CHECK(m.row("users-recovered")->group() == held.group());
+  CHECK(keyspace_of_machine(*m.row("users-recovered")) == "users");
 }
 
 TEST_CASE("a restore is refused if the shard has returned or the keyspace is another one by now") {
