@@ -26,13 +26,6 @@ shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint3
           std::string{actor_machine_name}};
 }
 
-effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer) {
-  effect_wire::Request request;
-  request.mutable_consume()->set_actor(actor);
-  request.mutable_consume()->set_name(consumer);
-  return request;
-}
-
 }  // namespace
 
 actor_request detail::apply_options(actor_request request, const caf::message& message) {

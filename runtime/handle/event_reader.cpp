@@ -193,10 +193,8 @@ private:
   }
 
   void submit(const lane& one, bool release, std::function<void(const backend::response&)> done) {
-    effect_wire::Request request;
+    auto request = consumer_request(setup_.actor, setup_.consumer);
     auto& consume = *request.mutable_consume();
-    consume.set_actor(setup_.actor);
-    consume.set_name(setup_.consumer);
     consume.set_holder(setup_.holder);
     consume.set_epoch(one.epoch);
     consume.set_done(one.done);
@@ -258,6 +256,13 @@ private:
 };
 
 }  // namespace
+
+effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer) {
+  effect_wire::Request request;
+  request.mutable_consume()->set_actor(actor);
+  request.mutable_consume()->set_name(consumer);
+  return request;
+}
 
 failure worker_forbidden(const std::string& actor) {
   return {errc::forbidden, "a worker needs the grants read and write for the prefix " +

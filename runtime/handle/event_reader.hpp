@@ -30,6 +30,8 @@ struct event_reader_setup {
   std::uint64_t holder = 0;   ///< random
 };
 
+/// Returns a Consume that only names the consumer.
+[[nodiscard]] effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer);
 [[nodiscard]] failure worker_forbidden(const std::string& actor);
 
 /// Spawns an actor that has one request at the receiver per group, and sends the group's next event after the response.

@@ -20,7 +20,7 @@ public:
   /// A copy has failed if it makes no progress for this long, while its destination has no room for the rest. A snapshot
   /// waits like that, instead of filling the disk.
   static constexpr duration stall_max = std::chrono::seconds{10};
-  /// After a move, the new members may report the size of a part of their copy for this long.
+  /// Reported sizes may be too small for this long: after a move, and after a burst of writes has filled a node.
   static constexpr duration sizes_settle_within = std::chrono::seconds{15};
 
   /// Call it whenever the map or the nodes' health changes.

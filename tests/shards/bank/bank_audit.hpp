@@ -8,7 +8,7 @@
 
 namespace quorate::testing::bank {
 
-/// What is left of one group after a run.
+/// One group's final state, and the operations that clients sent to it.
 struct group_books {
   Statement statement;
   effect_wire::Head head;
