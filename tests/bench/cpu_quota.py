@@ -6,6 +6,7 @@ import os
 import signal
 import threading
 import time
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,6 +22,25 @@ def cpu_seconds(pid: int) -> float:
     if error := LIBC.clock_getcpuclockid(pid, ctypes.byref(clock)):
         raise OSError(error, f"the CPU time of process {pid} cannot be read")
     return time.clock_gettime(clock.value)
+
+
+def thread_times(pid: int) -> Counter[str]:
+    """The CPU time of each running thread in ns, by its ID.
+
+    The executors count as one thread, because a group's batches move among them but never overlap.
+    """
+    times: Counter[str] = Counter()
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):
+            is_executor = (task / "comm").read_text() == "executor\n"
+            times["" if is_executor else task.name] += int((task / "schedstat").read_text().split()[0])
+    return times
+
+
+def busiest_thread_share(pid: int, before: Counter[str]) -> float:
+    """The largest share that one thread has of the CPU time since `before`, a result of `thread_times`."""
+    used = thread_times(pid) - before
+    return max(used.values(), default=0) / max(used.total(), 1)
 
 
 def own_cpu_cgroup() -> Path:

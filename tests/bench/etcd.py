@@ -11,7 +11,9 @@ faster variant counts. The parts are:
   setups   TLS, 5 and 9 members, and Quorate's HTTP port
   scans    CPU time of a count and a paged list, and a get beside counts
   gaps     the longest pause in writes when a node is killed or frozen
-  keys     Quorate with 10 million keys
+  keys     puts, gets, pages and counts with 2 million keys, and Quorate with 100,000 and 10 million
+  kubernetes  500,000 keys of 4 KiB with updates, paged lists, watchers and compactions
+  delete   the slowest get beside a delete of 100,000 keys
 
 Compare figures only within one run. The exit status is 1 if a goal is missed.
 """
@@ -29,10 +31,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from etcd_rig import BUILD, ETCD, QUORATE, Load, Result, Rig, machine_stalls
+from large_store import LargeStore
 from tables import Report, progress
 
-PUT_GOALS = {Load(clients=1): 1.5, Load(clients=64): 2.5, Load(clients=256): 3,
-             Load(clients=64, bytes=4096): 2}
+PUT_GOALS = {Load(clients=1): 1.5, Load(clients=64): 3, Load(clients=256): 4,
+             Load(clients=64, bytes=4096): 2.5}
 MIXES = {"get": ("linearizable get", 3), "txn": ("kube-apiserver's update", 2),
          "ycsb-a": ("YCSB A, 50 % reads", None), "ycsb-b": ("YCSB B, 95 % reads", None),
          "ycsb-c": ("YCSB C, only reads", None)}
@@ -96,7 +99,8 @@ class Comparison:
                          f"{written} / {theirs.written_bytes / load.bytes:.1f}",
                          both(ours, theirs, "peak_mib")])
         self.report.table(name, ["in flight, value", *COLUMNS, "bytes written per byte", "peak MiB"], rows)
-        self.report.table(name + " in brief", ["in flight, value", *COLUMNS[:3]], [row[:4] for row in rows])
+        for row in rows if name == "puts" else []:
+            self.report.row_in_brief(row[:4])
 
     def puts(self):
         self.put_table("puts", {load: self.compare([self.sized(load)], self.options.rounds)[0]
@@ -125,8 +129,8 @@ class Comparison:
 
     def setups(self):
         load, rows = self.sized(Load()), []
-        for title, setup, goal in [("TLS", {"tls": True}, None), ("5 members", {"size": 5}, 2),
-                                   ("9 members", {"size": 9}, 2)]:
+        for title, setup, goal in [("TLS", {"tls": True}, None), ("5 members", {"size": 5}, 2.2),
+                                   ("9 members", {"size": 9}, 2.2)]:
             rows.append([title, *self.cells(*self.compare([load], self.options.rounds, **setup)[0], goal)])
         self.report.table("setups", ["puts, 256 in flight, 100 B", *COLUMNS], rows)
         rounds = [(self.put_rate(load), self.http_put_rate(load)) for _ in range(self.options.rounds)]
@@ -157,7 +161,7 @@ class Comparison:
                 counts = rig.begin(replace(load, mix="count", clients=4), rig.nodes)
                 results.append([*costs, rig.run(replace(load, mix="get")).p50_ms])
                 rig.finish(counts)
-        titles = {"count, CPU ms": 3, "list in pages of 500, CPU ms": 1.5,
+        titles = {"count, CPU ms": 1, "list in pages of 500, CPU ms": 1.5,
                   "get beside four counts, p50 ms": None}
         self.report.table("scans", [f"{load.keys:,} keys of 4 KiB", QUORATE, ETCD, "ratio"],
                           [[title, f"{ours:,.1f}", f"{theirs:,.1f}",
@@ -190,21 +194,9 @@ class Comparison:
         self.report.table("gaps", ["fault", "system", "runs", "median gap ms", "worst gap ms",
                                    "the machine's stall in that run, ms", "failed"], rows)
 
-    def keys(self):
-        rows, first = [], None
-        for keys in (1_000, 10_000) if self.options.smoke else (100_000, 10_000_000):
-            load = Load(keys=keys, seconds=self.options.seconds * 3)
-            with Rig(QUORATE, protocol=self.options.protocol) as rig:
-                rig.fill(load)
-                result = rig.run(load)
-            share = self.report.goal(result.per_second / first, at_least=0.5) if first else "1"
-            first = first or result.per_second
-            rows.append([f"{keys:,}", f"{result.per_second:,.0f}", share, f"{result.p99_ms:.1f}",
-                         self.report.goal(result.peak_mib, at_most=1024, digits=0)])
-        self.report.table("keys", ["keys", "puts /s", "ratio", "p99 ms", "peak MiB"], rows)
 
-
-PARTS = ["puts", "steady", "mixes", "setups", "scans", "gaps", "keys"]
+LARGE_PARTS = ["keys", "kubernetes", "delete"]
+PARTS = ["puts", "steady", "mixes", "setups", "scans", "gaps", *LARGE_PARTS]
 
 
 def parse_options():
@@ -240,9 +232,10 @@ def main():
     print(f"{version}; {options.protocol}; {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}. "
           "Cells with two figures are Quorate / etcd.")
     comparison = Comparison(options)
+    large = LargeStore(options, comparison.report)
     for part in PARTS:
         if part in options.only:
-            getattr(comparison, part)()
+            getattr(large if part in LARGE_PARTS else comparison, part)()
     print(f"\nGoals missed: {comparison.report.missed}")
     return 1 if comparison.report.missed and not options.smoke else 0
 

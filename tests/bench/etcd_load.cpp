@@ -4,8 +4,10 @@
 //   --addresses=127.0.0.1:2379,...   clients are spread evenly over these
 //   --connections=N                  per address (default 1); clients share them
 //   --clients=N                      requests in flight (default 64)
-//   --mix=put|get|txn|ycsb-a|ycsb-b|ycsb-c|fill|list|count; all but put and txn need a fill first
+//   --mix=put|get|txn|ycsb-a|ycsb-b|ycsb-c|fill|list|page|pages|count; all but put and txn need a fill first
 //   --keys=N --bytes=N --seed=N      default: 100,000 keys of 100 random bytes
+//   --prefix=TEXT                    of the keys (default /bench/)
+//   --watchers=N                     with put or txn: each watches a part of the keys, and must get all its events
 //   --seconds=N                      default 6; a fill runs to its end
 //   --compact-seconds=N              every N seconds, compact the history that is older than that
 //   --ca=FILE --certificate=FILE --key=FILE   use TLS
@@ -28,6 +30,7 @@ using namespace std::chrono_literals;
 struct load_options {
   std::vector<testing::grpc_target> targets;
   std::size_t connections = 1;
+  std::size_t watchers = 0;
   workload_plan workload;
   std::chrono::seconds length{};
   std::chrono::seconds compact_every{};
@@ -44,6 +47,7 @@ public:
   }
 
   void run() {
+    start_watchers();
     start_ = steady::now();
     end_ = options_.workload.mix == "fill" ? steady::time_point::max() : start_ + options_.length;
     std::ranges::fill(began_, start_);
@@ -51,11 +55,12 @@ public:
     for (std::size_t client = 0; client < began_.size(); ++client)
       send(client);
     auto next_compaction = start_;
-    while (client_.in_flight() > 0 || !retries_.empty()) {
+    while (client_.in_flight() > watching_ || !retries_.empty() ||
+           (watching_ > 0 && events_ < latencies_.size())) {
       client_.poll(10ms);
       const auto now = steady::now();
       if (now - 30s > end_)
-        throw std::runtime_error{"some requests got no response"};
+        throw std::runtime_error{"some requests got no response, or events are missing"};
       if (now >= retry_at_)
         for (const auto client : std::exchange(retries_, {}))
           send(client);
@@ -82,6 +87,25 @@ public:
   }
 
 private:
+  void start_watchers() {
+    for (std::size_t part = 0; part < options_.watchers; ++part) {
+      const auto request = watch_request(options_.workload, part, options_.watchers);
+      const auto stream = client_.open(
+          part % connections_, request.path,
+          [this, created = false](std::string_view response) mutable {
+            events_ += events_in(response);
+            watching_ += std::exchange(created, true) ? 0 : 1;
+          },
+          [](const testing::grpc_result& result) {
+            throw std::runtime_error{"a watch has ended: " + std::string{result.error}};
+          });
+      client_.send(stream, request.body);
+    }
+    for (const auto deadline = steady::now() + 30s; watching_ < options_.watchers; client_.poll(10ms))
+      if (steady::now() > deadline)
+        throw std::runtime_error{"some watchers were not created"};
+  }
+
   void send(std::size_t client) {
     if (steady::now() >= end_)
       return;
@@ -139,6 +163,8 @@ private:
   std::vector<std::size_t> by_second_;
   nanoseconds longest_gap_{};
   std::size_t errors_ = 0;
+  std::size_t watching_ = 0;
+  std::size_t events_ = 0;
   std::uint64_t revision_ = 0;
   std::uint64_t compact_next_ = 0;
 };
@@ -162,7 +188,9 @@ load_options read_options(command_words& given) {
                       .keys = given.number("--keys", 100'000),
                       .value_bytes = given.number("--bytes", 100),
                       .clients = given.number("--clients", 64),
-                      .seed = given.number("--seed", 1)};
+                      .seed = given.number("--seed", 1),
+                      .prefix = given.word("--prefix", "/bench/")};
+  options.watchers = given.number("--watchers", 0);
   options.length = std::chrono::seconds{given.number("--seconds", 6)};
   options.compact_every = std::chrono::seconds{given.number("--compact-seconds", 0)};
   return options;

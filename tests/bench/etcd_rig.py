@@ -10,7 +10,7 @@ import threading
 import time
 from pathlib import Path
 
-from cpu_quota import cpu_seconds
+from cpu_quota import busiest_thread_share, cpu_seconds, thread_times
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "scenarios"))
 from cluster import BUILD, Cluster, wait_until  # noqa: E402
@@ -28,6 +28,8 @@ class Load:
     seconds: int = 6
     compact_seconds: int = 0
     seed: int = 1
+    prefix: str = "/bench/"
+    watchers: int = 0
 
     def options(self):
         return [f"--{name.replace('_', '-')}={value}" for name, value in dataclasses.asdict(self).items()
@@ -51,6 +53,7 @@ class Result:
     cpu_us: float = 0  # of all nodes, per operation
     written_bytes: float = 0  # to the disk by one node, per operation
     peak_mib: float = 0  # resident, of the largest node since its start
+    busiest_thread: float = 0  # its share of the first node's CPU time
 
 
 def process_figure(pid, file, name):
@@ -130,18 +133,20 @@ class Rig(Cluster):
         """Runs a load in which no request may fail."""
         nodes = [wait_until("etcd's leader", self.leader)] if at_leader else self.nodes
         cpu, written = self.usage()
+        threads = thread_times(self.nodes[0].process.pid)
         result = self.finish(self.begin(load, nodes))
         if result.errors:
             raise RuntimeError(f"{self.system}: {result.errors} requests failed")
         cpu_after, written_after = self.usage()
         result.cpu_us = (cpu_after - cpu) * 1e6 / result.operations
         result.written_bytes = (written_after - written) / len(self.nodes) / result.operations
+        result.busiest_thread = busiest_thread_share(self.nodes[0].process.pid, threads)
         peaks = [process_figure(node.process.pid, "status", "VmHWM") for node in self.nodes]
         result.peak_mib = max(peaks) / 1024
         return result
 
     def fill(self, load):
-        self.run(Load("fill", 6, load.bytes, load.keys))
+        return self.run(Load("fill", 6, load.bytes, load.keys, prefix=load.prefix))
 
     def usage(self):
         ids = [node.process.pid for node in self.nodes]

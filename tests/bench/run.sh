@@ -7,11 +7,12 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|admission|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|admission|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
-  etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans and faults; fails if a goal is missed.
-             -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
+  docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
+  etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans, faults and large stores; fails if a
+             goal is missed. -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol, compared with the hardware baseline
@@ -60,7 +61,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | admission | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | admission | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -83,6 +84,7 @@ while (($#)); do
 done
 [[ -n $what ]] || refuse "nothing to measure"
 [[ $what == versus || -z $pairs$seconds$systems ]] || refuse "--pairs, --seconds and --systems are for versus"
+[[ $what != docs || -z $smoke ]] || refuse "the figures of --smoke do not belong in the manual"
 [[ $what != versus || $# == 0 ]] || refuse "versus accepts no options after --"
 if [[ $what == versus && -z $smoke ]]; then
   rev=$(git rev-parse --quiet --verify "$rev^{commit}") || refuse "there is no such revision"
@@ -158,6 +160,7 @@ versus() {
 }
 
 case "$what" in
+  docs) programs=(quorate_command actor_node benchmarks) ;;
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
   wan) programs=(quorate_command); find_etcd ;;
@@ -185,6 +188,8 @@ if [[ $what == micro ]]; then
   for program in "${programs[@]}"; do
     "$built/tests/bench/$program" ${smoke:+--benchmark_min_time=0.01} "$@" | tee "$output/$program.txt"
   done
+elif [[ $what == docs ]]; then
+  tests/bench/manual.py --built="$built" --output="$output" "$@"
 elif [[ $what == etcd ]]; then
   QUORATE_BUILD=$built tests/bench/etcd.py $smoke --output="$output" "$@" | tee "$output/etcd.md"
 elif [[ $what == wan ]]; then

@@ -27,7 +27,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from cpu_quota import PERIOD_SECONDS, cpu_quota, cpu_seconds
+from cpu_quota import PERIOD_SECONDS, busiest_thread_share, cpu_quota, cpu_seconds, thread_times
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "scenarios"))
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until  # noqa: E402
@@ -39,7 +39,8 @@ REPLICAS = 3
 KEYS = 100_000
 # The most CPU time, journal bytes and bytes sent per node and command, relative to three nodes.
 COST_GOALS = {6: (0.7, 0.6, 0.7), 12: (0.5, 0.35, 0.5)}
-SHARDING_COST_MAX = 2.5
+SHARDING_COST_MAX = 1.4
+BUSIEST_THREAD_MAX = 0.15
 QUOTA_SPEEDUP_MIN = {12: 2.0}
 IDLE_MIB_MAX, IDLE_THREADS_MAX, IDLE_CPU_MAX, IDLE_BYTES_MAX = 96, 8, 1.5, 1.2
 SLOWEST_MS_MAX, SLOWEST_FROZEN_MS_MAX = 100, 250
@@ -71,6 +72,7 @@ class Run:
 class Cost:
     per_second: float
     usage: Usage  # per node and command
+    busiest_thread: float  # its share of the first node's CPU time
 
 
 @dataclasses.dataclass
@@ -171,11 +173,13 @@ class Bench:
         self.load(lambda: self.pause(0.25), sharded)
         rounds = []
         for _ in range(self.options.rounds):
+            threads = thread_times(self.pids()[0])
             with self.measured() as usage:
                 run = self.load(self.pause, sharded)
             if run.errors:
                 raise RuntimeError(f"requests failed without a fault; by status: {run.errors}")
-            rounds.append(Cost(run.per_second, usage.per(len(self.nodes) * run.acknowledged)))
+            rounds.append(Cost(run.per_second, usage.per(len(self.nodes) * run.acknowledged),
+                               busiest_thread_share(self.pids()[0], threads)))
         return sorted(rounds, key=lambda one: one.usage.cpu_seconds)[len(rounds) // 2]
 
     def limited_run(self) -> LimitedRun:
@@ -225,6 +229,7 @@ def report_costs(report: Report, unsharded: Cost, costs: dict[int, Cost]) -> Non
                    *map(report.goal, ratios, COST_GOALS.get(size, (None, None, None))))
     overhead = report.goal(base.cpu_seconds / unsharded.usage.cpu_seconds, SHARDING_COST_MAX)
     print(f"\nCPU time of the keyspace on {VOTERS} nodes, relative to one unsharded group: {overhead}")
+    print(f"Its busiest thread's share: {report.goal(costs[VOTERS].busiest_thread, BUSIEST_THREAD_MAX)}")
 
 
 def report_quota(report: Report, options: argparse.Namespace, runs: dict[int, LimitedRun]) -> None:

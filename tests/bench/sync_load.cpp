@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sync_load: bringing up a node while the cluster works.
 //
-//   sync_load --mib=1024 --changed-percent=4 --clients=64 --bytes=100 --output=DIR [--smoke]
+//   sync_load --mib=1024 --changed-percent=4 --clients=64 --bytes=100 --output=DIR [--random] [--smoke]
 //
 // Three nodes get a state of so many MiB in the log. Then, under about half of the writes that they can do, an empty fourth
 // node that follows without a vote is started, and measured until it stands where the others do; beside it, what a plain copy
 // of as many bytes takes over a connection of the same kind into a file, under the same load. Then it is stopped, some percent
 // are added, the log is cut, and it is started again. Writes sync.md.
+// With --random the state does not compress, so it is large enough on disk to be sent as files.
 
 #include "tests/bench/parts/quorate_subject.hpp"
 #include "tests/bench/parts/scratch.hpp"
@@ -24,6 +25,7 @@
 #include <cmath>
 #include <cstdio>
 #include <fstream>
+#include <random>
 
 namespace {
 
@@ -69,10 +71,16 @@ load_plan load_of(const process_cluster& cluster, std::size_t clients, std::size
 }
 
 /// Appends values until so many bytes of them are there.
-void fill(const process_cluster& cluster, std::size_t bytes) {
+void fill(const process_cluster& cluster, std::size_t bytes, bool random) {
   constexpr std::size_t value = 128 * 1024;
   auto load = load_of(cluster, 8, value);
   load.remember = false;
+  if (random)
+    load.question = [bits = std::mt19937_64{bytes}](std::size_t, std::uint64_t) mutable {
+      std::string body(value, '\0');
+      std::ranges::generate(body, [&] { return static_cast<char>(bits()); });
+      return http_request("PUT", "/kv/" + std::to_string(bits()), body);
+    };
   http_load clients{load};
   while (clients.count() * value < bytes)
     std::this_thread::sleep_for(milliseconds{20});
@@ -189,6 +197,7 @@ int main(int argc, char** argv) {
   command_words given{"sync_load", argc, argv};
   plan p;
   const auto smoke = given.flag("--smoke");
+  const auto random = given.flag("--random");
   if (smoke)
     p = {.mib = 24,
          .changed_percent = 40,
@@ -211,7 +220,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "%s\n", cluster.report().c_str());
     return 1;
   }
-  fill(cluster, p.mib << 20);
+  fill(cluster, p.mib << 20, random);
   const auto load = load_of(cluster, half_of(cluster, p), p.bytes);
   const auto empty = bring_up(cluster, load, p);
   if (!empty) {
@@ -225,7 +234,7 @@ int main(int argc, char** argv) {
 
   if (!cluster.stop(newcomer, SIGTERM, milliseconds{30'000}))
     return 1;
-  fill(cluster, (p.mib << 20) * p.changed_percent / 100);
+  fill(cluster, (p.mib << 20) * p.changed_percent / 100, random);
   // Until the members have flushed and cut their logs.
   std::this_thread::sleep_for(smoke ? milliseconds{500} : milliseconds{12'000});
   const auto again = bring_up(cluster, load, p);

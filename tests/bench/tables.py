@@ -5,7 +5,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = [ROOT / "docs/benchmarks.md", ROOT / "README.md"]
+MANUAL = ROOT / "docs/benchmarks.md"
+README = ROOT / "README.md"
 COLOURS = ["#1f6feb", "#d1242f", "#2da44e", "#8250df"]
 
 
@@ -32,11 +33,16 @@ class Report:
         lines.insert(1, "|---" + "|--:" * (len(columns) - 1) + "|")
         text = "\n".join(lines)
         print(f"\n{name}\n\n{text}", flush=True)
-        # The manual states results without their goals.
-        text = re.sub(r"\*\*([^|*]*) \(missed: [^)]*\)\*\*| \([≥≤] [^)]*\)", r"\1", text)
+        text = without_goals(text)
         region = re.compile(rf"(<!-- table {re.escape(name)} -->\n).*?(<!-- end of table -->)", re.DOTALL)
-        for page in PAGES if self.update_docs else []:
-            page.write_text(region.sub(lambda found: f"{found[1]}{text}\n{found[2]}", page.read_text()))
+        if self.update_docs:
+            MANUAL.write_text(region.sub(lambda found: f"{found[1]}{text}\n{found[2]}", MANUAL.read_text()))
+
+    def row_in_brief(self, cells):
+        """Replaces the row of the README's table that has the same first cell."""
+        if self.update_docs:
+            line = without_goals("| " + " | ".join(cells) + " |")
+            README.write_text(re.sub(rf"(?m)^\| {re.escape(cells[0])} \|.*", line, README.read_text()))
 
     def plot(self, name, panels):
         """`panels` maps a title to its curves, and those map a name to one value per second."""
@@ -48,6 +54,11 @@ class Report:
                 f'<rect width="100%" height="100%" fill="white"/>\n{"".join(parts)}</svg>\n')
         for directory in [self.output, *([ROOT / "docs"] if self.update_docs else [])]:
             (directory / f"{name}.svg").write_text(text)
+
+
+def without_goals(text):
+    """The manual states results without their goals."""
+    return re.sub(r"\*\*([^|*]*) \(missed: [^)]*\)\*\*| \((?:goal )?[≥≤] [^)]*\)", r"\1", text)
 
 
 def panel(title, curves, left, top):

@@ -17,8 +17,6 @@ namespace {
 constexpr std::string_view put_path = "/etcdserverpb.KV/Put";
 constexpr std::string_view range_path = "/etcdserverpb.KV/Range";
 constexpr std::string_view txn_path = "/etcdserverpb.KV/Txn";
-constexpr std::string_view keys_begin = "/bench/";
-constexpr std::string_view keys_end = "/bench0";
 
 /// Builds a Protobuf message.
 class encoded {
@@ -83,9 +81,9 @@ void expect_of_response(bool holds, const char* otherwise) {
     throw std::runtime_error{otherwise};
 }
 
-std::string key_name(std::size_t number) {
+std::string key_name(const workload_plan& plan, std::size_t number) {
   const auto digits = std::to_string(number);
-  return std::string{keys_begin}.append(10 - std::min<std::size_t>(digits.size(), 10), '0').append(digits);
+  return std::string{plan.prefix}.append(10 - std::min<std::size_t>(digits.size(), 10), '0').append(digits);
 }
 
 /// Random values: slices of a pool that is far larger than a compressor's window.
@@ -102,10 +100,10 @@ protected:
   [[nodiscard]] std::string put_of(std::size_t key) {
     const auto offset = random_() % (pool_.size() - plan_.value_bytes);
     const auto value = std::string_view{pool_}.substr(offset, plan_.value_bytes);
-    return encoded{}.bytes(1, key_name(key)).bytes(2, value).take();
+    return encoded{}.bytes(1, key_name(plan_, key)).bytes(2, value).take();
   }
-  [[nodiscard]] static std::string get_of(std::size_t key) {
-    return encoded{}.bytes(1, key_name(key)).take();
+  [[nodiscard]] std::string get_of(std::size_t key) const {
+    return encoded{}.bytes(1, key_name(plan_, key)).take();
   }
 
   workload_plan plan_;
@@ -166,7 +164,9 @@ public:
     return {
         txn_path,
         encoded{}
-            .bytes(1, encoded{}.number(2, compare_mod).bytes(3, key_name(key)).number(6, known_[key]).take())
+            .bytes(
+                1,
+                encoded{}.number(2, compare_mod).bytes(3, key_name(plan_, key)).number(6, known_[key]).take())
             .bytes(2, encoded{}.bytes(2, put_of(key)).take())
             .bytes(3, encoded{}.bytes(1, get_of(key)).take())
             .take()};
@@ -208,17 +208,20 @@ private:
   std::size_t filled_ = 0;
 };
 
-/// Counts all keys, or lists them in pages of 500 at one revision, as kube-apiserver does.
+/// Counts all keys, or lists them in pages of 500 at one revision, as kube-apiserver does. The mix `page`
+/// reads only the first page, and `pages` counts each page as an operation.
 class scan_workload final : public etcd_workload {
 public:
-  scan_workload(const workload_plan& plan, bool count_only)
-      : keys_(plan.keys), count_only_(count_only), lists_(plan.clients) {}
+  explicit scan_workload(const workload_plan& plan)
+      : prefix_(plan.prefix), keys_(plan.keys), count_only_(plan.mix == "count"),
+        first_page_only_(plan.mix == "page"), counts_pages_(plan.mix == "pages"),
+        lists_(plan.clients, {.next_key = prefix_}) {}
 
   etcd_request next(std::size_t client) override {
     const auto& list = lists_[client];
     encoded range;
     // Each scan has another end behind the last key, so no server can reuse an earlier scan's count.
-    range.bytes(1, list.next_key).bytes(2, std::string{keys_end} + std::to_string(list.number));
+    range.bytes(1, list.next_key).bytes(2, prefix_ + ":" + std::to_string(list.number));
     if (count_only_)
       range.number(9, 1);
     else
@@ -230,26 +233,29 @@ public:
     expect_of_response(last_field(response, 4).number == keys_ - list.seen, "a range has the wrong count");
     const auto entry = last_field(response, 2);
     list.seen += entry.occurrences;
-    if (count_only_ || list.seen == keys_) {
-      list = {.number = ++scans_};
+    if (count_only_ || first_page_only_ || list.seen == keys_) {
+      list = {.number = ++scans_, .next_key = prefix_};
       return true;
     }
     if (list.revision == 0)
       list.revision = revision_of(response);
     list.next_key.assign(last_field(entry.bytes, 1).bytes).push_back('\0');
-    return false;
+    return counts_pages_;
   }
 
 private:
   struct listing {
     std::size_t number = 0;
-    std::string next_key{keys_begin};
+    std::string next_key;
     std::uint64_t revision = 0;
     std::size_t seen = 0;
   };
 
+  std::string prefix_;
   std::size_t keys_;
   bool count_only_;
+  bool first_page_only_;
+  bool counts_pages_;
   std::size_t scans_ = 0;
   std::vector<listing> lists_;
 };
@@ -265,14 +271,27 @@ std::unique_ptr<etcd_workload> make_workload(const workload_plan& plan) {
     return std::make_unique<update_workload>(plan);
   if (plan.mix == "fill")
     return std::make_unique<fill_workload>(plan);
-  if (plan.mix == "list" || plan.mix == "count")
-    return std::make_unique<scan_workload>(plan, plan.mix == "count");
+  if (plan.mix == "list" || plan.mix == "page" || plan.mix == "pages" || plan.mix == "count")
+    return std::make_unique<scan_workload>(plan);
   throw std::runtime_error{"unknown mix " + plan.mix +
-                           "; use put, get, txn, ycsb-a, ycsb-b, ycsb-c, fill, list or count"};
+                           "; use put, get, txn, ycsb-a, ycsb-b, ycsb-c, fill, list, page, pages or count"};
 }
 
 etcd_request compact_request(std::uint64_t revision) {
   return {"/etcdserverpb.KV/Compact", encoded{}.number(1, revision).take()};
+}
+
+etcd_request watch_request(const workload_plan& plan, std::size_t part, std::size_t parts) {
+  encoded create;
+  create.bytes(1, key_name(plan, plan.keys * part / parts))
+      .bytes(2, key_name(plan, plan.keys * (part + 1) / parts))
+      .number(6, 1);
+  return {"/etcdserverpb.Watch/Watch", encoded{}.bytes(1, create.take()).take()};
+}
+
+std::size_t events_in(std::string_view response) {
+  expect_of_response(last_field(response, 4).number == 0, "a watcher was cancelled");
+  return last_field(response, 11).occurrences;
 }
 
 std::uint64_t revision_of(std::string_view response) {

@@ -10,12 +10,13 @@
 namespace quorate::bench {
 
 struct workload_plan {
-  /// put, get, txn, ycsb-a, ycsb-b, ycsb-c, fill, list or count
+  /// put, get, txn, ycsb-a, ycsb-b, ycsb-c, fill, list, page, pages or count
   std::string mix;
   std::size_t keys = 0;
   std::size_t value_bytes = 0;
   std::size_t clients = 0;
   std::uint64_t seed = 0;
+  std::string prefix = "/bench/";  ///< of all keys
 };
 
 struct etcd_request {
@@ -36,6 +37,10 @@ public:
 /// Throws std::runtime_error for an unknown mix.
 [[nodiscard]] std::unique_ptr<etcd_workload> make_workload(const workload_plan& plan);
 [[nodiscard]] etcd_request compact_request(std::uint64_t revision);
+/// Creates a watcher for one of `parts` equal ranges of the plan's keys, with previous values, as kube-apiserver does.
+[[nodiscard]] etcd_request watch_request(const workload_plan& plan, std::size_t part, std::size_t parts);
+/// The number of events in a watch response. Throws std::runtime_error if the watcher was cancelled.
+[[nodiscard]] std::size_t events_in(std::string_view response);
 /// The revision in a response's header.
 [[nodiscard]] std::uint64_t revision_of(std::string_view response);
 
