@@ -27,6 +27,17 @@ public:
     known = std::max(known, floor);
     highest_ = std::max(highest_, floor);
   }
+  /// This member's learner is at `next`. If that is below its floor, it has rewound or restarted before its replica executed
+  /// the batches. Sync cannot fetch them there, and its acceptor still has the votes.
+  void learner_at(node_id member, std::uint64_t next) {
+    const auto known = by_member_.find(member);
+    if (known == by_member_.end() || known->second <= next)
+      return;
+    by_member_.erase(known);
+    highest_ = 0;
+    for (const auto& entry : by_member_)
+      highest_ = std::max(highest_, entry.second);
+  }
   /// Somebody has forgotten everything below it.
   [[nodiscard]] std::uint64_t floor() const { return highest_; }
 

@@ -164,6 +164,7 @@ void learner::tell_position(out& o) {
 
 void learner::on(node_id from, const Position& msg, out& o) {
   heard(from, o);
+  lag_.learner_at(from, msg.next());
   for (const auto& claim : msg.claims())
     learn(claim, o);
   hear(msg.high(), o);
