@@ -30,6 +30,7 @@ proposer::proposer(const protocol_context& context, majority quorum, lane_blocks
   const auto wrong = read_options(context.options, options_);
   ENSURE(!wrong, wrong->message);
   may_be_wide_ = context.level >= pace_level && options_.pace != pace_mode::off;
+  gathered_commands_ = context.limits.of("proposer.gathered_commands", 0);
   batches_ = context.batches_before();
 }
 
@@ -154,6 +155,8 @@ void proposer::suggest_waiting(out& o) {
       foreign_.pop_front();
     } else if (slow(o.now()) && proven_) {
       break;  // they go to a faster member as well, when their turn comes
+    } else if (gathers(o.now())) {
+      break;
     } else {
       x.commands = queue_.take_batch();
       x.body = encode(x.commands);

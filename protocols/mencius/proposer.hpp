@@ -126,6 +126,8 @@ private:
   void fill_window(out& o);
   void suggest_waiting(out& o);
   [[nodiscard]] bool window_has_room() const;
+  /// Whether the queued commands are so few that they should wait for an open batch, and for more.
+  [[nodiscard]] bool gathers(time_point now) const;
   void suggest(suggestion x, out& o);
   [[nodiscard]] bool slow(time_point now) const { return now < slow_until_ && faster_ != self_; }
   void send_suggestion(slot s, const suggestion& x, const std::vector<node_id>& to, out& o);
@@ -167,6 +169,7 @@ private:
   options options_;
   timer_policy timers_;
   bool may_be_wide_ = false;
+  std::size_t gathered_commands_ = 0;  ///< fewer than this are few; see `gathers`
   std::shared_ptr<const link_account> account_;
 
   own_lane own_;

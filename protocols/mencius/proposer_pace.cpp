@@ -75,4 +75,14 @@ bool proposer::window_has_room() const {
   return bytes < options_.window * wide_window_bytes;
 }
 
+/// A batch that takes much longer than its round trip is waiting for processors or disks. Another small one would wait for
+/// them too, and costs every member as much as dozens of commands.
+bool proposer::gathers(time_point now) const {
+  constexpr std::size_t gathered_bytes_max = 64 * 1024;
+  return !wide_ && !open_.empty() && queue_.size() < gathered_commands_ &&
+         queue_.bytes() < gathered_bytes_max &&
+         now - open_.begin()->second.begun >=
+             2 * account_->round_trip_to_nearest(quorum_.size(), lanes_.members());
+}
+
 }  // namespace quorate::mencius
