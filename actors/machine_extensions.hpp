@@ -35,6 +35,10 @@ public:
   /// Whether the machine consists of Quorate's own code only, which a change of the program does not affect.
   [[nodiscard]] virtual bool is_built_in() const { return false; }
 
+  /// Whether the command is certain to touch only a few rows, and runs no user code. A few such commands are executed on
+  /// the event loop, which saves two thread switches. Results must not depend on this.
+  [[nodiscard]] virtual bool is_quick(const command_view& /*command*/) const { return false; }
+
   /// Returns nothing for a query of built-in code. Any other query may take arbitrarily long, and runs on a thread of its
   /// own. The result then names its type: the queries of one type get only a share of these threads.
   [[nodiscard]] virtual std::optional<std::string> user_query_type(std::string_view /*request*/) const {

@@ -18,6 +18,7 @@ class append_log : public state_machine, public machine_extensions {
 public:
   [[nodiscard]] std::string_view name() const override { return "append_log"; }
   [[nodiscard]] bool is_built_in() const override { return true; }
+  [[nodiscard]] bool is_quick(const command_view& command) const override { return !frees_space(command); }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   /// The records: each has the entries of one batch.

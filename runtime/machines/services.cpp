@@ -350,6 +350,11 @@ bool services::is_built_in() const {
   return std::ranges::all_of(machines_, [](const auto& one) { return of(*one.second).is_built_in(); });
 }
 
+bool services::is_quick(const command_view& command) const {
+  const auto to = addressed(command);
+  return to.hooks == nullptr || of(*machines_.at(to.service)).is_quick(to.own);
+}
+
 std::optional<std::string> services::user_query_type(std::string_view request) const {
   const auto found =
       request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));

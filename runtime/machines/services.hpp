@@ -52,6 +52,7 @@ public:
   void set_shard(std::string_view keyspace, std::uint32_t shard) override;
 
   [[nodiscard]] bool is_built_in() const override;
+  [[nodiscard]] bool is_quick(const command_view& command) const override;
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
   [[nodiscard]] bool may_interrupt_query(std::string_view request) const override;
 

@@ -92,6 +92,8 @@ std::string batch::store(entry e) {
 void batch::write_current(std::string_view key, const entry& next, std::string row, const pair& before) {
   if (!before.live && !next.deleted)
     empty_ranges_.exclude(key);
+  if (!before.row || before.live.has_value() == next.deleted)
+    counts_.note(key, {before.row ? 0 : 1, (next.deleted ? 0 : 1) - (before.live ? 1 : 0)});
   head_.keys += next.deleted ? 0 : 1;
   head_.keys -= before.live ? 1 : 0;
   if (head_.layout == row_layout::value_rows || key < unconverted_from_) {
@@ -202,12 +204,25 @@ machine_answer batch::put_plain(std::string_view key, std::string_view value) {
 }
 
 void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
-  std::vector<std::pair<std::string, std::string>> keys;
+  found_rows keys;
   moment_at(now).scan_stored(key_range::of(range.key(), range.range_end()),
                              [&](std::string_view key, std::string_view row) {
                                keys.emplace_back(key, row);
                                return true;
                              });
+  delete_found(range, std::move(keys), out);
+}
+
+batch::refusal batch::delete_whole(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
+  extent all;
+  found_rows keys;
+  auto wrong = count(key_range::of(range.key(), range.range_end()), all, now, &keys);
+  if (!wrong)
+    delete_found(range, std::move(keys), out);
+  return wrong;
+}
+
+void batch::delete_found(const msg::DeleteRange& range, found_rows keys, msg::DeleteAnswer& out) {
   for (auto& [key, row] : keys) {
     pair before{std::move(row), std::nullopt};
     before.live = decode_entry(*before.row);
@@ -226,8 +241,8 @@ bool batch::may_delete_in_parts(const msg::DeleteRange& range) const {
 
 void batch::delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
   const auto keys = key_range::of(range.key(), range.range_end());
-  if (extent whole; range.parts() == msg::DeleteRange::IF_TOO_LARGE && !count(keys, whole))
-    return delete_range(range, out);
+  if (range.parts() == msg::DeleteRange::IF_TOO_LARGE && !delete_whole(range, out))
+    return;
   extent part;
   std::vector<std::string> doomed;
   moment_at(now, &part.rows).scan_stored(keys, [&](std::string_view key, std::string_view row) {
@@ -259,8 +274,10 @@ batch::refusal batch::check(const extent& all) const {
   return std::nullopt;
 }
 
-batch::refusal batch::count(const key_range& range, extent& all, place before) const {
+batch::refusal batch::count(const key_range& range, extent& all, place before, found_rows* found) const {
   moment_at(before, &all.rows).scan_stored(range, [&](std::string_view key, std::string_view row) {
+    if (found != nullptr)
+      found->emplace_back(key, row);
     ++all.keys;
     all.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
     return all.keys <= command_keys_max && all.bytes <= command_bytes_max();
@@ -295,17 +312,13 @@ batch::refusal batch::execute(const msg::Put& command, msg::Answer& out) {
 }
 
 batch::refusal batch::execute(const msg::DeleteRange& command, msg::Answer& out) {
-  extent all;
   if (auto wrong = check_key(command.key()))
     return wrong;
   if (may_delete_in_parts(command)) {
     delete_in_parts(command, *out.mutable_delete_range());
     return std::nullopt;
   }
-  if (auto wrong = count(key_range::of(command.key(), command.range_end()), all))
-    return wrong;
-  delete_range(command, *out.mutable_delete_range());
-  return std::nullopt;
+  return delete_whole(command, *out.mutable_delete_range());
 }
 
 batch::refusal batch::execute(const msg::Increment& command, msg::Answer& out) {
@@ -474,6 +487,7 @@ void batch::finish() {
   sweep();
   if (head_.layout == row_layout::converting)
     convert_some();
+  counts_.save(rows_, head_.keys);
   rows_.put(std::string{head_key}, encode(head_));
 }
 

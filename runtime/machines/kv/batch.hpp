@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/machines/kv/count_index.hpp"
 #include "runtime/machines/kv/empty_ranges.hpp"
 #include "runtime/machines/kv/limits.hpp"
 #include "runtime/machines/kv/reading.hpp"
@@ -100,7 +101,10 @@ private:
     row_budget rows = {};
   };
   [[nodiscard]] refusal check(const msg::Range& range, extent& all) const;
-  [[nodiscard]] refusal count(const key_range& range, extent& all, place before = now) const;
+  using found_rows = std::vector<std::pair<std::string, std::string>>;
+  /// `found`, if set, gets the keys and their rows, which saves a delete its second scan.
+  [[nodiscard]] refusal count(const key_range& range, extent& all, place before = now,
+                              found_rows* found = nullptr) const;
   [[nodiscard]] refusal count_read(const msg::Range& range, extent& all) const;
   /// Refuses a command that has passed too much.
   [[nodiscard]] refusal check(const extent& all) const;
@@ -110,6 +114,9 @@ private:
 
   void put(const msg::Put& put, msg::PutAnswer& out);
   void delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out);
+  void delete_found(const msg::DeleteRange& range, found_rows keys, msg::DeleteAnswer& out);
+  /// Deletes the range with one scan, unless it is too large for one command.
+  [[nodiscard]] refusal delete_whole(const msg::DeleteRange& range, msg::DeleteAnswer& out);
   [[nodiscard]] bool may_delete_in_parts(const msg::DeleteRange& range) const;
   /// Deletes the whole range if one command can, and otherwise its first part. \pre may_delete_in_parts
   void delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out);
@@ -158,6 +165,7 @@ private:
   bool changing_ = false;    ///< the command has a revision
   std::uint32_t sub_ = 0;    ///< changes in it
   change_writer changes_;
+  count_index counts_;
   std::size_t written_ = 0;       ///< bytes of rows of changes and of long values
   std::size_t referenced_ = 0;    ///< bytes of the long values that `changes_` refers to
   std::size_t replaced_ = 0;      ///< bytes of the long values that this batch has replaced or deleted

@@ -13,22 +13,23 @@ namespace {
 
 /// What a part of a transaction may write, whichever way its comparisons come out.
 struct written {
-  std::vector<std::string_view> puts;
+  std::vector<std::string_view> puts;  ///< sorted
   std::vector<key_range> deleted;
 
   void add(written&& other) {
-    puts.insert(puts.end(), other.puts.begin(), other.puts.end());
+    for (const auto key : other.puts)
+      puts.insert(std::ranges::upper_bound(puts, key), key);
     deleted.insert(deleted.end(), std::make_move_iterator(other.deleted.begin()),
                    std::make_move_iterator(other.deleted.end()));
   }
   [[nodiscard]] bool collides(const written& other) const {
     const auto hit = [](const written& a, const written& b) {
-      return std::ranges::any_of(a.puts, [&](std::string_view key) {
+      return !b.deleted.empty() && std::ranges::any_of(a.puts, [&](std::string_view key) {
         return std::ranges::any_of(b.deleted, [&](const key_range& r) { return r.contains(key); });
       });
     };
     return hit(*this, other) || hit(other, *this) || std::ranges::any_of(puts, [&](std::string_view key) {
-             return std::ranges::find(other.puts, key) != other.puts.end();
+             return std::ranges::binary_search(other.puts, key);
            });
   }
 };

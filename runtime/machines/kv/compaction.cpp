@@ -71,13 +71,15 @@ struct compacted_rows {
   }
 
   /// Rows are erased one by one, because erasing a range makes the store read them again.
-  void erase_from(machine_state& state) && {
+  void erase_from(machine_state& state, count_index& counts) && {
     if (deleted_keys.size() > 1)
       state.prefetch(deleted_keys);
     // A deleted key's row goes with its deletion, unless the key has been written again.
     for (std::size_t i = 0; i < deleted_keys.size(); ++i)
-      if (const auto row = state.get(deleted_keys[i]); row && stored_entry(*row).mod == deleted_at[i])
+      if (const auto row = state.get(deleted_keys[i]); row && stored_entry(*row).mod == deleted_at[i]) {
+        counts.note(std::string_view{deleted_keys[i]}.substr(current_prefix.size()), {.rows = -1});
         state.erase(std::move(deleted_keys[i]));
+      }
     for (auto& key : rows)
       state.erase(std::move(key));
     for (auto& key : values)
@@ -162,7 +164,7 @@ void batch::sweep() {
     return;
   head_.swept = found.next_revision;
   head_.history_bytes -= std::min<std::uint64_t>(head_.history_bytes, found.row_bytes + found.value_bytes);
-  std::move(found).erase_from(rows_);
+  std::move(found).erase_from(rows_, counts_);
 }
 
 }  // namespace quorate::kvs

@@ -61,6 +61,18 @@ bool attaches_lease(const msg::Txn& txn) {
   return std::ranges::any_of(txn.success(), attaches) || std::ranges::any_of(txn.failure(), attaches);
 }
 
+/// Whether a transaction only reads and writes the current rows of a few single keys.
+bool has_few_keys(const msg::Txn& txn) {
+  constexpr int parts_max = 8;
+  const auto is_single = [](const msg::Op& op) {
+    return !op.has_txn() && op.range().range_end().empty() && op.range().revision() <= 0 &&
+           op.delete_range().range_end().empty();
+  };
+  return txn.compare_size() + txn.success_size() + txn.failure_size() <= parts_max &&
+         std::ranges::all_of(txn.compare(), [](const msg::Compare& c) { return c.range_end().empty(); }) &&
+         std::ranges::all_of(txn.success(), is_single) && std::ranges::all_of(txn.failure(), is_single);
+}
+
 bool uses_leases(const msg::Command& command) {
   return command.has_grant() || command.has_revoke() || command.has_keep_alive() ||
          command.put().lease() != 0 || (command.has_txn() && attaches_lease(command.txn()));
@@ -115,6 +127,15 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
     }
   }
   all.finish();
+}
+
+bool key_value::is_quick(const command_view& command) const {
+  if (parse_plain_put(command.body))
+    return true;
+  msg::Command c;
+  return parse(c, command.body) &&
+         (c.has_put() || c.has_increment() || c.has_grant() || (c.has_txn() && has_few_keys(c.txn())) ||
+          (c.has_delete_range() && c.delete_range().range_end().empty()));
 }
 
 void key_value::run_in_shard(std::uint32_t shards) {
@@ -182,7 +203,7 @@ bool key_value::awaits_conversion(service_id /*service*/, const store_view& stat
   if (level < value_rows_level)
     return false;
   const auto h = head_of(state);
-  return h.layout == row_layout::inline_values && h.keys > 0;
+  return (h.layout == row_layout::inline_values && h.keys > 0) || count_index{}.is_due(state, h.keys, level);
 }
 
 std::optional<std::uint64_t> key_value::clock_horizon(service_id /*service*/, const store_view& state) const {
@@ -229,6 +250,8 @@ std::string key_value::move_clock_and_horizon(const machine_clock& from, std::ui
 }
 
 std::vector<access_need> key_value::needs(const command_view& command) const {
+  if (const auto put = parse_plain_put(command.body))
+    return {access_need::key(access_verb::write, put->key)};
   msg::Command asked;
   // What cannot be read is refused by `apply`.
   return parse(asked, command.body) ? needs_of(asked) : std::vector<access_need>{};

@@ -28,6 +28,7 @@ public:
 
   [[nodiscard]] std::string_view name() const override { return "key_value"; }
   [[nodiscard]] bool is_built_in() const override { return true; }
+  [[nodiscard]] bool is_quick(const command_view& command) const override;
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] std::vector<event_rows> events() const override;

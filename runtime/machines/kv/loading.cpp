@@ -9,6 +9,7 @@ void batch::clear(std::uint64_t revision) {
                             attached_prefix, due_prefix, conversion_key})
     rows_.erase_range(std::string{prefix}, behind(prefix));
   empty_ranges_.clear();
+  counts_.clear(rows_);
   changes_ = {};
   referenced_ = 0;
   changing_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/page_counts.hpp"
 
+#include "runtime/machines/kv/count_index.hpp"
 #include "runtime/machines/kv/history_search.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -20,6 +21,21 @@ bool is_live(std::string_view bytes) {
 
 }  // namespace
 
+std::optional<std::int64_t> keys_added(const store_view& rows, const key_range& range, place first,
+                                       std::uint64_t revision, std::int64_t allowance) {
+  // The row that contains the first change may begin earlier.
+  const auto containing = rows.last(change_prefix, change_key(first));
+  std::int64_t added = 0;
+  auto complete = false;
+  scan_changes(rows, containing ? containing->first : change_key(first), allowance, [&](const change& c) {
+    if (c.at >= first && c.at.main <= revision && range.contains(c.key))
+      added += (is_live(c.now) ? 1 : 0) - (is_live(c.before) ? 1 : 0);
+    complete = complete || (c.last && c.at.main == revision);
+    return !complete;
+  });
+  return complete ? std::optional{added} : std::nullopt;
+}
+
 std::optional<std::uint64_t> page_counts::find(const store_view& rows, const head& h, std::uint64_t revision,
                                                const key_range& range) const {
   const known_count* nearest = nullptr;
@@ -27,25 +43,17 @@ std::optional<std::uint64_t> page_counts::find(const store_view& rows, const hea
     if (one.revision <= revision && (nearest == nullptr || one.revision > nearest->revision) &&
         one.range.from == range.from && one.range.to == range.to)
       nearest = &one;
-  if (nearest == nullptr)
-    return std::nullopt;
-  auto keys = nearest->keys;
-  if (nearest->revision == revision)
-    return keys;
+  if (nearest != nullptr && nearest->revision == revision)
+    return nearest->keys;
+  if (const auto indexed = indexed_count(rows, h, range, {revision + 1, 0}); indexed || nearest == nullptr)
+    return indexed;
+  const auto keys = nearest->keys;
   const place first{nearest->revision + 1, 0};
   if (first.main < h.compacted || revision - nearest->revision > keys / 2)
     return std::nullopt;
-  // The row that contains the first change may begin earlier.
-  const auto containing = rows.last(change_prefix, change_key(first));
-  auto allowance = static_cast<std::int64_t>(keys / counted_keys_per_allowance);
-  auto complete = false;
-  scan_changes(rows, containing ? containing->first : change_key(first), allowance, [&](const change& c) {
-    if (c.at >= first && c.at.main <= revision && range.contains(c.key))
-      keys = keys + (is_live(c.now) ? 1 : 0) - (is_live(c.before) ? 1 : 0);
-    complete = complete || (c.last && c.at.main == revision);
-    return !complete;
-  });
-  return complete ? std::optional{keys} : std::nullopt;
+  const auto added =
+      keys_added(rows, range, first, revision, static_cast<std::int64_t>(keys / counted_keys_per_allowance));
+  return added ? std::optional{keys + static_cast<std::uint64_t>(*added)} : std::nullopt;
 }
 
 void page_counts::remember(std::uint64_t revision, key_range range, std::uint64_t keys) {

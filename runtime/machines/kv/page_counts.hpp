@@ -8,6 +8,12 @@
 
 namespace quorate::kvs {
 
+/// The keys created in `range` minus those deleted, from the change `first` to the end of `revision`. Nothing if reading
+/// that history costs more than `allowance`; see scan_changes. \pre `first` is not compacted
+[[nodiscard]] std::optional<std::int64_t> keys_added(const store_view& rows, const key_range& range,
+                                                     place first, std::uint64_t revision,
+                                                     std::int64_t allowance);
+
 /// A cache of the number of keys that a range had at a revision, which never changes. Each page of a list
 /// stores the count for the next page, and a count of an earlier revision is updated from the history.
 class page_counts {

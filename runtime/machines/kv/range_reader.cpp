@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Answers a range request: filters, order, limits and count.
+#include "runtime/machines/kv/count_index.hpp"
 #include "runtime/machines/kv/page_counts.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/top_entries.hpp"
@@ -128,7 +129,11 @@ private:
   std::uint64_t count_all(std::uint64_t passed, std::string from) {
     auto* const cache = options_.counts;
     const auto revision = static_cast<std::uint64_t>(out_.moment());
-    const auto known = cache != nullptr ? cache->find(at_.rows(), head_, revision, range_) : std::nullopt;
+    std::optional<std::uint64_t> known;
+    // Within a batch, the index lacks the batch's own changes.
+    if (options_.is_query && !range_.one_key())
+      known = cache != nullptr ? cache->find(at_.rows(), head_, revision, range_)
+                               : indexed_count(at_.rows(), head_, range_, {revision + 1, 0});
     const auto total = known ? *known : passed + at_.count({std::move(from), range_.to});
     if (cache != nullptr)
       cache->remember(revision, range_, total);

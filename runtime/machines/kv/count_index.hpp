@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Counts the keys of a range without reading them all.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/machines/kv/count_nodes.hpp"
+#include "runtime/machines/kv/reading.hpp"
+
+namespace quorate::kvs {
+
+/// From this feature level on, a store with enough keys builds the index.
+inline constexpr std::uint32_t count_index_level = 6;
+
+/// The rows depend on these, so changing a default needs a new feature level.
+struct count_index_shape {
+  std::int64_t range_rows_max = 512;
+  std::size_t children_max = 48;
+  /// The index is built from this size on, and dropped with fewer rows than one range.
+  std::uint64_t keys_min = 4'096;
+  std::size_t rows_per_step = 2'048;  ///< that one batch adds to an incomplete index
+};
+
+/// Maintains a B-tree whose leaves are ranges of current rows, and whose nodes know the number of keys in each child. It is
+/// part of the replicated state, so it is exact in every view and needs no rebuilding after a start or a snapshot.
+/// Invariant: after `save`, each child's tally is that of its rows below `count_root::unindexed_from`.
+class count_index {
+public:
+  explicit count_index(const count_index_shape& shape = {}) : shape_(shape) {}
+
+  /// Records that the key's current row has appeared or gone, or has become live or deleted.
+  void note(std::string_view key, key_tally change) { changes_.emplace_back(key, change); }
+  /// Erases the index together with the notes.
+  void clear(machine_state& rows);
+  /// Applies the notes, and extends an incomplete index. `keys`: of the store. \pre `rows` has the noted changes
+  void save(machine_state& rows, std::uint64_t keys);
+
+  /// Whether `save` would begin or extend the index, even without notes.
+  [[nodiscard]] bool is_due(const store_view& rows, std::uint64_t keys, std::uint32_t level) const;
+
+private:
+  /// Notes the next rows that the index lacks.
+  void extend(const store_view& rows, count_root& root);
+
+  count_index_shape shape_;
+  std::vector<std::pair<std::string, key_tally>> changes_;
+};
+
+/// The number of keys in `range` before the place `before`. Nothing if there is no complete index, or if the history since
+/// then is longer than the range. \pre `h` is the head of `rows`, and `before` is not compacted
+[[nodiscard]] std::optional<std::uint64_t> indexed_count(const store_view& rows, const head& h,
+                                                         const key_range& range, place before);
+
+}  // namespace quorate::kvs
