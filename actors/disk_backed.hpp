@@ -9,6 +9,9 @@
 
 namespace quorate {
 
+class file_sink;
+class file_source;
+
 /// All in bytes. The sizes of states are estimates.
 struct disk_space {
   std::uint64_t free = 0;          ///< on the state's file system
@@ -39,6 +42,18 @@ public:
   /// Like `store::begin_other`, but the other state starts with the settled rows of an unfinished one, which may come from an
   /// earlier process. Its `fill` fails with `disk_full` instead of leaving less than `floor` bytes free.
   [[nodiscard]] virtual store::begun resume_other(std::uint64_t floor) = 0;
+  /// Whether the next write may have to wait for a flush or a compaction. Does not block.
+  [[nodiscard]] virtual bool may_stall() const { return false; }
+  /// Makes `store::view` return this view on all threads, and so hides later writes. Null ends that.
+  virtual void pin_view(const std::shared_ptr<const store_view>& /*view*/) {}
+
+  /// The files of the present state or a later one. Costs nothing until it is used. Null if the rows should be sent.
+  [[nodiscard]] virtual std::shared_ptr<file_source> offer_files() { return nullptr; }
+  /// Null unless the store has never been written. The sink leaves `floor` bytes free.
+  [[nodiscard]] virtual std::shared_ptr<file_sink> expect_files(std::uint64_t /*floor*/) { return nullptr; }
+  /// Makes the finished sink's files the state, atomically and durably. Returns false, and changes nothing, if the store has
+  /// been written meanwhile or another state is still in use. A failure of the disk is fatal.
+  [[nodiscard]] virtual bool take_files() { return false; }
 };
 
 }  // namespace quorate

@@ -61,7 +61,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.limits.log-entries          batches retained for lagging nodes; default 20000
   cluster.limits.log-bytes            bytes retained for lagging nodes; default 268435456
   cluster.limits.move-bytes           bytes per second that shard moves copy into a node; default 67108864
-  cluster.limits.store-memory         bytes for the state's memtables and caches; default 201326592
+  cluster.limits.store-memory         bytes for the state's memtables and caches; default 1/8 of the memory
   cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
   cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
   cluster.tls.clients                 false: serve HTTP without TLS

@@ -20,6 +20,8 @@ constexpr duration space_warning_every = std::chrono::minutes{1};
 constexpr duration staged_saved_every = std::chrono::seconds{2};
 constexpr std::uint64_t staged_step_bytes_min = 1u << 20;
 constexpr std::uint64_t staged_step_share = 16;
+/// Files resume only from the same source, and rows from any. So a transfer that is interrupted more often turns to rows.
+constexpr std::uint32_t file_copy_restarts_max = 1;
 
 }  // namespace
 
@@ -110,7 +112,7 @@ void exchange::on(node_id, const other_begun& msg, out& o) {
   }
   if (msg.keep)
     o.note(severity::warning, msg.keep());
-  t.copy = std::make_shared<state_copy>(msg.other, msg.own);
+  t.copy = std::make_shared<state_copy>(msg.other, msg.own, msg.files);
   begin_view(false, o);
 }
 
@@ -142,8 +144,11 @@ void exchange::wait_for_space(const other_begun& msg, out& o) {
 void exchange::begin_view(bool same_rows, out& o) {
   auto& t = *getting_;
   auto& snapshot = *t.snapshot;
+  same_rows = same_rows && t.copy->files() == nullptr;
+  t.copy->choose_files(t.restarts <= file_copy_restarts_max ? snapshot.offer.files() : std::string{});
   if (!same_rows)
-    snapshot.meter.begin_view(snapshot.offer.row_bytes());
+    snapshot.meter.begin_view(t.copy->files() != nullptr ? snapshot.offer.disk_bytes()
+                                                         : snapshot.offer.row_bytes());
   if (!staging_succeeded(t.copy->begin_pass(same_rows), o))
     return;
   ask_about_state(o);
@@ -203,6 +208,13 @@ void exchange::take_part(node_id from, const with_payload<wire::SnapshotPart>& m
   pace(t, from);
   ++t.part;
   const auto result = t.copy->receive(msg.body.view(), msg.head.last(), msg.head.digest());
+  if (result && t.copy->files() != nullptr) {
+    o.note(severity::warning, "the files of " + name_of(from, setup_.members, observers_) +
+                                  " cannot be used (" + result->message + "); copying its rows instead");
+    t.snapshot->offer.clear_files();
+    begin_view(false, o);
+    return;
+  }
   if (result && result->code == errc::corrupt) {
     refuse_part(from, result->message, o);
     return;
@@ -237,7 +249,12 @@ void exchange::advance_copy(out& o) {
     return;
   t.finished = true;
   ++t.with_replica;
-  o.send(setup_.self, other_whole{t.id, t.copy->state(), t.at, t.copy->hash()});
+  if (const auto* files = t.copy->files()) {
+    t.snapshot->staged.reset();  // the store closes its database to take the files
+    o.send(setup_.self, other_whole{t.id, nullptr, files->index()});
+  } else {
+    o.send(setup_.self, other_whole{t.id, t.copy->state(), t.at, t.copy->hash()});
+  }
   t.copy.reset();
   t.question = 0;
   t.part = 0;

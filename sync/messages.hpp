@@ -79,6 +79,7 @@ struct log_gone {
   std::uint64_t history = 0;                       ///< see wire::SnapshotPart
   std::function<state_size()> size = {};           ///< empty: unknown
   std::function<bool()> is_disk_nearly_full = {};  ///< empty: no
+  std::shared_ptr<file_source> files = {};         ///< of the same state or a later one; may be null
 };
 
 /// sync -> replica: batches from `from` on, from a peer. Answered by `came_to`.
@@ -114,13 +115,14 @@ struct other_begun {
   std::uint64_t missing_bytes = 0;  ///< if not 0, the snapshot does not fit, and nothing may be written yet
   std::string obstacle = {};        ///< the cause and remedy of that; empty while space is being freed
   log_index next = {};              ///< where the replica stands
+  std::shared_ptr<file_sink> files = {};  ///< an alternative to `other`; may be null
 };
 
 /// sync -> replica: the other state is whole, settled, and nobody's but the replica's from now on. Answered by `came_to`.
 struct other_whole {
   static constexpr std::string_view name = "other_whole";
   token transfer;
-  std::shared_ptr<other_state> other;
+  std::shared_ptr<other_state> other;  ///< null if the state has come as files; it then has no hash
   log_index at;
   std::uint64_t hash = 0;  ///< see hash_state
 };

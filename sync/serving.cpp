@@ -291,7 +291,7 @@ void exchange::on(node_id, const log_gone& msg, out& o) {
     all.erase(found);
     return;
   }
-  s.answers = std::make_shared<state_answers>(msg.view, leaves_);
+  s.answers = std::make_shared<state_answers>(msg.view, leaves_, msg.files);
   s.history = msg.history;
   s.size = msg.size ? msg.size() : state_size{};
   s.held_at = o.now();
@@ -311,6 +311,8 @@ with_payload<wire::SnapshotPart> exchange::part_of_view(const serving& s) {
   part.head.set_row_bytes(s.size.row_bytes);
   part.head.set_history(s.history);
   part.head.set_serves_beside(true);
+  if (s.answers)
+    part.head.set_files(s.answers->files());
   return part;
 }
 

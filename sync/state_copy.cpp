@@ -21,8 +21,9 @@ failure wrong(std::string_view what) {
 
 }  // namespace
 
-state_copy::state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const store_view> own)
-    : other_(std::move(other)), base_(std::move(own)) {
+state_copy::state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const store_view> own,
+                       std::shared_ptr<file_sink> files)
+    : other_(std::move(other)), files_(std::move(files)), base_(std::move(own)) {
   if (const auto last = other_->last({}, "\xff"))
     at_ = key_after(last->first);
   other_->scan(std::string{at_}, {}, [this](std::string_view key, std::string_view) {
@@ -31,7 +32,20 @@ state_copy::state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const
   });
 }
 
+void state_copy::choose_files(const std::string& description) {
+  files_description_ = description;
+  // Staged rows are not given up for files.
+  if (files_ && (description.empty() || !at_.empty() || !files_->accepts(description))) {
+    std::exchange(files_, nullptr)->discard();
+    matched_bytes_ = 0;
+  }
+}
+
 status state_copy::begin_pass(bool same_rows) {
+  if (files_) {
+    asked_ = {state_question::kind::files, {}, files_->begin(files_description_)};
+    return std::nullopt;
+  }
   stretch_.reset();
   if (std::exchange(whole_, false)) {
     same_rows = false;
@@ -88,6 +102,14 @@ status state_copy::take(std::string_view bytes, bool last, std::uint64_t digest)
 }
 
 status state_copy::receive(std::string_view bytes, bool last, std::uint64_t digest) {
+  if (files_) {
+    auto failed = files_->write(bytes);
+    if (!failed && last)
+      failed = files_->finish();
+    matched_bytes_ = files_->held_bytes();
+    whole_ = last && !failed;
+    return failed;
+  }
   answer_ += bytes;
   if (asked_.what == state_question::kind::rows)
     return take_rows(last, digest);

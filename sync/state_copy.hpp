@@ -13,7 +13,14 @@ namespace quorate::sync {
 class state_copy {
 public:
   /// `own`: this node's state, or null. Rows that `other` already has count as copied from an earlier view.
-  state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const store_view> own);
+  state_copy(std::shared_ptr<other_state> other, std::shared_ptr<const store_view> own,
+             std::shared_ptr<file_sink> files = {});
+
+  /// Call before the first pass over a view, with the description of its files. If this node cannot use them, or if the
+  /// description is empty, the copy consists of rows from then on.
+  void choose_files(const std::string& description);
+  /// Null if it copies rows.
+  [[nodiscard]] const file_sink* files() const { return files_.get(); }
 
   /// From now on another view answers. If it has the `same_rows` as the last one, nothing is compared twice. Fails where the
   /// storage does.
@@ -70,6 +77,8 @@ private:
   [[nodiscard]] status rewind();
 
   std::shared_ptr<other_state> other_;
+  std::shared_ptr<file_sink> files_;
+  std::string files_description_;
   std::shared_ptr<const store_view> base_;  ///< what the view is compared with from `at_` on; may be null
   bool base_is_written_ = false;            ///< it is a view of `other_`, and not this node's state
   std::string began_;                       ///< the key at which the current view took over

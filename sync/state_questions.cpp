@@ -153,6 +153,13 @@ bool state_answers::ask(state_question question) {
   ready_.clear();
   taken_ = 0;
   digest_ = 0;
+  if (asked_.what == state_question::kind::files) {
+    whole_ = !files_;  // the empty answer makes the asker turn to rows
+    if (files_)
+      files_->begin(asked_.prints);
+    return true;
+  }
+  files_.reset();  // they would keep disk space in use
   auto valid = asked_.what == state_question::kind::rows || asked_.what == state_question::kind::leaves;
   if (asked_.what == state_question::kind::differences)
     if (auto prints = decode_prints(asked_.prints)) {
@@ -167,6 +174,10 @@ bool state_answers::read(std::size_t bytes) {
   if (whole_)
     return false;
   ready_.erase(0, std::exchange(taken_, 0));
+  if (asked_.what == state_question::kind::files) {
+    whole_ = !files_->read(ready_, bytes);
+    return !whole_;
+  }
   std::size_t seen = 0;
   std::optional<std::string> next_key;
   view_->scan(asked_.from, {}, [&](std::string_view key, std::string_view value) {

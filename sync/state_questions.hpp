@@ -7,10 +7,12 @@
 //   rows         all pairs from a key on, to the end
 //   leaves       the last key and the hash of each leaf of a stretch of keys
 //   differences  of some of these leaves: which of the asker's pairs are right, and those that it has not
+//   files        the store's files instead of its pairs (actors/state_files.hpp)
 #pragma once
 
 #include "actors/hash.hpp"
 #include "actors/role_limits.hpp"
+#include "actors/state_files.hpp"
 #include "actors/store.hpp"
 
 #include <cstdint>
@@ -46,9 +48,9 @@ struct leaf_sizes {
 };
 
 struct state_question {
-  enum class kind : std::uint8_t { rows, leaves, differences } what = kind::rows;
+  enum class kind : std::uint8_t { rows, leaves, differences, files } what = kind::rows;
   std::string from;    ///< the first key that matters
-  std::string prints;  ///< encoded `leaf_prints`, for differences
+  std::string prints;  ///< encoded `leaf_prints`, for differences; or the files that the asker has
 };
 
 /// A leaf as its owner has it: all pairs behind the leaf before it, up to this key.
@@ -96,8 +98,12 @@ void put_row(std::string& out, std::string_view key, std::string_view value);
 /// keep the caller from other work.
 class state_answers {
 public:
-  state_answers(std::shared_ptr<const store_view> view, const leaf_sizes& sizes)
-      : view_(std::move(view)), sizes_(sizes) {}
+  state_answers(std::shared_ptr<const store_view> view, const leaf_sizes& sizes,
+                std::shared_ptr<file_source> files = {})
+      : view_(std::move(view)), sizes_(sizes), files_(std::move(files)) {}
+
+  /// See file_source::description; empty if there are no files.
+  [[nodiscard]] std::string files() const { return files_ ? files_->description() : std::string{}; }
 
   /// Begins another answer, without reading. \returns false where the question cannot be read
   [[nodiscard]] bool ask(state_question question);
@@ -139,6 +145,7 @@ private:
 
   std::shared_ptr<const store_view> view_;
   leaf_sizes sizes_;
+  std::shared_ptr<file_source> files_;
   state_question asked_;  ///< `from` is the next key to read
   scan_state scan_;
   std::string ready_;      ///< of the answer, and not taken yet

@@ -25,11 +25,32 @@ finding snapshot_finding(const std::string& node, const std::string& what, const
   return {"catch_up", node, message, "Wait for it, and keep the other nodes running.", !dropped};
 }
 
+std::string shard_phrase(const nlohmann::json& shard) {
+  return " for shard " + std::to_string(shard.value("shard", 0U)) + " of " + text_of(shard, "keyspace");
+}
+
+/// `log` describes group 0 or a shard.
+void diagnose_stall(const std::string& node, const nlohmann::json& log, std::vector<finding>& findings) {
+  const auto seconds = log.value("stalled_s", std::uint64_t{0});
+  if (seconds == 0)
+    return;
+  findings.push_back({"execution", node,
+                      node + " has been executing one batch" +
+                          (log.contains("keyspace") ? shard_phrase(log) : "") + " for " +
+                          std::to_string(seconds) + " s",
+                      "If all replicas report this, a handler is slow or does not return. Otherwise check "
+                      "the node's disk."});
+  findings.back().keyspace = text_of(log, "keyspace");
+}
+
 }  // namespace
 
 void diagnose_catch_up(const std::vector<const node_report*>& nodes, std::vector<finding>& findings) {
   for (const auto* node : nodes) {
     const auto name = node->name();
+    diagnose_stall(name, node->view.value("log", nlohmann::json::object()), findings);
+    for (const auto& shard : list_of(node->view, "shards"))
+      diagnose_stall(name, shard, findings);
     const auto add = [&](const std::string& keyspace, const std::string& what, const std::string& source,
                          const nlohmann::json& snapshot) {
       if (snapshot.value("state_dropped", false))
@@ -43,8 +64,7 @@ void diagnose_catch_up(const std::vector<const node_report*>& nodes, std::vector
       add("", "", text_of(own, "from"), own["snapshot"]);
     for (const auto& shard : list_of(node->view, "shards"))
       if (const auto keyspace = text_of(shard, "keyspace"); shard.contains("snapshot"))
-        add(keyspace, " for shard " + std::to_string(shard.value("shard", 0U)) + " of " + keyspace,
-            text_of(shard, "copying_from"), shard["snapshot"]);
+        add(keyspace, shard_phrase(shard), text_of(shard, "copying_from"), shard["snapshot"]);
   }
 }
 

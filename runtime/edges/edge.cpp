@@ -21,7 +21,8 @@ const payload not_ordered_in_time{"the command could not be ordered by its deadl
                                   "members up?); it was not and will "
                                   "not be executed"};
 const payload not_read_in_time{
-    "the read could not be confirmed by its deadline (is a majority of the members up?)"};
+    "the read could not be confirmed by its deadline (is a majority of the members up?); it may also have "
+    "waited for a slow command, which `quorate doctor` reports"};
 const payload no_cluster_yet{
     "this node has not joined a cluster yet; the request was not and will not be executed"};
 const payload nobody_knows{

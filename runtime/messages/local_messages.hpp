@@ -36,6 +36,7 @@ struct replica_stats {
   bool member = true;                        ///< of that epoch
   std::uint64_t closed = 0;                  ///< all epochs below this one are closed
   std::vector<std::string> changes;          ///< of the cluster, under way here: a sentence each
+  std::chrono::seconds stalled_for{};        ///< how long the batch `next` has been executing; 0 below 5 s
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 

@@ -136,6 +136,7 @@ void group::start(node_identity& who) {
   r.users = node_.users;
   r.rules_changed = node_.rules_changed;
   r.account = node_.account;
+  r.threads = node_.execution_of ? node_.execution_of(setup_.id) : nullptr;
   r.announces_cluster = node_.shard_host != nullptr;
   if (setup_.shard)
     make_shard_replica(r, *setup_.shard, node_);
@@ -160,7 +161,8 @@ void group::start(node_identity& who) {
       everyone.push_back(m);
   runner_.run(std::move(log), who.of(at));
   runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users, setup_.shard.has_value(),
-                                                  node_.offload_of ? node_.offload_of(setup_.id) : nullptr),
+                                                  node_.offload_of ? node_.offload_of(setup_.id) : nullptr,
+                                                  node_.readers),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
                                                 memory(), users, machine),

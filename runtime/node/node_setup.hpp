@@ -14,6 +14,7 @@
 #include "runtime/messages/timings.hpp"
 #include "runtime/node/shard_runner.hpp"
 #include "runtime/placement/planner_setup.hpp"
+#include "runtime/replica/group_threads.hpp"
 #include "runtime/replica/reader_offload.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/shards/replica_messages.hpp"
@@ -79,6 +80,9 @@ struct node_setup {
   /// The state of the disks at the start, until their watcher reports.
   disk_room room = {};
   disk_measured measured = {};
+  /// Returns the threads that execute a group's batches. If empty, or if it returns null, the replica does that itself.
+  std::function<std::shared_ptr<execution_threads>(group_id)> execution_of = {};
+  read_threads readers = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

@@ -203,6 +203,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   log["state_hash"] = hexadecimal(board.replica.state_hash);
   log["sessions"] = board.replica.sessions;
   log["thrown"] = board.replica.thrown;
+  log["stalled_s"] = board.replica.stalled_for.count();
   log["divergences"] = board.replica.divergences;
   log["quarantined"] = !board.replica.quarantine.empty();
   auto& disk = page["storage"];

@@ -70,6 +70,8 @@ constexpr std::array names{
                 "Detected state divergences between this node and other members."},
     metric_name{"quarantines_total", counter, "",
                 "Times this node was quarantined because its state diverged."},
+    metric_name{"execution_stalled_seconds", gauge, "",
+                "How long the slowest group has been executing its current batch; 0 below 5 s."},
     metric_name{"machine_errors_total", counter, "",
                 "Commands for which the state machine threw an exception."},
 
@@ -79,6 +81,8 @@ constexpr std::array names{
     metric_name{"state_flush_seconds", histogram, "", "Duration of state store flushes to disk."},
     metric_name{"rocksdb_memtable_bytes", gauge, "", "Memory used by RocksDB memtables."},
     metric_name{"rocksdb_block_cache_bytes", gauge, "", "Memory used by the RocksDB block cache."},
+    metric_name{"row_cache_bytes", gauge, "", "Memory used by the row cache, for all groups."},
+    metric_name{"row_cache_limit_bytes", gauge, "", "The part of store-memory that the row cache may use."},
     metric_name{"rocksdb_pending_compaction_bytes", gauge, "",
                 "Estimated bytes that RocksDB compaction has yet to rewrite."},
     metric_name{"rocksdb_level_files", gauge, "level", "Number of RocksDB files, by level."},

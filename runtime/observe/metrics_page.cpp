@@ -172,12 +172,18 @@ void put_log_and_disk(page_writer& out, const metric_facts& f) {
   out.put("sessions", static_cast<double>(replica.sessions));
   out.put("state_divergences_total", static_cast<double>(replica.divergences));
   out.put("machine_errors_total", static_cast<double>(replica.thrown));
+  auto stalled_for = replica.stalled_for;
+  for (const auto& [group, local] : f.page.shards.replicas)
+    stalled_for = std::max(stalled_for, local.replica.stalled_for);
+  out.put("execution_stalled_seconds", static_cast<double>(stalled_for.count()));
   out.put("journal_sync_seconds", f.journal_syncs);
   out.put("journal_written_bytes_total", static_cast<double>(f.journal_written));
   out.put("journal_disk_bytes", static_cast<double>(f.page.journal_bytes));
   out.put("state_flush_seconds", f.state_flushes);
   out.put("rocksdb_memtable_bytes", static_cast<double>(f.state.memtable_bytes));
   out.put("rocksdb_block_cache_bytes", static_cast<double>(f.state.cache_bytes));
+  out.put("row_cache_bytes", static_cast<double>(f.state.row_cache_bytes));
+  out.put("row_cache_limit_bytes", static_cast<double>(f.state.row_cache_bytes_max));
   out.put("rocksdb_pending_compaction_bytes", static_cast<double>(f.state.to_compact_bytes));
   for (std::size_t level = 0; level < f.state.files.size(); ++level)
     out.put("rocksdb_level_files", static_cast<double>(f.state.files[level]), {std::to_string(level)});

@@ -63,6 +63,7 @@ nlohmann::ordered_json local_shards_json(const shard_board::contents& shards) {
         {"protocol", record != nullptr ? record->protocol() : ""},
         {"applied", local.replica.next},
         {"asleep", local.asleep},
+        {"stalled_s", local.replica.stalled_for.count()},
         {"member", record != nullptr && local.replica.member},
         {"group", group.value},
         {"epoch", record != nullptr ? record->number() : 0},

@@ -2,6 +2,7 @@
 #include "runtime/recovery/backup.hpp"
 
 #include "actors/limits.hpp"
+#include "actors/no_rows.hpp"
 #include "actors/service.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
@@ -40,17 +41,6 @@ std::string fault_of(const wire::SnapshotHead& head, const std::optional<applied
     return "the snapshot was created by a newer version; upgrade this program";
   return {};
 }
-
-class no_rows final : public store_view {
-public:
-  [[nodiscard]] std::optional<std::string> get(std::string_view) const override { return std::nullopt; }
-  void scan(std::string_view, std::string_view,
-            const std::function<bool(std::string_view, std::string_view)>&) const override {}
-  [[nodiscard]] std::optional<std::pair<std::string, std::string>> last(std::string_view,
-                                                                        std::string_view) const override {
-    return std::nullopt;
-  }
-};
 
 void describe_state(const std::shared_ptr<const store_view>& now, std::string_view machine,
                     const node_storage& storage, wire::SnapshotHead& head) {

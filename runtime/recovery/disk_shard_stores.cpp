@@ -28,10 +28,13 @@ bool has_no_database_yet(const std::filesystem::path& directory, std::error_code
 disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> saved,
                                      storage_options options, node_logger& log)
     : site_(std::move(where)), directory_(site_.path), journal_(std::move(saved)),
-      resources_(options.sizes.scale, options.shard_files / limits::replicas_of_node_max),
+      resources_(options.sizes.scale, options.shard_files / limits::replicas_of_node_max,
+                 options.shard_block_bytes, options.shard_memtable_bytes),
       journal_folder_(options.sizes.journal), options_(std::move(options)), log_(log) {
   options_.sizes.journal = journal_folder_;
   options_.sizes.memory = store_resources::memtable_bytes;
+  options_.sizes.memory_max = 0;
+  options_.sizes.rows = options_.shard_rows ? &options_.shard_rows : nullptr;
   options_.sizes.shared = &resources_;
   directory_.remove_leftovers();
   shard_uploads{site_.path}.remove_abandoned();

@@ -6,6 +6,9 @@
 #include "runtime/recovery/state_check.hpp"
 #include "runtime/state/store_keys.hpp"
 #include "runtime/storage/disk_gauge.hpp"
+#include "runtime/storage/memory_plan.hpp"
+#include "runtime/storage/process_limits.hpp"
+#include "runtime/storage/row_cache.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -13,9 +16,6 @@
 namespace quorate {
 
 namespace {
-
-/// The replica asks for a flush at about this size in any case.
-constexpr std::uint64_t memtable_bytes_max = 64u << 20;
 
 constexpr std::uint64_t segment_bytes_min = 1u << 20;
 constexpr std::size_t segment_bytes_max = 256u << 20;
@@ -81,11 +81,20 @@ segment_journal::tuning journal_sizes(const cluster_spec& spec) {
 status open_storage(node_storage& node, cluster_spec& spec, const storage_options& options,
                     node_logger& log) {
   auto sizes = options.sizes;
-  // Half is for memtables and a quarter for blocks; the replica's row cache has the rest. The caller's memtable
-  // size counts relative to the default, which keeps flushes staggered.
-  const auto memtable_bytes = std::min(spec.limits.store_memory / 2 / memtables_max, memtable_bytes_max);
-  sizes.memory = memtable_bytes * sizes.memory / rocks_store::tuning{}.memory;
-  sizes.cache = spec.limits.store_memory / 4 * 3 - memtables_max * memtable_bytes;
+  const auto usable = own_limits();
+  const auto memory = memory_plan::of(spec.limits.store_memory, usable.memory_bytes);
+  const auto is_excessive = memory.total > usable.memory_bytes;
+  log.write(is_excessive ? severity::warning : severity::info, "storage",
+            "store-memory is " + std::to_string(memory.total >> 20) + " MiB; this process may use " +
+                std::to_string(usable.memory_bytes >> 20) + " MiB and " + std::to_string(usable.cpus) +
+                (usable.cpus == 1 ? " CPU" : " CPUs") +
+                (is_excessive ? "; lower or remove cluster.limits.store-memory" : ""));
+  // The caller's memtable size counts relative to the default, which keeps flushes staggered.
+  sizes.memory = memory.memtable * sizes.memory / rocks_store::tuning{}.memory;
+  sizes.cache = memory.blocks;
+  sizes.memory_max = memory.memtable_max;
+  const auto rows = std::make_shared<row_cache_budget>(memory.rows);
+  sizes.rows = &rows;
   const auto presence = node.disk->fresh() ? database::may_be_new : database::must_exist;
   if (auto failed = open_journal(node, spec, presence, log))
     return failed;
@@ -114,6 +123,9 @@ status open_storage(node_storage& node, cluster_spec& spec, const storage_option
 
   auto for_shards = options;
   for_shards.sizes = sizes;
+  for_shards.shard_rows = rows;
+  for_shards.shard_block_bytes = memory.shard_blocks;
+  for_shards.shard_memtable_bytes = memory.shard_memtables;
   node.shards = std::make_shared<disk_shard_stores>(
       disk_shard_stores::site{disk.shards_path(), disk.boot(), disk.disk()}, node.journal,
       std::move(for_shards), log);

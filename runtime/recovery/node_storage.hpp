@@ -35,6 +35,9 @@ struct storage_options {
   std::function<void()> on_repair = {};
   std::uint64_t shard_files = 0;     ///< file descriptors for the stores of all shards
   bool limits_shard_stores = false;  ///< opens no more of them than `shard_files` suffice for
+  std::size_t shard_block_bytes = store_resources::cache_bytes;
+  std::size_t shard_memtable_bytes = store_resources::write_buffer_bytes;
+  std::shared_ptr<row_cache_budget> shard_rows = {};  ///< null: each shard has its own
 };
 
 /// Chooses a segment size that keeps the number of journal files small.

@@ -76,7 +76,6 @@ std::optional<applied_point> decode_applied_point(std::string_view bytes) {
 }
 
 status executor::load() {
-  recent_.clear();
   point_ = {};
   if (const auto saved = store_.get(store_keys::applied)) {
     const auto point = decode_applied_point(*saved);
@@ -243,8 +242,8 @@ void executor::replay(std::string_view body, epoch_id epoch, cursor at,
 /// A batch while it is executed. The machine's commands are collected in `fresh`, and run together at the end.
 struct executor::open_batch {
   open_batch(executor& owner, std::span<const command_view> all)
-      : commands(all), index(owner.point_.next), results(all.size()), remembered(owner.store_, owner.recent_),
-        below(remembered), runner(owner.machine_, index, &below) {
+      : commands(all), index(owner.point_.next), results(all.size()), below(owner.store_),
+        runner(owner.machine_, index, &below) {
     fresh.reserve(all.size());
     places.reserve(all.size());
   }
@@ -263,7 +262,6 @@ struct executor::open_batch {
   std::vector<std::size_t> running;  ///< with the ID of an earlier command of this batch
   std::vector<std::size_t> again;    ///< under an idempotency key of this batch
   std::set<std::string_view> keys;   ///< of the fresh ones
-  const remembered_view remembered;
   const machine_view below;
   batch_runner runner;
 };
@@ -307,7 +305,6 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   writes.put(std::string{store_keys::applied}, encode(point_));
   if (const auto failed = store_.write(writes, point_.next))
     fatal_storage_error("the state cannot be written: " + failed->message);
-  recent_.write(writes);
   once_.end_batch();
   return std::move(batch.results);
 }

@@ -36,9 +36,9 @@ class executor {
 public:
   /// `founding`: the group's first epoch, which is not in the store until something has been executed.
   executor(state_machine& machine, changing_state& state, const session_limits& clients = {},
-           wire::Epoch founding = {}, recent_rows recent = recent_rows{})
-      : machine_(machine), store_(state), recent_(std::move(recent)), sessions_(clients),
-        record_(std::move(founding)), access_(std::make_shared<access_rules>(record_.users())) {}
+           wire::Epoch founding = {}, const recent_rows& /*unused*/ = recent_rows{})
+      : machine_(machine), store_(state), sessions_(clients), record_(std::move(founding)),
+        access_(std::make_shared<access_rules>(record_.users())) {}
 
   /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
   /// machine and checks the owners of sessions all the same. \pre nothing has been loaded or applied
@@ -68,8 +68,6 @@ public:
   [[nodiscard]] const wire::Epoch& record() const { return record_; }
   /// Changes with every change of the record.
   [[nodiscard]] std::uint64_t record_version() const { return record_version_; }
-  /// May be shrunk or cleared between two batches.
-  [[nodiscard]] recent_rows& row_cache() { return recent_; }
   [[nodiscard]] const sessions& open_sessions() const { return sessions_; }
   /// Who may do what. Another object with every change.
   [[nodiscard]] shared_rules access() const { return access_; }
@@ -110,7 +108,6 @@ private:
 
   state_machine& machine_;
   changing_state& store_;
-  recent_rows recent_;  ///< of the machine's
   sessions sessions_;
   idempotency_table once_;
   wire::Epoch record_;

@@ -116,4 +116,28 @@ std::vector<query> pending_reads::reached(token id, time_point now) {
   return reached(id);
 }
 
+template <class Visit>
+void pending_reads::for_each(Visit visit) const {
+  for (const auto& one : earlier_)
+    std::ranges::for_each(one.reads, visit);
+  std::ranges::for_each(behind_, visit);
+  std::ranges::for_each(next_, visit);
+}
+
+std::vector<token> pending_reads::ids() const {
+  std::vector<token> all;
+  for_each([&](const query& read) { all.push_back(read.id); });
+  return all;
+}
+
+std::vector<query> pending_reads::find(const std::vector<token>& ids) const {
+  const std::set<token> wanted{ids.begin(), ids.end()};
+  std::vector<query> found;
+  for_each([&](const query& read) {
+    if (wanted.contains(read.id))
+      found.push_back(read);
+  });
+  return found;
+}
+
 }  // namespace quorate

@@ -39,6 +39,11 @@ public:
   /// The same, and records how long the barrier took.
   [[nodiscard]] std::vector<query> reached(token id, time_point now);
 
+  /// The IDs of all reads that wait.
+  [[nodiscard]] std::vector<token> ids() const;
+  /// Returns copies of those of these reads that still wait.
+  [[nodiscard]] std::vector<query> find(const std::vector<token>& ids) const;
+
   [[nodiscard]] bool empty() const { return earlier_.empty() && behind_.empty() && next_.empty(); }
   /// \pre what `open` returns has been asked for
   void verify() const {
@@ -55,6 +60,8 @@ private:
     std::vector<query> reads;
   };
 
+  template <class Visit>
+  void for_each(Visit visit) const;
   barrier start(time_point now);
   [[nodiscard]] barrier newest() const { return {open_, earlier_.empty() ? token{} : earlier_.front().id}; }
 

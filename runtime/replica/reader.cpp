@@ -23,6 +23,8 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t spare_caches_max = 4;
+/// Fewer cached reads take less time than waking a thread for them.
+constexpr std::size_t queries_per_lane_min = 32;
 constexpr timer_tag notices_due{1};
 /// The queries of a shard have no deadline.
 constexpr duration thread_wait_max = std::chrono::seconds{60};
@@ -125,6 +127,7 @@ void reader::on(node_id from, const read_job& msg, out& o) {
   if (!msg.view) {
     cache_.reset();
     spare_caches_.clear();
+    lane_caches_.clear();
     user_caches_.clear();
     ++state_number_;
     return;
@@ -132,6 +135,8 @@ void reader::on(node_id from, const read_job& msg, out& o) {
   const auto rules = rules_.of(*msg.view);
   const auto ended = is_shard_ && has_end_mark(*msg.view);
   query_results results;
+  results.list.reserve(msg.list.size());
+  std::vector<const query*> asked;
   for (const auto& q : msg.list) {
     // The edge repeats its open queries when an epoch begins.
     if (long_queries_.contains(q.id))
@@ -145,15 +150,46 @@ void reader::on(node_id from, const read_job& msg, out& o) {
       results.list.push_back({q.id, errc::ok, position_of(msg.at)});
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
-    else if (auto result = answer(from, q, msg, *rules, o))
-      results.list.push_back(std::move(*result));
+    else
+      asked.push_back(&q);
   }
+  if (!asked.empty())
+    answer_all(from, asked, msg, *rules, results, o);
   if (!results.list.empty())
     o.send_now(from, std::move(results));  // it saves nothing
 }
 
-std::optional<query_result> reader::answer(node_id from, const query& q, const read_job& job,
-                                           const access_rules& rules, out& o) {
+void reader::answer_all(node_id from, const std::vector<const query*>& asked, const read_job& job,
+                        const access_rules& rules, query_results& results, out& o) {
+  const auto lanes = std::clamp<std::size_t>(asked.size() / queries_per_lane_min, 1, threads_.lanes);
+  lane_caches_.resize(std::max(lane_caches_.size(), lanes - 1));
+  std::vector<std::optional<query_result>> answers(asked.size());
+  std::vector<std::exception_ptr> thrown(lanes);
+  std::atomic<std::size_t> taken = 0;
+  const auto run_lane = [&](std::size_t lane) {
+    try {
+      for (auto i = taken++; i < asked.size(); i = taken++)
+        answers[i] = answer(*asked[i], job, rules, lane == 0 ? cache_ : lane_caches_[lane - 1]);
+    } catch (...) {
+      thrown[lane] = std::current_exception();
+    }
+  };
+  if (lanes == 1)
+    run_lane(0);
+  else
+    threads_.run(lanes, run_lane);
+  for (const auto& failed : thrown)
+    if (failed)
+      std::rethrow_exception(failed);
+  for (std::size_t i = 0; i < asked.size(); ++i)
+    if (answers[i])
+      results.list.push_back(std::move(*answers[i]));
+    else if (!long_queries_.contains(asked[i]->id))
+      offload(from, *asked[i], job, extensions_->user_query_type(asked[i]->request.view()), o);
+}
+
+std::optional<query_result> reader::answer(const query& q, const read_job& job, const access_rules& rules,
+                                           std::any& cache) const {
   if (q.about_keyspaces)
     return versions_in(*job.view, rules, q.id);
   if (q.about_users) {
@@ -166,19 +202,15 @@ std::optional<query_result> reader::answer(node_id from, const query& q, const r
                        .value_or(machine_answer{errc::forbidden, std::move(*why)});
     return query_result{q.id, instead.code, payload{std::move(instead.body)}};
   }
-  const auto& extensions = machine_extensions::of(*machine_);
-  if (auto type = offload_ ? extensions.user_query_type(q.request.view()) : std::nullopt) {
-    offload(from, q, job, std::move(type), o);
+  if (!offload_)
+    return run_within_budget(*machine_, q, cached_view{rows, &cache}, memory_);
+  if (extensions_->user_query_type(q.request.view()))
     return std::nullopt;
-  }
-  if (!offload_ || !extensions.may_interrupt_query(q.request.view()))
-    return run_within_budget(*machine_, q, cached_view{rows, &cache_}, memory_);
+  if (!extensions_->may_interrupt_query(q.request.view()))
+    return run_within_budget(*machine_, q, cached_view{rows, &cache}, memory_);
   const metered_view metered{rows};
-  auto result = run_within_budget(*machine_, q, cached_view{metered, &cache_}, memory_);
-  if (!metered.interrupted())
-    return result;
-  offload(from, q, job, std::nullopt, o);
-  return std::nullopt;
+  auto result = run_within_budget(*machine_, q, cached_view{metered, &cache}, memory_);
+  return metered.interrupted() ? std::nullopt : std::optional{std::move(result)};
 }
 
 void reader::offload(node_id from, const query& q, const read_job& job, std::optional<std::string> user_type,

@@ -2,12 +2,14 @@
 // Runs queries on frozen views, beside the replica.
 #pragma once
 
+#include "actors/machine_extensions.hpp"
 #include "actors/outbox.hpp"
 #include "actors/role.hpp"
 #include "actors/state_machine.hpp"
 #include "actors/traffic.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/messages/answer_budget.hpp"
+#include "runtime/replica/group_threads.hpp"
 #include "runtime/replica/reader_offload.hpp"
 
 #include <any>
@@ -31,9 +33,10 @@ public:
   /// `users`: see replica_setup. `shard`: the group is a shard, and refuses queries once it has ended.
   explicit reader(std::shared_ptr<const state_machine> machine,
                   std::shared_ptr<answer_budget> memory = std::make_shared<answer_budget>(),
-                  bool users = false, bool shard = false, reader_offload offload = {})
+                  bool users = false, bool shard = false, reader_offload offload = {},
+                  read_threads threads = {})
       : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard),
-        offload_(std::move(offload)) {}
+        offload_(std::move(offload)), threads_(std::move(threads)) {}
 
   /// A job without a view says that the long query in its list has finished, or, with an empty list, that the
   /// state was replaced by a different one.
@@ -43,19 +46,25 @@ public:
 private:
   struct long_query;
 
-  /// Returns nothing if the query was offloaded.
-  [[nodiscard]] std::optional<query_result> answer(node_id from, const query& q, const read_job& job,
-                                                   const access_rules& rules, out& o);
+  /// Answers short queries, on several threads if there are many, and offloads the others.
+  void answer_all(node_id from, const std::vector<const query*>& asked, const read_job& job,
+                  const access_rules& rules, query_results& results, out& o);
+  /// Returns nothing if the query has to be offloaded. Thread-safe, with one `cache` per thread.
+  [[nodiscard]] std::optional<query_result> answer(const query& q, const read_job& job,
+                                                   const access_rules& rules, std::any& cache) const;
   void offload(node_id from, const query& q, const read_job& job, std::optional<std::string> user_type,
                out& o);
   void finish_long_query(token id, out& o);
   void send_notices_at(time_point when, out& o);
 
   std::shared_ptr<const state_machine> machine_;
+  const machine_extensions* extensions_ = &machine_extensions::of(*machine_);
   std::shared_ptr<answer_budget> memory_;
   rules_of_views rules_;
   bool is_shard_;
   reader_offload offload_;
+  read_threads threads_;
+  std::vector<std::any> lane_caches_;  ///< like `cache_`, for the other threads of `threads_`
   std::map<token, std::shared_ptr<long_query>> long_queries_;
   time_point notices_at_ = time_point::max();  ///< of the timer
   /// The state machine's, see cached_view. A long query takes it along and brings it back, so that later

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rows of the state that were read not long ago.
+// A single-threaded row cache for programs written against 0.2.0. Nodes use runtime/storage/row_cache.hpp.
 #pragma once
 
 #include "actors/memory_share.hpp"

@@ -55,9 +55,8 @@ constexpr std::uint64_t far_behind = 1'024;
 
 replica::replica(replica_setup setup)
     : setup_(std::move(setup)), far_behind_(setup_.memory.of("replica.far_behind", far_behind)),
-      executor_(*setup_.machine, *setup_.state, setup_.sessions, founding_of(setup_),
-                recent_rows{setup_.memory.of("replica.recent_bytes_max", std::size_t{16} << 20),
-                            setup_.memory.share()}),
+      executor_(
+          std::make_shared<executor>(*setup_.machine, *setup_.state, setup_.sessions, founding_of(setup_))),
       log_(setup_.limits), peers_(setup_.self, ids_of(setup_.members)),
       flushes_(setup_.timings.flush_every, setup_.limits), log_server_(setup_.memory),
       divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
@@ -67,20 +66,20 @@ replica::replica(replica_setup setup)
   if (!setup_.shard)
     return;
   shard_.emplace(setup_.self, *setup_.shard, setup_.boot);
-  executor_.run_as_shard();
-  executor_.name_shard(*setup_.shard->row);
+  idle_executor().run_as_shard();
+  idle_executor().name_shard(*setup_.shard->row);
   epochs_.bar_below(setup_.shard->retired_below);
 }
 
 void replica::force_where_due(const std::optional<wire::Epoch>& record) {
-  if (!record || record->start() != next().value || executor_.record().number() >= record->number())
+  if (!record || record->start() != next().value || newest().number() >= record->number())
     return;
-  if (const auto failed = executor_.force(*record))
+  if (const auto failed = idle_executor().force(*record))
     fatal_storage_error(failed->message);
 }
 
 void replica::recover(const journal_view& saved) {
-  if (const auto failed = executor_.load())
+  if (const auto failed = idle_executor().load())
     fatal_storage_error(failed->message);
   // The journal belongs to a later state than a placeholder, so it is neither read nor written.
   if (const auto lowest = state_restore::awaited_index(*setup_.state)) {
@@ -113,7 +112,7 @@ void replica::recover(const journal_view& saved) {
       return false;
     }
     if (index == next())
-      replay_.replay(executor_, *entry);
+      replay_.replay(idle_executor(), *entry);
     force_where_due(forced);
     log_.append({entry->epoch, entry->at, entry->value.body.size()});
     return true;
@@ -139,6 +138,7 @@ void replica::start(out& o) {
     else
       o.erase(log_rows::key(log_.next()), std::string{log_rows::end});
   }
+  thrown_ = idle_executor().thrown();
   replay_.start(o);
   start_effects(o);
   peers_.begin(next(), o.now());
@@ -151,7 +151,7 @@ void replica::start(out& o) {
   o.set_timer(tick, setup_.timings.applied_every);
   keep_awake(shard_sleep::work::shared, o);
   tell_rules();
-  divergence_.applied(next(), executor_.point().state_hash);
+  divergence_.applied(next(), point().state_hash);
   if (quarantine_.active()) {
     o.note(severity::error, quarantine_.reason() + " (detected before this start)");
     stop_service(o);
@@ -171,11 +171,13 @@ void replica::start(out& o) {
 // --- execution -----------------------------------------------------------------------------------
 
 void replica::tell_rules() {
-  if (const auto now = executor_.access(); now != told_rules_ && setup_.rules_changed)
+  if (const auto now = rules(); now != told_rules_ && setup_.rules_changed)
     setup_.rules_changed(told_rules_ = now);
 }
 
-void replica::on(node_id, const delivered& msg, out& o) {
+void replica::on(node_id from, const delivered& msg, out& o) {
+  if (defer_delivery(from, msg, o))
+    return;
   // Behind the seal of an epoch nothing of it counts.
   if (!counts(o)) {
     rare(o, "replica: is delivered what an epoch has ordered behind its end");
@@ -189,36 +191,38 @@ void replica::on(node_id, const delivered& msg, out& o) {
     rare(o, "replica: is delivered what a fast-forward has overtaken");
     return;
   }
-  take_in(msg.value, epoch(), msg.at, o);
-  mind_seal(o);
-  serve_clocks(o);
-  serve_effects(o);
+  const auto then = [](replica& self, out& later) {
+    self.mind_seal(later);
+    self.serve_clocks(later);
+    self.serve_effects(later);
+  };
+  if (execute({epoch(), msg.at, msg.value}, then, o))
+    then(*this, o);
 }
 
-void replica::take_in(const batch& value, epoch_id epoch, cursor at, out& o) {
-  keep_awake(shard_sleep::work::shared, o);
-  const auto index = next();
-  const auto thrown = executor_.thrown();
-  auto results = executor_.apply(value.body.view(), epoch, at, waiting_.size() > 0);
+void replica::take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o) {
+  const auto& [epoch, at, value] = entry;
+  const log_index index{next().value - 1};
+  const auto thrown = std::exchange(thrown_, idle_executor().thrown());
   // Once, and whenever there are twice as many: anybody may send such commands.
-  if (const auto all = executor_.thrown(); std::bit_width(all) > std::bit_width(thrown))
-    o.note(severity::warning, "the state machine threw an exception for " + std::to_string(all) +
+  if (std::bit_width(thrown_) > std::bit_width(thrown))
+    o.note(severity::warning, "the state machine threw an exception for " + std::to_string(thrown_) +
                                   " commands" + why_thrown(results));
   log_.append({epoch, at, value.body.size()});
   flushes_.wrote(value.body.size());
   if (shard_)
     shard_->load.executed(results);
-  log_server_.applied(index, {epoch, at, value});
+  log_server_.applied(index, entry);
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
-  replay_.applied(executor_, o);
+  replay_.applied(idle_executor(), o);
   tell_rules();
-  divergence_.applied(next(), executor_.point().state_hash);
+  divergence_.applied(next(), point().state_hash);
   if (hashes_.due(next(), o.now()))
     hash_own_state(o);
   auto told = waiting_.take(std::move(results));
   if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {
     own->second.batch = value.id;
-    o.mark(value.id, batch_stage::delivered, o.now());
+    o.mark(value.id, batch_stage::delivered, began);
     o.mark(value.id, batch_stage::executed);
   }
   answer(std::move(told), o);
@@ -234,12 +238,12 @@ void replica::answer(waiters::answers results, out& o) {
 }
 
 void replica::answer_from_sessions(out& o) {
-  const auto& sessions = executor_.open_sessions();
+  const auto& sessions = idle_executor().open_sessions();
   answer(waiting_.take_known([&](const command& c) -> std::optional<outcome> {
     // A node's command leaves no outcome in a session. Its sender repeats it.
     if (c.kind == command_kind::node)
       return outcome{c.id, errc::unknown_outcome, {}};
-    const auto others = executor_.checks_owners() && sessions.is_others(c.id.session, c.who);
+    const auto others = idle_executor().checks_owners() && sessions.is_others(c.id.session, c.who);
     if (const auto* done = others ? nullptr : sessions.find(c.id))
       return done->again(c.id);
     if (!others && sessions.is_open(c.id))
@@ -254,6 +258,12 @@ void replica::answer_from_sessions(out& o) {
 // --- keeping each other informed -----------------------------------------------------------------
 
 void replica::on(timer_tag tag, out& o) {
+  if (tag == probe_timer)
+    return probe_for_reads(o);
+  if (tag == hold_timer)
+    return finish_batch(o);
+  if (defer_timer(tag, tag == tick, o))
+    return;
   if (tag == wake_up_alarm) {
     // The next tick proposes the skip, or a later sleep sets the alarm again.
     if (resting_.next_due())
@@ -310,7 +320,7 @@ bool replica::batches_arrive() const {
 
 void replica::broadcast_progress(out& o) {
   // Until the epoch before is closed somebody needs to hear of its end, and nothing else may happen that would say so.
-  const auto lags = [&](const member& m) { return peers_.applied(m.id).value < executor_.record().start(); };
+  const auto lags = [&](const member& m) { return peers_.applied(m.id).value < newest().start(); };
   const auto begins = epoch() > setup_.epoch && o.now() - epochs_.began_at() < 10s &&
                       std::ranges::any_of(roster_.members, lags);
   const auto news = next() > marked_ || told_ != next() || epochs_.closed_below() < epoch() || begins ||
@@ -341,7 +351,7 @@ void replica::report_to_all(out& o) {
 wire::Applied replica::progress() const {
   wire::Applied msg;
   msg.set_next(next().value);
-  msg.set_state_hash(executor_.point().state_hash);
+  msg.set_state_hash(point().state_hash);
   msg.set_first(log_.first().value);
   msg.set_epoch(epoch().value);
   msg.set_closed(epochs_.closed_below().value);
@@ -367,10 +377,21 @@ void replica::tell_progress(std::vector<node_id> to, wire::Applied msg, out& o) 
 }
 
 void replica::on(node_id from, const wire::Applied& msg, out& o) {
+  peers_.heard_now(from, o.now());
+  // Watches need to know at once whether the others are ahead.
+  if (running_)
+    peers_.heard(from, log_index{msg.next()}, peers_.durable_of(from), peers_.quarantined().contains(from));
+  if (defer_or_drop(from, msg, o))
+    return;
+  // Until it has passed a barrier, this replica keeps reads at all members from overtaking a slow batch.
+  if (setup_.threads && !passed_barrier_ && reads_.empty() && is_member() && !quarantine_.active() &&
+      (from != setup_.self || roster_.members.size() == 1)) {
+    reads_.add({first_read, true, {}});
+    ask_for_barrier(reads_.open(o.now()), o);
+  }
   if (peers_.quarantined().contains(from) && !msg.quarantined())
     divergence_.peer_repaired(from);
   peers_.heard(from, log_index{msg.next()}, log_index{msg.durable()}, msg.quarantined());
-  peers_.heard_now(from, o.now());
   peers_.busy(from, msg.busy());
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
@@ -414,18 +435,21 @@ void replica::flush_when_due(out& o) {
     setup_.state->start_flush();
 }
 
-void replica::publish_stats(out& o) {
+void replica::publish_stats(out& o, std::chrono::seconds stalled_for) {
+  if (!running_)
+    sessions_ = idle_executor().open_sessions().size();
   replica_stats figures;
+  figures.stalled_for = stalled_for;
   figures.next = next().value;
   figures.durable = peers_.durable_of(setup_.self).value;
   figures.log_first = log_.first().value;
   figures.waiting = waiting_.size();
-  figures.sessions = executor_.open_sessions().size();
-  figures.thrown = executor_.thrown();
+  figures.sessions = sessions_;
+  figures.thrown = thrown_;
   figures.divergences = divergence_.differing().size();
   figures.quarantine = quarantine_.reason();
   figures.not_served_by = peers_.quarantined();
-  figures.state_hash = executor_.point().state_hash;
+  figures.state_hash = point().state_hash;
   for (const auto n : others())
     figures.others[n] = peers_.applied(n).value;
   figures.epoch = roster_.record;

@@ -15,6 +15,7 @@
 #include "runtime/members/feature_level.hpp"
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/clock_messages.hpp"
+#include "runtime/messages/execution_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
@@ -25,6 +26,7 @@
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/feed_backlog.hpp"
 #include "runtime/replica/flush_schedule.hpp"
+#include "runtime/replica/group_threads.hpp"
 #include "runtime/replica/hash_schedule.hpp"
 #include "runtime/replica/log_server.hpp"
 #include "runtime/replica/peer_progress.hpp"
@@ -40,6 +42,7 @@
 #include "runtime/shards/shard_view.hpp"
 #include "sync/messages.hpp"
 
+#include <deque>
 #include <map>
 #include <set>
 
@@ -80,7 +83,8 @@ struct replica_setup {
   std::optional<shard_replica_setup> shard = std::nullopt;  ///< set if the group is a shard
   /// Returns `protocol::barriers_max` of the protocol with this name. Null: one barrier at a time.
   std::function<std::size_t(const std::string& protocol)> barriers_max = {};
-  bool checks_replay = true;  ///< false if `machine` only stands in for the cluster's
+  bool checks_replay = true;                        ///< false if `machine` only stands in for the cluster's
+  std::shared_ptr<execution_threads> threads = {};  ///< null: batches are executed in the replica's own steps
 };
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
@@ -99,11 +103,12 @@ public:
                      ready, client_outcomes, quarantined, stop_serving, serve_again, state_moved, clock_moved,
                      handover, epoch_began, record_changed, epochs_retired, not_a_member, client_replies,
                      cluster_changed, shard_progress, shard_sleeps, client_requests, keyspace_requests>;
-  using handles = messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries,
-                           delivered, reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log,
-                           apply_entries, begin_other, other_whole, state_hashed, watch_state, watch_clock,
-                           node_command, client_submission, newcomer, change_requests, node_stops,
-                           stepped_aside, shard_assignment, coordinator_view, courier_replies>;
+  using handles =
+      messages<submission, withdraw, client_withdrawal, proposal_withdrawn, queries, drop_queries, delivered,
+               reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log, apply_entries, begin_other,
+               other_whole, state_hashed, watch_state, watch_clock, node_command, client_submission, newcomer,
+               change_requests, node_stops, stepped_aside, shard_assignment, coordinator_view,
+               courier_replies, batch_executed>;
   static constexpr role_kind kind = role_kind::replica;
 
   explicit replica(replica_setup setup);
@@ -121,7 +126,7 @@ public:
   /// The roles of the newest epoch take commands now, where this node is a member.
   void adopt(const epoch_view& newest, out& o);
   /// The newest epoch. \pre recovered
-  [[nodiscard]] const wire::Epoch& newest() const { return executor_.record(); }
+  [[nodiscard]] const wire::Epoch& newest() const;
   using own_epoch = epoch_lifecycle::own_epoch;
   /// The epochs whose roles run from the start. \pre recovered
   [[nodiscard]] std::vector<own_epoch> epochs_to_run() const;
@@ -155,6 +160,7 @@ public:
   void on(node_id from, const shard_assignment& msg, out& o);
   void on(node_id from, const coordinator_view& msg, out& o);
   void on(node_id from, const courier_replies& msg, out& o);
+  void on(node_id from, const batch_executed& msg, out& o);
   void on(journal_rows rows, out& o);
   void on(timer_tag tag, out& o);
 
@@ -164,6 +170,8 @@ private:
   friend struct testing::spoil<replica>;
 
   static constexpr timer_tag next_barrier_timer{2};
+  static constexpr timer_tag probe_timer{3};
+  static constexpr timer_tag hold_timer{4};
   static constexpr timer_tag wake_up_alarm{40};
   static constexpr timer_tag effects_timer{41};
   static constexpr timer_tag effects_alarm{42};
@@ -180,9 +188,9 @@ private:
   void take_back(question asked, out& o);
 
   // --- epochs
-  [[nodiscard]] epoch_id epoch() const { return epoch_id{executor_.record().number()}; }
+  [[nodiscard]] epoch_id epoch() const { return epoch_id{newest().number()}; }
   /// A shard's replica that returns to a node replays epochs in which an erased one has voted. It is no member of those.
-  [[nodiscard]] bool is_member() const { return epochs_.votes_in(executor_.record()); }
+  [[nodiscard]] bool is_member() const { return epochs_.votes_in(newest()); }
   /// Whether this node has no vote, and follows all the same.
   [[nodiscard]] bool follows() const;
   /// And is not about to become a member.
@@ -243,7 +251,60 @@ private:
   /// Returns the state for queries, with the time that they see.
   [[nodiscard]] std::shared_ptr<const store_view> view_for_queries(const out& o);
 
-  void take_in(const batch& value, epoch_id epoch, cursor at, out& o);
+  // --- execution on another thread (replica_execution.cpp)
+  struct running_batch;
+  using step = std::function<void(replica&, out&)>;
+  struct deferred_step {
+    step run;
+    role_address sender;
+    std::size_t bytes = 0;
+    bool is_delivery = false;
+  };
+  /// The read that this replica makes after a start, before it answers probes. The feed never uses this token.
+  static constexpr token first_read{std::uint64_t{1} << 62};
+
+  /// Executes the next batch, and returns true. Or hands it to another thread, returns false, and calls `then` afterwards.
+  [[nodiscard]] bool execute(const placed_batch& entry, step then, out& o);
+  [[nodiscard]] bool is_quick(const batch& value) const;
+  void start_batch(const placed_batch& entry, step then, out& o);
+  /// If the batch has ended and need not be held, shows its results and takes the deferred steps.
+  void finish_batch(out& o);
+  /// While a batch runs elsewhere, keeps a message until it has ended, and returns true.
+  template <class Message>
+  [[nodiscard]] bool defer(node_id from, const Message& msg, out& o, std::size_t bytes = 0) {
+    if (running_)
+      defer_step([from, msg](replica& self, out& later) { self.on(from, msg, later); }, o, bytes,
+                 std::is_same_v<Message, delivered>);
+    return running_ != nullptr;
+  }
+  /// The same for a message whose sender copes with its loss. It is dropped if too much waits.
+  template <class Message>
+  [[nodiscard]] bool defer_or_drop(node_id from, const Message& msg, out& o) {
+    return running_ && (is_backlog_full() || defer(from, msg, o, wire_size(msg)));
+  }
+  /// The same for a delivery. Those that do not fit are requested again later.
+  [[nodiscard]] bool defer_delivery(node_id from, const delivered& msg, out& o);
+  /// The same for a timer, except for the parts that need no executor.
+  [[nodiscard]] bool defer_timer(timer_tag tag, bool is_tick, out& o);
+  void defer_step(step run, const out& o, std::size_t bytes = 0, bool is_delivery = false);
+  [[nodiscard]] bool is_backlog_full() const;
+  /// False only while sync's entries are executed after one that has changed the epoch record.
+  [[nodiscard]] bool takes_reads() const;
+  /// Lets the waiting reads overtake a slow batch if they may; see read_probe.
+  void probe_for_reads(out& o);
+  void hear_probe(node_id from, const wire::ReadPoint& msg, out& o);
+  [[nodiscard]] std::vector<node_id> other_members() const;
+  /// While a batch runs elsewhere, these three and `newest` describe the state before it.
+  [[nodiscard]] const applied_point& point() const;
+  [[nodiscard]] shared_rules rules() const;
+  [[nodiscard]] std::shared_ptr<const store_view> state_view() const;
+  /// \pre no batch runs elsewhere
+  [[nodiscard]] executor& idle_executor() const;
+
+  /// Logs the batch that has just been executed, and answers its clients.
+  void take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o);
+  /// Executes those entries that follow the state. `before`: the next index when they arrived.
+  void apply_from(const std::shared_ptr<const apply_entries>& msg, log_index before, out& o);
   /// Whether it has to be proposed: not known here, neither waiting nor executed; what is known goes to
   /// `known`.
   [[nodiscard]] bool expect(waiters::waiter&& who, std::vector<outcome>& known);
@@ -271,6 +332,8 @@ private:
   /// Sends the progress to every recipient and to this replica, now.
   void report_to_all(out& o);
   void take_other(log_index at, out& o);
+  /// Continues from the snapshot at `at`, which the store has just installed.
+  void load_replaced_state(log_index at, out& o);
   void trim(out& o);
   void ask_for_sync(out& o);
   // --- snapshots and disk space (replica_staging.cpp)
@@ -290,20 +353,32 @@ private:
   void hash_own_state(out& o);
   void pass_on(out& o);
   void flush_when_due(out& o);
-  void publish_stats(out& o);
+  void publish_stats(out& o, std::chrono::seconds stalled_for = {});
   void compare_states(out& o);
   void enter_quarantine(log_index diverged, out& o);
   /// Tells the node's other roles about the quarantine.
   void stop_service(out& o);
   void advance_repair(out& o);
   void end_quarantine(out& o);
-  [[nodiscard]] log_index next() const { return executor_.point().next; }
+  [[nodiscard]] log_index next() const { return point().next; }
   /// Who is told how far this replica is, but for itself.
   [[nodiscard]] const std::vector<node_id>& others() const { return roster_.recipients; }
 
   replica_setup setup_;
   std::uint64_t far_behind_;
-  executor executor_;
+  std::shared_ptr<executor> executor_;      ///< a running batch may outlive the replica
+  std::shared_ptr<running_batch> running_;  ///< null unless a batch runs elsewhere
+  std::deque<deferred_step> deferred_;      ///< in the order of arrival
+  std::size_t deferred_bytes_ = 0;
+  std::size_t deferred_delivery_bytes_ = 0;
+  bool drops_deliveries_ = false;  ///< until the deferred fast-forward
+  bool tick_deferred_ = false;
+  std::size_t executed_in_step_ = 0;
+  std::uint64_t thrown_ = 0;  ///< the executor's count after the last batch
+  std::size_t sessions_ = 0;  ///< as last published
+  /// A barrier was reached since the start, so the state is not behind any that an earlier process has shown.
+  bool passed_barrier_ = false;
+  std::uint64_t probes_ = 0;
   replay_check replay_{*setup_.machine};
   replica_log log_;
   waiters waiting_;

@@ -18,7 +18,7 @@ constexpr duration read_waits_for_clock = std::chrono::milliseconds{500};
 }  // namespace
 
 bool replica::may_skip_clocks() const {
-  return shard_ && is_member() && !quarantine_.active() && !executor_.record().ended();
+  return shard_ && is_member() && !quarantine_.active() && !newest().ended();
 }
 
 void replica::observe_clocks(out& o) {

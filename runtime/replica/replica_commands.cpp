@@ -7,11 +7,11 @@
 namespace quorate {
 
 std::optional<outcome> replica::refuse(const command& c) const {
-  if (executor_.record().level() < 2 && (!c.idempotency.empty() || c.kind == command_kind::access))
+  if (newest().level() < 2 && (!c.idempotency.empty() || c.kind == command_kind::access))
     return outcome{
         c.id, errc::not_spoken,
         payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
-  if (c.kind == command_kind::shard_map && executor_.record().level() < shards_level)
+  if (c.kind == command_kind::shard_map && newest().level() < shards_level)
     return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
   // Another machine might take an actor's message for a command of its own.
   if (c.kind == command_kind::node && !has_effects())
@@ -19,9 +19,10 @@ std::optional<outcome> replica::refuse(const command& c) const {
   const auto counts =
       c.kind == command_kind::machine || c.kind == command_kind::access || c.kind == command_kind::shard_map;
   // Command IDs can be guessed, so only a session's owner may learn its outcomes.
-  if (counts && executor_.checks_owners() && executor_.open_sessions().is_others(c.id.session, c.who))
+  if (counts && idle_executor().checks_owners() &&
+      idle_executor().open_sessions().is_others(c.id.session, c.who))
     return outcome{c.id, errc::session_expired, {}};
-  if (const auto* done = counts ? executor_.open_sessions().find(c.id) : nullptr)
+  if (const auto* done = counts ? idle_executor().open_sessions().find(c.id) : nullptr)
     return done->again(c.id);
   return std::nullopt;
 }
@@ -38,12 +39,14 @@ bool replica::expect(waiters::waiter&& who, std::vector<outcome>& known) {
 
 command replica::as_ordered(const command& given) const {
   auto c = given;
-  if (executor_.record().level() < 2)
+  if (newest().level() < 2)
     c.who = {};
   return c;
 }
 
 void replica::on(node_id from, const submission& msg, out& o) {
+  if (defer_or_drop(from, msg, o))
+    return;
   propose fresh;
   outcomes known;
   if (quarantine_.active()) {
@@ -80,6 +83,8 @@ void replica::on(node_id from, const submission& msg, out& o) {
 }
 
 void replica::on(node_id from, const client_submission& msg, out& o) {
+  if (defer_or_drop(from, msg, o))
+    return;
   propose fresh;
   fresh.commands.reserve(msg.commands.size());
   client_outcomes known;
@@ -115,10 +120,17 @@ void replica::propose_now(propose fresh, out& o) {
 }
 
 void replica::on(node_id from, const withdraw& msg, out& o) {
+  // The clients' deadlines have passed, so they do not wait for the batch. The edge ignores the second response.
+  if (running_)
+    o.send_now(from, withdrawn{{}, msg.id});
+  if ((running_ && is_backlog_full()) || defer(from, msg, o))
+    return;
   take_back({from, msg.id, msg.ids}, o);
 }
 
 void replica::on(node_id from, const client_withdrawal& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   std::vector<command_id> own;
   for (const auto& id : msg.ids)
     if (waiting_.is_of(id, msg.by))
@@ -166,7 +178,9 @@ void replica::tell_taken(const question& asked, std::vector<command_id> taken, o
     o.send_now(asked.from, std::move(told));
 }
 
-void replica::on(node_id, const proposal_withdrawn& msg, out& o) {
+void replica::on(node_id from, const proposal_withdrawn& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   // A withdrawal in an earlier epoch proves nothing, because the command has been proposed again.
   if (!counts(o))
     return;

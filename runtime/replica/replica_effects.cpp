@@ -31,7 +31,7 @@ void replica::start_effects(out& o) {
 }
 
 bool replica::has_effects() const {
-  return effects_ && executor_.record().level() >= actor_effects_level;
+  return effects_ && newest().level() >= actor_effects_level;
 }
 
 void replica::stamp(propose& fresh, out& o) {
@@ -73,9 +73,7 @@ void replica::ask_for_clocks(out& o) {
   keep_awake(shard_sleep::work::shared, o);
   auto question = progress();
   question.set_question(UINT64_MAX);
-  auto members = ids_of(roster_.members);
-  std::erase(members, setup_.self);
-  tell_progress(std::move(members), std::move(question), o);
+  tell_progress(other_members(), std::move(question), o);
 }
 
 void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
@@ -87,7 +85,9 @@ void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
     propose_now({}, o);
 }
 
-void replica::on(node_id, const courier_replies& msg, out& o) {
+void replica::on(node_id from, const courier_replies& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   if (!effects_)
     return;
   for (const auto& reply : msg.list)
@@ -100,7 +100,7 @@ void replica::serve_effects(out& o) {
     return;
   // Another group has taken this one's place, and may run the same timers.
   const auto is_superseded = shard_ && !shard_->assigned().row->original_keyspace().empty();
-  if (!is_member() || quarantine_.active() || executor_.record().ended() || is_superseded)
+  if (!is_member() || quarantine_.active() || newest().ended() || is_superseded)
     return effects_->stop();
   effects_->clock().set_own(o.node_now(), o.wall_time());
   const auto patience = setup_.account->suspect_after(effects_patience, ids_of(roster_.members));
@@ -137,9 +137,9 @@ void replica::watch_timers(out& o) {
 
 std::shared_ptr<const store_view> replica::view_for_queries(const out& o) {
   if (!effects_)
-    return setup_.state->view();
+    return state_view();
   effects_->clock().set_own(o.node_now(), o.wall_time());
-  return with_query_time(setup_.state->view(), effects_->clock().guess(roster_.members));
+  return with_query_time(state_view(), effects_->clock().guess(roster_.members));
 }
 
 }  // namespace quorate

@@ -14,18 +14,17 @@ std::map<std::string, std::string> replica::forced_rows(const wire::Epoch& recor
 }
 
 bool replica::follows() const {
-  return observer_with_id(executor_.record(), setup_.self) != nullptr;
+  return observer_with_id(newest(), setup_.self) != nullptr;
 }
 
 bool replica::only_follows() const {
-  const auto* self = observer_with_id(executor_.record(), setup_.self);
+  const auto* self = observer_with_id(newest(), setup_.self);
   return self != nullptr && self->purpose() != wire::Observer::JOINING;
 }
 
 cursor replica::here() const {
-  const auto& point = executor_.point();
   // Cursors of two protocols, or of two epochs, have nothing to do with one another.
-  return point.epoch == epoch() ? point.at : cursor{0};
+  return point().epoch == epoch() ? point().at : cursor{0};
 }
 
 std::vector<replica::own_epoch> replica::epochs_to_run() const {
@@ -36,7 +35,7 @@ std::vector<replica::own_epoch> replica::epochs_to_run() const {
 }
 
 void replica::count_members() {
-  roster_ = make_roster(setup_.self, executor_.record(), executor_.record_version(), epochs_, setup_.known);
+  roster_ = make_roster(setup_.self, newest(), idle_executor().record_version(), epochs_, setup_.known);
   const auto ids = ids_of(roster_.members);
   peers_.count(ids);
   divergence_.set_members(ids);
@@ -47,11 +46,11 @@ void replica::count_members() {
 void replica::mind_seal(out& o) {
   if (!epochs_.has_begun(epoch())) {
     begin_epoch(o);
-  } else if (roster_.version != executor_.record_version()) {
+  } else if (roster_.version != idle_executor().record_version()) {
     const auto before = roster_.record;
     count_members();
     if (before->SerializeAsString() != roster_.record->SerializeAsString()) {
-      o.send(setup_.self, record_changed{executor_.record()});
+      o.send(setup_.self, record_changed{newest()});
       if (!is_member())
         turn_away(o);
     }
@@ -62,7 +61,7 @@ void replica::mind_seal(out& o) {
 }
 
 void replica::begin_epoch(out& o) {
-  const auto& record = executor_.record();
+  const auto& record = newest();
   const auto before = roster_.record;
   generation_ = 0;
   epochs_.begin(record, epoch_id{before->number()}, here(), log_, o);
@@ -77,7 +76,9 @@ void replica::begin_epoch(out& o) {
 }
 
 void replica::adopt(const epoch_view& newest, out& o) {
-  if (!epochs_.open(newest.number, executor_.record()))
+  if (running_)
+    return defer_step([newest](replica& self, out& later) { self.adopt(newest, later); }, o);
+  if (!epochs_.open(newest.number, this->newest()))
     return;
   o.send_now(setup_.self, ready{});
   if (generation_ > 0)
@@ -96,7 +97,7 @@ void replica::adopt(const epoch_view& newest, out& o) {
 }
 
 payload replica::why_moved() const {
-  return payload{"this node is not a member; members are " + names_of(executor_.record())};
+  return payload{"this node is not a member; members are " + names_of(newest())};
 }
 
 void replica::turn_away(out& o) {
@@ -119,7 +120,7 @@ void replica::turn_away(out& o) {
 
 void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
   epochs_.heard(msg);
-  if (epochs_.retire(executor_.record(), peers_, o)) {
+  if (epochs_.retire(newest(), peers_, o)) {
     count_members();
     o.send(setup_.self, epochs_retired{epochs_.retired_below()});
     serve_shard(o);
@@ -149,11 +150,15 @@ void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
 
 // --- changes -------------------------------------------------------------------------------------
 
-void replica::on(node_id, const newcomer& msg, out& o) {
+void replica::on(node_id from, const newcomer& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   desk_.met(msg.node, o.now());
 }
 
-void replica::on(node_id, const node_stops& msg, out& o) {
+void replica::on(node_id from, const node_stops& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   keep_awake(shard_sleep::work::shared, o);
   if (epochs_.is_open() && is_member())
     o.send_now(to_epoch(), setup_.self, step_aside{msg.id});
@@ -161,11 +166,15 @@ void replica::on(node_id, const node_stops& msg, out& o) {
     on(setup_.self, stepped_aside{msg.id}, o);  // nobody waits for this one
 }
 
-void replica::on(node_id, const stepped_aside& msg, out& o) {
+void replica::on(node_id from, const stepped_aside& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   o.send_now(setup_.self, client_replies{{{msg.id, errc::ok, {}}}});
 }
 
-void replica::on(node_id, const change_requests& msg, out& o) {
+void replica::on(node_id from, const change_requests& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   client_replies refused;
   for (const auto& one : msg.list) {
     if (one.what.what == cluster_wish::kind::look_up) {
@@ -192,8 +201,9 @@ void replica::on(node_id, const change_requests& msg, out& o) {
 void replica::serve_desk(out& o) {
   if (desk_.idle())
     return;
-  auto steps = desk_.turn({executor_.record(), epochs_.closed_below(), next(), peers_, o.now(),
-                           setup_.account->longest_round_trip(others()), executor_.shards(), beliefs_.get()});
+  auto steps =
+      desk_.turn({newest(), epochs_.closed_below(), next(), peers_, o.now(),
+                  setup_.account->longest_round_trip(others()), idle_executor().shards(), beliefs_.get()});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
   for (const auto& line : steps.warnings)

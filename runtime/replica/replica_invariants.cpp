@@ -13,7 +13,10 @@ void replica::verify() const {
   ENSURE(log_.next() == next(),
          who() + "has applied up to index " + at(next()) + ", its log ends at " + at(log_.next()));
 
-  waiting_.verify([&](const command_id& id) { return executor_.open_sessions().find(id) != nullptr; });
+  ENSURE(running_ || (deferred_.empty() && deferred_bytes_ == 0 && !drops_deliveries_),
+         who() + "has deferred messages, and no batch is running");
+  waiting_.verify(
+      [&](const command_id& id) { return !running_ && idle_executor().open_sessions().find(id) != nullptr; });
   ENSURE(!quarantine_.active() || (waiting_.size() == 0 && reads_.empty()),
          who() + "is in quarantine, and somebody waits for it");
 
@@ -31,7 +34,9 @@ void replica::verify() const {
   ENSURE(withdrawing_.empty() || withdrawing_.rbegin()->first.value <= questions_,
          who() + "a question was never asked");
   quarantine_.verify();
-  epochs_.verify(executor_.record());
+  // Fetched entries may span several epochs, of which only the last begins.
+  if (takes_reads())
+    epochs_.verify(newest());
 }
 
 }  // namespace quorate

@@ -11,7 +11,9 @@
 
 namespace quorate {
 
-void replica::on(node_id, const queries& msg, out& o) {
+void replica::on(node_id from, const queries& msg, out& o) {
+  if (!takes_reads() && defer(from, msg, o))
+    return;
   // The edge is told the reason, and refuses these queries itself.
   if (quarantine_.active() || (!is_member() && !follows()))
     return;
@@ -23,9 +25,12 @@ void replica::on(node_id, const queries& msg, out& o) {
       reads_.add(q);
   run_queries(std::move(local), o);
   ask_for_barrier(reads_.open(o.now()), o);
+  probe_for_reads(o);
 }
 
-void replica::on(node_id, const drop_queries& msg, out& o) {
+void replica::on(node_id from, const drop_queries& msg, out& o) {
+  if (!takes_reads() && defer(from, msg, o))
+    return;
   std::erase_if(held_reads_,
                 [&](const query& q) { return std::ranges::find(msg.ids, q.id) != msg.ids.end(); });
   const auto closed = reads_.drop(msg.ids);
@@ -38,8 +43,8 @@ void replica::on(node_id, const drop_queries& msg, out& o) {
 
 void replica::update_read_links() {
   // A member keeps only the newest read point of each observer.
-  const auto allowed = is_member() && setup_.barriers_max ? setup_.barriers_max(executor_.record().protocol())
-                                                          : std::size_t{1};
+  const auto allowed =
+      is_member() && setup_.barriers_max ? setup_.barriers_max(newest().protocol()) : std::size_t{1};
   const auto members = ids_of(roster_.members);
   reads_.set_links(std::min(allowed, open_barriers::overlapping_max),
                    setup_.account->round_trip_to_nearest(majority{members.size()}.size(), members),
@@ -84,14 +89,20 @@ void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
     o.send_now(to_epoch(), setup_.self, barrier{*wanted});
 }
 
-void replica::on(node_id, const reached& msg, out& o) {
-  if (!counts(o))
+void replica::on(node_id from, const reached& msg, out& o) {
+  if (defer(from, msg, o) || !counts(o))
     return;
-  run_queries(reads_.reached(msg.id, o.now()), o);
+  auto released = reads_.reached(msg.id, o.now());
+  passed_barrier_ = passed_barrier_ || !released.empty();
+  run_queries(std::move(released), o);
   ask_for_barrier(reads_.open(o.now()), o);
 }
 
 void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
+  if (msg.probe())
+    return hear_probe(from, msg, o);
+  if (!takes_reads() && defer(from, msg, o))
+    return;
   if (msg.answer()) {
     // The first response counts, because a later one to the same request can only name a later index.
     if (msg.boot() == setup_.boot.value && !is_member() && (!point_ || point_->first.value < msg.token()))
@@ -119,6 +130,7 @@ void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
   reads_.add(std::move(waits));
   const auto wanted = reads_.open(o.now());
   ask_for_barrier(wanted ? wanted : closed, o);
+  probe_for_reads(o);
 }
 
 /// At an observer: runs the reads whose read point it has reached.
@@ -133,7 +145,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
   std::erase_if(list, [&](const query& q) {
     const auto asked = points_.extract(q.id);
     if (!asked)
-      return answer_feed_read(q.id, o);
+      return q.id == first_read || answer_feed_read(q.id, o);
     auto& [node, msg] = asked.mapped();
     msg.set_answer(true);
     msg.set_next(next().value);
@@ -142,8 +154,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
   });
   if (list.empty())
     return;
-  o.send_now(setup_.self,
-             read_job{with_rules(view_for_queries(o), executor_.access()), next(), std::move(list)});
+  o.send_now(setup_.self, read_job{with_rules(view_for_queries(o), rules()), next(), std::move(list)});
 }
 
 }  // namespace quorate

@@ -26,10 +26,10 @@ void replica::announce_cluster(out& o) {
   // A diverged state may hold a wrong map, and acting on it could erase data.
   if (!setup_.announces_cluster || quarantine_.active())
     return;
-  cluster_changed now{executor_.shards(), roster_.record, executor_.access()};
+  cluster_changed now{idle_executor().shards(), roster_.record, rules()};
   if (now.map == announced_.map && now.record == announced_.record && now.rules == announced_.rules)
     return;
-  if (!is_member() && !follows() && !precedes_admission(executor_.record(), setup_.self))
+  if (!is_member() && !follows() && !precedes_admission(newest(), setup_.self))
     now.moved = why_moved().view();
   announced_ = now;
   o.send_now(setup_.self, std::move(now));  // a majority has executed batches on disk
@@ -48,7 +48,9 @@ bool replica::may_have_been_removed(time_point now) const {
   return std::ranges::none_of(others(), is_heard) && (follows() || std::ranges::any_of(map->rows(), is_held));
 }
 
-void replica::on(node_id, const shard_assignment& msg, out& o) {
+void replica::on(node_id from, const shard_assignment& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   if (!shard_)
     return;
   const auto new_row = msg.row != shard_->assigned().row;
@@ -63,7 +65,9 @@ void replica::on(node_id, const shard_assignment& msg, out& o) {
   serve_shard(o);
 }
 
-void replica::on(node_id, const coordinator_view& msg, out&) {
+void replica::on(node_id from, const coordinator_view& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   beliefs_ = msg.view;
 }
 
@@ -89,7 +93,7 @@ void replica::hear_shard_peer(node_id from, const wire::Applied& msg, out& o) {
 void replica::serve_shard(out& o) {
   if (!shard_)
     return;
-  const auto& record = executor_.record();
+  const auto& record = newest();
   const auto member = is_member();
   shard_->track_copy(member, next(), peers_);
   shard_progress now{record.plan(),  epoch(),          member, epochs_.closed_below() >= epoch(),
@@ -135,7 +139,6 @@ void replica::sleep_when_idle(out& o) {
     return;
   serve_shard(o);
   serve_clocks(o);
-  executor_.row_cache().evict_excess();
   if (!shard_->sleep.working() && shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
     keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.about_to_sleep(o.now()))
@@ -145,8 +148,6 @@ void replica::sleep_when_idle(out& o) {
     setup_.state->start_flush();
   if (flushes_.running(flushed) || hashes_.running() || !shard_->sleep.try_to_sleep(o.now()))
     return;
-  // A sleeping replica would not notice that its share of the memory has shrunk.
-  executor_.row_cache().clear();
   set_wake_up(o);
   o.send_now(setup_.self, shard_sleeps{true});
   watch_timers(o);

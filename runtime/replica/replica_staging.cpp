@@ -54,7 +54,9 @@ log_index replica::keep_for_snapshots(log_index droppable, time_point now) {
   return has_room ? *held : droppable;
 }
 
-void replica::on(node_id, const begin_other& msg, out& o) {
+void replica::on(node_id from, const begin_other& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   quarantine_.cancel_repair();
   other_begun answer{msg.transfer, nullptr, nullptr};
   answer.next = next();
@@ -76,6 +78,8 @@ void replica::on(node_id, const begin_other& msg, out& o) {
   staged_at_ = msg.at;
   if (!quarantine_.restoring())
     answer.own = setup_.state->view();
+  if (disk != nullptr && !quarantine_.active())
+    answer.files = disk->expect_files(copy_space::preferred_floor(disk->space(), msg.disk_bytes));
   const auto diverged = quarantine_.diverged_at();
   if (diverged && !msg.ran_out)
     answer.keep = [state = setup_.state, at = *diverged] { return keep_diverged(*state, at); };

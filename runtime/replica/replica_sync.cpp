@@ -11,6 +11,7 @@
 #include "runtime/replica/log_rows.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 namespace quorate {
 
@@ -21,7 +22,9 @@ constexpr std::uint64_t feed_read = std::uint64_t{1} << 62;
 
 }  // namespace
 
-void replica::on(node_id, const fell_behind&, out& o) {
+void replica::on(node_id from, const fell_behind& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   if (counts(o))
     ask_for_sync(o);
 }
@@ -41,7 +44,9 @@ void replica::ask_for_sync(out& o) {
                                    bytes_per_second, peers_.alive(o.now())});
 }
 
-void replica::on(node_id, const fetch_log& msg, out& o) {
+void replica::on(node_id from, const fetch_log& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   if (quarantine_.active())
     return;  // sync has been told
   keep_awake(shard_sleep::work::local, o);
@@ -61,8 +66,9 @@ void replica::on(node_id, const fetch_log& msg, out& o) {
       log_server_.hold_for(msg.peer, next(), o.now());
     log_gone gone{msg.peer, msg.transfer, setup_.state->view(), next()};
     // A forced epoch changes the state without a batch.
-    gone.history = hash_bytes(epoch().value, encode(executor_.point())) | 1;
-    if (const auto* disk = disk_backed::of(*setup_.state)) {
+    gone.history = hash_bytes(epoch().value, encode(point())) | 1;
+    if (auto* disk = disk_backed::of(*setup_.state)) {
+      gone.files = disk->offer_files();
       gone.size = [disk] { return disk->size(); };
       gone.is_disk_nearly_full = [disk] {
         const auto space = disk->space();
@@ -80,7 +86,7 @@ void replica::tell_news(out& o) {
   const auto serves = !quarantine_.active() && is_member();
   if (clock_asked_ && (!serves || !clock_asked_->beyond || next() > *clock_asked_->beyond)) {
     clock_asked_.reset();
-    o.send_now(setup_.self, clock_moved{serves ? setup_.state->view() : nullptr, next()});
+    o.send_now(setup_.self, clock_moved{serves ? state_view() : nullptr, next()});
   }
   if (!watched_) {
     backlog_.add(*setup_.state, o.now());
@@ -97,13 +103,15 @@ void replica::tell_news(out& o) {
   else if (currency_.stale() || (watched_->beyond && next() <= *watched_->beyond))
     return;
   else
-    news.view = with_rules(setup_.state->view(), executor_.access());
+    news.view = with_rules(state_view(), rules());
   news.backlog = backlog_.take(o.now());
   watched_.reset();
   o.send_now(setup_.self, std::move(news));
 }
 
-void replica::on(node_id, const watch_state& msg, out& o) {
+void replica::on(node_id from, const watch_state& msg, out& o) {
+  if (!takes_reads() && defer(from, msg, o))
+    return;
   if (msg.barrier == 0) {
     backlog_.set_wanted(msg.wants_backlog);
     watched_ = msg;
@@ -115,13 +123,14 @@ void replica::on(node_id, const watch_state& msg, out& o) {
     read.id = token{feed_read | msg.barrier};
     reads_.add(std::move(read));
     ask_for_barrier(reads_.open(o.now()), o);
+    probe_for_reads(o);
   }
 }
 
 bool replica::answer_feed_read(token id, out& o) {
   if (id.value / feed_read != 1)
     return false;
-  o.send_now(setup_.self, state_moved{with_rules(setup_.state->view(), executor_.access()),
+  o.send_now(setup_.self, state_moved{with_rules(state_view(), rules()),
                                       next(),
                                       errc::ok,
                                       {},
@@ -137,14 +146,18 @@ void replica::check_currency(out& o) {
     tell_news(o);
 }
 
-void replica::on(node_id, const watch_clock& msg, out& o) {
+void replica::on(node_id from, const watch_clock& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   clock_asked_ = msg;
   tell_news(o);
 }
 
-void replica::on(node_id, const node_command& msg, out& o) {
+void replica::on(node_id from, const node_command& msg, out& o) {
+  if (defer_or_drop(from, msg, o))
+    return;
   // What older programs run does not know such commands.
-  if (quarantine_.active() || !is_member() || executor_.record().level() < 2)
+  if (quarantine_.active() || !is_member() || newest().level() < 2)
     return;
   command c;
   c.kind = command_kind::node;
@@ -163,7 +176,9 @@ void replica::hash_own_state(out& o) {
   o.send_now(setup_.self, hash_state{hashes_.id(), setup_.state->view(), next()});
 }
 
-void replica::on(node_id, const state_hashed& msg, out& o) {
+void replica::on(node_id from, const state_hashed& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
   if (!hashes_.done(msg.id, o.now(), msg.rested))
     return;
   divergence_.summed(msg.at, msg.hash);
@@ -171,6 +186,9 @@ void replica::on(node_id, const state_hashed& msg, out& o) {
 }
 
 void replica::on(journal_rows rows, out& o) {
+  if (running_)
+    return defer_step(
+        [rows = std::move(rows)](replica& self, out& later) mutable { self.on(std::move(rows), later); }, o);
   const auto complete = rows.complete;
   auto found = log_server_.rows(std::move(rows), next());
   if (!found)
@@ -185,24 +203,33 @@ void replica::on(journal_rows rows, out& o) {
     advance_repair(o);
 }
 
-void replica::on(node_id, const apply_entries& msg, out& o) {
-  const auto before = next();
-  auto index = msg.from;
-  for (const auto& e : msg.entries) {
-    if (index > next() || quarantine_.restoring())
-      break;
-    if (index == next()) {
-      if (e.epoch != epoch())
-        break;  // of another history than this one
-      take_in(e.value, e.epoch, e.at, o);
-    }
-    index = index.next();
+void replica::on(node_id from, const apply_entries& msg, out& o) {
+  // Sync fetches the entries again if it gets no response.
+  const auto bytes =
+      std::transform_reduce(msg.entries.begin(), msg.entries.end(), std::size_t{0}, std::plus{},
+                            [](const placed_batch& entry) { return entry.value.body.size(); });
+  if (running_ && (is_backlog_full() || defer(from, msg, o, bytes)))
+    return;
+  if (deferred_.empty())
+    executed_in_step_ = 0;
+  apply_from(std::make_shared<apply_entries>(msg), next(), o);
+}
+
+void replica::apply_from(const std::shared_ptr<const apply_entries>& msg, log_index before, out& o) {
+  while (!quarantine_.restoring() && msg->from <= next() &&
+         next().value - msg->from.value < msg->entries.size()) {
+    const auto& entry = msg->entries[next().value - msg->from.value];
+    if (entry.epoch != epoch())
+      break;  // of another history than this one
+    if (!execute(
+            entry, [msg, before](replica& self, out& later) { self.apply_from(msg, before, later); }, o))
+      return;
   }
   const auto sealed = !epochs_.has_begun(epoch());
   if (next() > before && !sealed)
     pass_on(o);
   mind_seal(o);
-  o.send_now(setup_.self, came_to{msg.transfer, next()});
+  o.send_now(setup_.self, came_to{msg->transfer, next()});
 }
 
 void replica::pass_on(out& o) {
@@ -214,7 +241,16 @@ void replica::pass_on(out& o) {
   ask_for_barrier(reads_.reopen(o.now()), o);  // a fast-forward voids it
 }
 
-void replica::on(node_id, const other_whole& msg, out& o) {
+void replica::on(node_id from, const other_whole& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
+  if (!msg.other) {
+    if (auto* disk = disk_backed::of(*setup_.state); disk != nullptr && disk->take_files()) {
+      o.note(severity::info, "the snapshot was copied as files");
+      load_replaced_state(msg.at, o);
+    }
+    return o.send_now(setup_.self, came_to{msg.transfer, next()});
+  }
   auto runs = std::make_unique<executor>(*setup_.machine, *msg.other, setup_.sessions);
   if (shard_)
     runs->run_as_shard();
@@ -239,16 +275,19 @@ void replica::on(node_id, const other_whole& msg, out& o) {
 }
 
 void replica::take_other(log_index at, out& o) {
+  if (const auto failed = setup_.state->take_other(at))
+    fatal_storage_error(failed->message);
+  load_replaced_state(at, o);
+}
+
+void replica::load_replaced_state(log_index at, out& o) {
   const auto before = next();
   const auto ignored_deliveries = quarantine_.restoring();
-  auto failed = setup_.state->take_other(at);
-  if (!failed)
-    failed = executor_.load();
-  if (failed)
+  if (const auto failed = idle_executor().load())
     fatal_storage_error(failed->message);
   tell_rules();
   ENSURE(next() == at, text(setup_.self) + " replica: a state of another index than it says");
-  divergence_.state_replaced(next(), executor_.point().state_hash);
+  divergence_.state_replaced(next(), point().state_hash);
   hashes_.replaced();
   replay_check::drop_all(o);
   flushes_.replaced();
@@ -300,6 +339,7 @@ void replica::release_clients(out& o) {
 }
 
 void replica::stop_service(out& o) {
+  passed_barrier_ = false;
   ask_for_barrier(reads_.clear(), o);
   // send_now: refusing service reveals nothing.
   o.send_now(setup_.self, quarantined{payload{quarantine_.reason()}});

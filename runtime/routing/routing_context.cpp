@@ -43,8 +43,10 @@ payload why_refused(errc code, const shard_selector& shard) {
   const auto name = "shard " + std::to_string(shard.shard) + " of keyspace " + quoted(shard.keyspace);
   switch (code) {
   case errc::no_quorum:
-    return payload{name + " has no reachable majority of its members; the request was not and will not be "
-                          "executed (`quorate keyspace show` lists the members)"};
+    return payload{
+        name + " has no reachable majority of its members, or is held up by a slow command; the request was "
+               "not and will not be "
+               "executed (`quorate keyspace show` lists the members, and `quorate doctor` finds the cause)"};
   case errc::disk_full:
     return payload{"fewer than a majority of the members of " + name +
                    " have free disk space above the reserve; the command was not and will not be executed "

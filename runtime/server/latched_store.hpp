@@ -49,6 +49,20 @@ public:
     return disk_ != nullptr ? disk_->space() : disk_space{.free = INT64_MAX, .journal_free = INT64_MAX};
   }
   [[nodiscard]] state_size size() const override { return disk_ != nullptr ? disk_->size() : state_size{}; }
+  [[nodiscard]] bool may_stall() const override { return disk_ != nullptr && disk_->may_stall(); }
+  void pin_view(const std::shared_ptr<const store_view>& view) override {
+    if (disk_ != nullptr)
+      disk_->pin_view(view);
+  }
+  [[nodiscard]] std::shared_ptr<file_source> offer_files() override {
+    return disk_ != nullptr ? disk_->offer_files() : nullptr;
+  }
+  [[nodiscard]] std::shared_ptr<file_sink> expect_files(std::uint64_t floor) override {
+    return disk_ != nullptr ? disk_->expect_files(floor) : nullptr;
+  }
+  [[nodiscard]] bool take_files() override {
+    return disk_ != nullptr && !latch_.is_set() && disk_->take_files();
+  }
   [[nodiscard]] begun resume_other(std::uint64_t floor) override {
     return disk_ != nullptr ? disk_->resume_other(floor) : inner_.begin_other();
   }

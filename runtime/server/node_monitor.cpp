@@ -149,7 +149,7 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   if (parts_.certificates != nullptr)
     f.certificate = certificate_check(*parts_.certificates);
   auto all = readiness_checks(board, f);
-  // A stalled event loop, as in a handler that does not return, leaves the board as it was when all was well.
+  // A stalled event loop leaves the board as it was when all was well.
   for (auto& check : liveness_checks(board, heartbeat_, std::chrono::steady_clock::now()))
     if (!check.fault.empty())
       all.push_back({check.name, std::move(check.fault), errc::not_caught_up});

@@ -28,6 +28,7 @@
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
+#include "runtime/storage/process_limits.hpp"
 #include "runtime/transport/logger_release.hpp"
 
 #include <caf/actor_system.hpp>
@@ -42,6 +43,8 @@ namespace {
 
 constexpr std::chrono::milliseconds step_aside_within{1'000};
 constexpr edge_id http_edge{0};
+/// With this many commands, the fixed costs of a batch are a small part of the whole.
+constexpr std::uint64_t gathered_commands = 64;
 
 transport_peer peer_of(const node_spec& n) {
   return {.id = n.id, .name = n.name, .host = n.host, .port = n.port};
@@ -216,8 +219,8 @@ void running_node::assembly::watch_certificates() {
 void running_node::assembly::create_actor_system() {
   // On a small machine, waking a thread on another core costs more than it gains.
   config_.set("caf.scheduler.policy", "sharing");
-  if (std::thread::hardware_concurrency() <= 4)
-    config_.set("caf.scheduler.max-threads", 1);
+  const auto cpus = own_limits().cpus;
+  config_.set("caf.scheduler.max-threads", cpus <= 4 ? 1 : cpus);
   transport::load(config_, boot_.spec.timeouts.suspect);
   failure_.guard_threads(config_);
   system_ = std::make_unique<caf::actor_system>(config_);
@@ -321,6 +324,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
   state_ = std::make_unique<latched_store>(*state, failure_);
   h.node.state = state_.get();
+  h.node.memory.set("proposer.gathered_commands", gathered_commands);
   h.node.saved = journal.get();
   h.node.answers = http.answers;
   h.node.with_scratch_state = [stores = shard_directory{disk->shards_path()}](group_id group,

@@ -96,7 +96,6 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.clients.requests_max = spec.limits.requests_in_flight;
   n.log.entries_max = spec.limits.log_entries;
   n.log.bytes_max = spec.limits.log_bytes;
-  n.memory.set("replica.recent_bytes_max", spec.limits.store_memory / 4);
   n.memory.set("replica.snapshot_holds_log_ms", 30'000);
   n.shards = shards_of_spec(spec, self, n.make_machine);
   return n;

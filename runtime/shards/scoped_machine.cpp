@@ -108,6 +108,10 @@ public:
     return own && extensions_.needs_time(*own);
   }
   [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
+  [[nodiscard]] bool is_quick(const command_view& command) const override {
+    const auto own = without_scope(command);
+    return !own || extensions_.is_quick(*own);
+  }
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override {
     const auto parts = split_scope(request);
     return parts ? extensions_.user_query_type(parts->body) : std::nullopt;

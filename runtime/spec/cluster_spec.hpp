@@ -84,8 +84,8 @@ struct spec_limits {
   std::uint64_t log_bytes = 256ULL * 1024 * 1024;
   std::uint64_t disk_reserve = 0;  ///< bytes of each disk that writes leave free; 0: see disk_gauge.hpp
   std::uint64_t streams = 2048;    ///< HTTP event streams per node; they also count as connections
-  std::uint64_t move_bytes = 64ULL * 1024 * 1024;     ///< of shard replicas, copied into one node per second
-  std::uint64_t store_memory = 192ULL * 1024 * 1024;  ///< for the memtables and caches of group 0's state
+  std::uint64_t move_bytes = 64ULL * 1024 * 1024;  ///< of shard replicas, copied into one node per second
+  std::uint64_t store_memory = 0;  ///< bytes for memtables and caches; 0: an eighth of the usable memory
 };
 
 /// Files in PEM; in their names "{node}" stands for the node's. Either none is named, or all are.

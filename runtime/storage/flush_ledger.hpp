@@ -22,6 +22,7 @@ public:
   void start_at(std::optional<log_index> index) {
     const std::lock_guard guard{mutex_};
     durable_ = index;
+    flushed_ = 0;
   }
   /// A write ended at `sequence`, which brought the store to `index`. \pre in order of `sequence`.
   void written(std::uint64_t sequence, log_index index) {

@@ -2,9 +2,11 @@
 #include "runtime/storage/rocks_database.hpp"
 
 #include "runtime/storage/checked_iterator.hpp"
+#include "runtime/storage/process_limits.hpp"
 #include "runtime/storage/rocks_log.hpp"
 
 #include <rocksdb/listener.h>
+#include <rocksdb/utilities/checkpoint.h>
 
 #include <cerrno>
 
@@ -34,7 +36,8 @@ private:
 
 rocksdb::DBOptions rocks_database::small_options() {
   rocksdb::DBOptions options;
-  options.max_background_jobs = 2;  // one flush, one compaction
+  // A quarter of them flush, at least one, and the others compact.
+  options.max_background_jobs = static_cast<int>(std::clamp(own_limits().cpus / 2, 2U, 8U));
   options.max_open_files = 128;
   // Each shard of the table cache has its own part of that limit.
   options.table_cache_numshardbits = 0;
@@ -106,6 +109,13 @@ rocksdb::ColumnFamilyMetaData rocks_database::files() const {
   rocksdb::ColumnFamilyMetaData out;
   db_->GetColumnFamilyMetaData(family(0), &out);
   return out;
+}
+
+rocksdb::Status rocks_database::create_checkpoint(const std::filesystem::path& folder) const {
+  rocksdb::Checkpoint* made = nullptr;
+  const auto s = rocksdb::Checkpoint::Create(db_.get(), &made);
+  const std::unique_ptr<rocksdb::Checkpoint> copy{made};
+  return s.ok() ? copy->CreateCheckpoint(folder.string()) : s;
 }
 
 rocks_database::opened rocks_database::open(const std::string& what, const std::filesystem::path& directory,

@@ -52,6 +52,8 @@ public:
   [[nodiscard]] std::uint64_t disk_bytes() const;
   /// The current table and blob files of the first family.
   [[nodiscard]] rocksdb::ColumnFamilyMetaData files() const;
+  /// Flushes, and creates a database in `folder` that shares the files of this one.
+  [[nodiscard]] rocksdb::Status create_checkpoint(const std::filesystem::path& folder) const;
   /// Expires when the database has been closed, and no longer touches its directory.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const { return lifetime_; }
 

@@ -24,6 +24,8 @@ rocksdb::ColumnFamilyOptions
 state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t scale) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
+  // Half as many blocks as by default, which makes compactions and scans cheaper. Most point reads hit the row cache.
+  table.block_size = 8 * 1024;
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));

@@ -4,14 +4,17 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "actors/no_rows.hpp"
+#include "runtime/storage/checkpoint_sink.hpp"
 #include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/flush_costs.hpp"
 #include "runtime/storage/generation_size.hpp"
 #include "runtime/storage/rocks_other.hpp"
+#include "runtime/storage/row_cache.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
+#include "runtime/storage/tree_shape.hpp"
 
 #include <rocksdb/listener.h>
-#include <rocksdb/utilities/checkpoint.h>
 
 #include <charconv>
 
@@ -22,6 +25,7 @@ namespace {
 // Behind a zero byte, where no generation is.
 const std::string system_key{"\0state", 6};
 constexpr std::uint8_t system_version = 1;
+constexpr std::size_t own_row_cache_bytes = 16u << 20;
 
 char other(char generation) {
   return generation == 1 ? char{2} : char{1};
@@ -84,64 +88,82 @@ rocks_store::rocks_store() = default;
 rocks_store::opened rocks_store::open(const std::filesystem::path& directory, database presence,
                                       const tuning& sizes, const damage_listener& on_damage) {
   std::unique_ptr<rocks_store> result{new rocks_store};
+  result->rows_ = std::make_shared<row_cache>(
+      sizes.rows != nullptr ? *sizes.rows : std::make_shared<row_cache_budget>(own_row_cache_bytes));
+  result->directory_ = directory;
+  result->reserve_ = sizes.reserve;
+  result->keeps_staged_ = sizes.keeps_staged;
+  result->journal_ = sizes.journal;
+  result->on_damage_ = on_damage;
+  if (sizes.shared == nullptr)
+    result->own_sizes_.emplace(sizes).journal = {};
+  if (auto failed = result->open_database(presence, sizes))
+    return std::move(*failed);
+  return result;
+}
+
+status rocks_store::open_database(database presence, const tuning& sizes) {
   auto options = rocks_database::small_options();
   options.max_open_files = sizes.open_files;
   options.avoid_flush_during_shutdown = !sizes.flush_on_close;
-  options.listeners.push_back(std::make_shared<flush_listener>(result->ledger_, result->flushes_));
+  options.listeners.push_back(std::make_shared<flush_listener>(ledger_, flushes_));
   const auto* shared = sizes.shared;
   auto family = shared != nullptr ? state_family_options(sizes.memory, shared->cache(), sizes.scale)
                                   : state_family_options(sizes.memory, sizes.cache, sizes.scale);
   if (shared != nullptr) {
     shared->apply_to(options, family);
-    result->copy_prefix_ = directory.filename().string() + ".";
+    copy_prefix_ = directory_.filename().string() + ".";
   }
-  result->costs_ = std::make_shared<flush_costs>(options.write_buffer_manager);
-  options.listeners.push_back(result->costs_);
-  family.table_properties_collector_factories.push_back(result->pacer_);
-  auto opened = rocks_database::open("the state", directory, presence, options,
-                                     {{rocksdb::kDefaultColumnFamilyName, family}}, on_damage);
+  costs_ = std::make_shared<flush_costs>(options.write_buffer_manager);
+  options.listeners.push_back(costs_);
+  family.table_properties_collector_factories.push_back(pacer_);
+  auto opened = rocks_database::open("the state", directory_, presence, options,
+                                     {{rocksdb::kDefaultColumnFamilyName, family}}, on_damage_);
   if (auto* failed = std::get_if<failure>(&opened))
     return std::move(*failed);
-  result->database_ = std::move(std::get<std::shared_ptr<rocks_database>>(opened));
-  result->writer_ = std::make_unique<generation_writer>(*result->database_);
-  result->pacer_->watch(&result->database_->db());
-  result->costs_->count_files(result->database_->db());
-  result->directory_ = directory;
-  result->reserve_ = sizes.reserve;
-  result->keeps_staged_ = sizes.keeps_staged;
-  result->journal_ = sizes.journal;
-  if (auto failed = result->load())
-    return std::move(*failed);
+  database_ = std::move(std::get<std::shared_ptr<rocks_database>>(opened));
+  writer_ = std::make_unique<generation_writer>(*database_);
+  pacer_->watch(&database_->db());
+  costs_->count_files(database_->db());
+  if (auto failed = load())
+    return failed;
   if (presence == database::read_only) {
-    result->failed_ = failure{errc::io_failed, directory.string() + " is open read-only"};
-    return result;
+    failed_ = failure{errc::io_failed, directory_.string() + " is open read-only"};
+    return std::nullopt;
   }
-  if (auto& db = result->database_->db(); db.GetLatestSequenceNumber() == 0 && !result->newest_) {
+  if (auto& db = database_->db(); db.GetLatestSequenceNumber() == 0 && !newest_) {
     if (const auto s = leave_sequence_zero(db); !s.ok())
-      return result->database_->describe(s);
-    result->flush_asked_ = db.GetLatestSequenceNumber();
+      return database_->describe(s);
+    flush_asked_ = db.GetLatestSequenceNumber();
   }
   std::error_code ignored;
-  std::filesystem::remove_all(result->incoming(), ignored);  // of a process that has died
+  std::filesystem::remove_all(incoming(), ignored);  // of a process that has died
+  std::filesystem::remove_all(outgoing(), ignored);
+  if (newest_)
+    std::filesystem::remove_all(arriving(), ignored);
+  auto tune = [this, tuner = tree_tuner{*database_, sizes.memory_max}](std::uint64_t free) mutable {
+    const auto files = tuner.adjust(free - std::min(free, 2 * reserve_)).level_0_files;
+    costs_->expect_level_0_files(files);
+    pacer_->expect_level_0_files(files);
+  };
   if (sizes.reserve > 0)
-    result->reclaimer_ = std::make_unique<space_reclaimer>(
-        *result->database_, directory, sizes.reserve, sizes.scale,
-        shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>());
+    reclaimer_ = std::make_unique<space_reclaimer>(
+        *database_, directory_, sizes.reserve, sizes.scale,
+        shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>(), std::move(tune));
   // An interrupted transfer may resume with these rows.
   if (sizes.keeps_staged > duration{0})
-    if (auto failed = generation_reader{*result->database_, other(result->generation_), nullptr}.try_scan(
-            {}, {}, [&](auto, auto) {
-              result->other_begun_ = true;
+    if (auto failed =
+            generation_reader{*database_, other(generation_), nullptr}.try_scan({}, {}, [&](auto, auto) {
+              other_begun_ = true;
               return false;
             }))
-      return std::move(*failed);
-  if (auto failed = result->other_begun_ ? std::nullopt : result->drop_other_generation())
-    return std::move(*failed);
-  if (on_damage)
-    result->scrub_ = std::make_unique<table_scrub>(*result->database_, sizes.scrub,
-                                                   shared != nullptr ? shared->scrub_thread()
-                                                                     : std::make_shared<job_thread>());
-  return result;
+      return failed;
+  if (auto failed = other_begun_ ? std::nullopt : drop_other_generation())
+    return failed;
+  if (on_damage_)
+    scrub_ = std::make_unique<table_scrub>(
+        *database_, sizes.scrub, shared != nullptr ? shared->scrub_thread() : std::make_shared<job_thread>());
+  return std::nullopt;
 }
 
 rocks_store::~rocks_store() {
@@ -167,25 +189,45 @@ status rocks_store::load() {
     // There is no write-ahead log: whatever is there has been flushed.
     newest_ = log_index{index};
     ledger_->start_at(newest_);
+    is_blank_ = false;
   }
   return std::nullopt;
 }
 
 std::optional<std::string> rocks_store::get(std::string_view key) const {
-  {
-    const std::lock_guard guard{holding_};
-    if (const auto* held = held_.find(key))
+  if (is_blank_)
+    return std::nullopt;
+  return rows_->get(key, written_stamp_, [&] {
+    if (const std::lock_guard guard{holding_}; const auto* held = held_.find(key))
       return *held;
-  }
-  return generation_reader{*database_, generation_, nullptr}.get(key);
+    return generation_reader{*database_, generation_, nullptr}.get(key);
+  });
 }
 
 std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const std::string> keys) const {
-  const std::lock_guard guard{holding_};
-  auto values = generation_reader{*database_, generation_, nullptr}.get_many(keys);
-  for (std::size_t i = 0; i < keys.size(); ++i)
-    if (const auto* held = held_.find(keys[i]))
+  const auto stamp = written_stamp_.load();
+  std::vector<std::optional<std::string>> values(keys.size());
+  if (is_blank_)
+    return values;
+  std::vector<std::string> missed;
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (rows_->find(keys[i], stamp, values[i]))
+      continue;
+    if (const std::lock_guard guard{holding_}; const auto* held = held_.find(keys[i])) {
       values[i] = *held;
+      continue;
+    }
+    missed.push_back(keys[i]);
+    places.push_back(i);
+  }
+  if (missed.empty())
+    return values;
+  auto stored = generation_reader{*database_, generation_, nullptr}.get_many(missed);
+  for (std::size_t i = 0; i < missed.size(); ++i) {
+    rows_->offer(missed[i], stamp, stored[i]);
+    values[places[i]] = std::move(stored[i]);
+  }
   return values;
 }
 
@@ -214,10 +256,33 @@ std::optional<std::pair<std::string, std::string>> rocks_store::last(std::string
 std::shared_ptr<const store_view> rocks_store::frozen() const {
   // Pages ask for it on their own thread.
   const std::lock_guard guard{switching_};
-  return freeze(database_, generation_, empty_);
+  if (pinned_)
+    return pinned_;
+  if (is_blank_)
+    return std::make_shared<no_rows>();
+  const auto stamp = committed_stamp_.load();
+  return with_row_cache(freeze(database_, generation_, empty_), rows_, stamp);
+}
+
+std::shared_ptr<const store_view> rocks_store::pinned() const {
+  const std::lock_guard guard{switching_};
+  return pinned_;
+}
+
+void rocks_store::pin_view(const std::shared_ptr<const store_view>& view) {
+  const std::lock_guard guard{switching_};
+  ENSURE((view == nullptr) != (pinned_ == nullptr), "a view is pinned or released twice");
+  pinned_ = view;
+  ++*pins_;
+}
+
+bool rocks_store::may_stall() const {
+  return costs_->may_stall() || (reclaimer_ && reclaimer_->may_delay_writes());
 }
 
 std::shared_ptr<const store_view> rocks_store::view() const {
+  if (auto before_write = pinned())
+    return before_write;
   release_for_read();
   return frozen();
 }
@@ -243,6 +308,7 @@ rocksdb::Status rocks_store::release_held(bool may_wait) const {
   if (s.ok()) {
     held_.clear();
     held_at_.reset();
+    committed_stamp_ = written_stamp_.load();
   }
   return s;
 }
@@ -297,8 +363,12 @@ status rocks_store::fail(const rocksdb::Status& why) {
 }
 
 status rocks_store::write(const store_batch& changes, log_index index) {
-  if (const std::lock_guard guard{holding_}; !failed_ && held_.add(changes)) {
+  end_blank();
+  const auto stamp = rows_->write(changes);
+  // A stall must hit this writer, and not the event loop when it next takes a view.
+  if (const std::lock_guard guard{holding_}; !failed_ && !costs_->may_stall() && held_.add(changes)) {
     newest_ = held_at_ = index;
+    written_stamp_ = stamp;
     return std::nullopt;
   }
   if (auto failed = release_for_write())
@@ -313,6 +383,7 @@ status rocks_store::write(const store_batch& changes, log_index index) {
   if (auto failed = apply(out, index))
     return failed;
   newest_ = index;
+  committed_stamp_ = written_stamp_ = stamp;
   for (const auto& op : changes.ops())
     if (reclaimer_ && op.what == store_batch::op::kind::erase_range && op.key < op.value)
       reclaimer_->erased(full_key(generation_, op.key), full_key(generation_, op.value));
@@ -422,6 +493,9 @@ bool rocks_store::other_is_abandoned() const {
 }
 
 disk_space rocks_store::space() const {
+  const std::shared_lock guard{reopening_};
+  if (!database_)
+    return {};
   const auto free_in = [](const std::filesystem::path& directory) -> std::uint64_t {
     std::error_code error;
     const auto found = std::filesystem::space(directory, error);
@@ -435,10 +509,15 @@ disk_space rocks_store::space() const {
   out.headroom = delete_headroom(files);
   out.staged = std::min(files, table_bytes_of(*database_, other(generation_)));
   out.state = files - out.staged;
+  if (is_blank_)
+    out.staged += checkpoint_bytes(arriving());
   return out;
 }
 
 state_size rocks_store::size() const {
+  const std::shared_lock guard{reopening_};
+  if (!database_)
+    return {};
   return estimate_state_size(*database_, table_bytes_of(*database_, other(generation_)));
 }
 
@@ -447,6 +526,7 @@ status rocks_store::take_other(log_index index) {
   other_begun_ = false;
   if (auto failed = release_for_write())
     return failed;
+  end_blank();
   const char old = generation_;
   rocksdb::WriteBatch out;
   // Views of the old generation still see it.
@@ -457,10 +537,12 @@ status rocks_store::take_other(log_index index) {
     return database_->describe(s);
   {
     const std::lock_guard guard{switching_};
+    const auto stamp = rows_->replace_all();
     if (auto failed = apply(out, index))
       return failed;
     empty_->clear();
     generation_ = other(old);
+    committed_stamp_ = written_stamp_ = stamp;
   }
   newest_ = index;
   if (auto failed = flush(true))
@@ -475,20 +557,21 @@ status rocks_store::keep_copy(const std::string& name) {
   release_for_read();
   pacer_->watch(nullptr);  // until the next flush: a copy waits for one
   const auto folder = directory_.parent_path() / (copy_prefix_ + name);
-  rocksdb::Checkpoint* made = nullptr;
-  auto s = rocksdb::Checkpoint::Create(&database_->db(), &made);
-  const std::unique_ptr<rocksdb::Checkpoint> copy{made};
-  if (s.ok())
-    s = copy->CreateCheckpoint(folder.string());
+  const auto s = database_->create_checkpoint(folder);
   return s.ok() ? std::nullopt
                 : status{failure{errc::io_failed, folder.string() + " cannot be created: " + s.ToString()}};
 }
 
 rocks_figures rocks_store::figures() const {
+  const std::shared_lock guard{reopening_};
+  if (!database_)
+    return {};
   using names = rocksdb::DB::Properties;
   rocks_figures out;
   out.memtable_bytes = database_->property(names::kSizeAllMemTables);
   out.cache_bytes = database_->property(names::kBlockCacheUsage);
+  out.row_cache_bytes = rows_->budget().bytes();
+  out.row_cache_bytes_max = rows_->budget().bytes_max();
   out.to_compact_bytes = database_->property(names::kEstimatePendingCompactionBytes);
   for (std::size_t level = 0; level < out.files.size(); ++level) {
     std::string count;
@@ -502,6 +585,9 @@ rocks_figures rocks_store::figures() const {
 }
 
 std::uint64_t rocks_store::disk_bytes() const {
+  const std::shared_lock guard{reopening_};
+  if (!database_)
+    return {};
   return database_->disk_bytes();
 }
 

@@ -16,10 +16,13 @@
 
 #include <atomic>
 #include <mutex>
+#include <shared_mutex>
 
 namespace quorate {
 
 class flush_costs;
+class row_cache;
+class row_cache_budget;
 class space_reclaimer;
 
 /// A replica's state on disk: one database of one family without a write-ahead log.
@@ -50,6 +53,11 @@ public:
     std::string_view journal = {};
     /// RocksDB's `max_open_files`, unless `shared` is set. A read of a file that is not open must load its index again.
     int open_files = 128;
+    /// The memory for cached rows. The store shares its ownership. Null: the store has 16 MiB of its own.
+    const std::shared_ptr<row_cache_budget>* rows = nullptr;  ///< used only during `open`
+    /// A smaller state is sent as rows, which can resume from any peer. So is that of a store with `shared`.
+    std::uint64_t sent_files_bytes_min = 256u << 20;
+    std::size_t memory_max = 0;  ///< up to which `memory` grows with the store; see tree_shape
   };
   using opened = std::variant<std::unique_ptr<rocks_store>, failure>;
 
@@ -91,6 +99,11 @@ public:
   [[nodiscard]] begun resume_other(std::uint64_t floor) override;
   [[nodiscard]] disk_space space() const override;
   [[nodiscard]] state_size size() const override;
+  [[nodiscard]] bool may_stall() const override;
+  void pin_view(const std::shared_ptr<const store_view>& view) override;
+  [[nodiscard]] std::shared_ptr<file_source> offer_files() override;
+  [[nodiscard]] std::shared_ptr<file_sink> expect_files(std::uint64_t floor) override;
+  [[nodiscard]] bool take_files() override;
   [[nodiscard]] status take_other(log_index index) override;
   /// As a database of its own beside the store's directory, which shares its files.
   [[nodiscard]] status keep_copy(const std::string& name) override;
@@ -117,6 +130,11 @@ public:
 
 private:
   rocks_store();
+  [[nodiscard]] status open_database(database presence, const tuning& sizes);
+  /// Call before the first row becomes visible.
+  void end_blank();
+  [[nodiscard]] std::filesystem::path arriving() const { return directory_ / "arriving"; }
+  [[nodiscard]] std::filesystem::path outgoing() const { return directory_ / "outgoing"; }
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
   /// Whether staged rows exist that no transfer has used for `keeps_staged`, counted from when that was first noticed.
@@ -132,6 +150,7 @@ private:
   /// The same for a read, which cannot do without.
   void release_for_read() const;
   [[nodiscard]] status release_for_write();
+  [[nodiscard]] std::shared_ptr<const store_view> pinned() const;
   [[nodiscard]] std::shared_ptr<const store_view> frozen() const;
   /// For files on their way into the database.
   [[nodiscard]] std::filesystem::path incoming() const { return directory_ / "incoming"; }
@@ -143,8 +162,19 @@ private:
   std::shared_ptr<table_pacer> pacer_ = std::make_shared<table_pacer>();
   std::shared_ptr<empty_ranges> empty_ = std::make_shared<empty_ranges>();  ///< of the current generation
   std::shared_ptr<flush_costs> costs_;
-  std::shared_ptr<rocks_database> database_;
-  std::atomic<char> generation_ = 1;  ///< read by whoever takes a view
+  std::shared_ptr<rocks_database> database_;  ///< null only after `take_files` has failed
+  std::atomic<char> generation_ = 1;          ///< read by whoever takes a view
+  mutable std::shared_mutex
+      reopening_;  ///< keeps other threads from `database_` while `take_files` replaces it
+  std::atomic<bool> is_blank_ = true;  ///< never written; its views then do not keep the database open
+  std::optional<tuning> own_sizes_;    ///< for `take_files`; nothing if the store exchanges no files
+  damage_listener on_damage_;
+  std::shared_ptr<std::atomic<std::uint64_t>> pins_ =
+      std::make_shared<std::atomic<std::uint64_t>>(0);  ///< see checkpoint_setup
+  std::shared_ptr<row_cache> rows_;
+  std::atomic<std::uint64_t> written_stamp_ = 0;            ///< of the last write; see row_cache
+  mutable std::atomic<std::uint64_t> committed_stamp_ = 0;  ///< of the last one that is not held back
+  std::shared_ptr<const store_view> pinned_;                ///< guarded by `switching_`
   std::optional<log_index> newest_;
   std::unique_ptr<generation_writer> writer_;
   mutable std::mutex holding_;  ///< guards the next two: whoever takes a view releases them

@@ -33,9 +33,10 @@ constexpr std::size_t key_suffix_bytes = 8;
 
 space_reclaimer::space_reclaimer(const rocks_database& database, std::filesystem::path directory,
                                  std::uint64_t reserve, std::uint64_t scale,
-                                 std::shared_ptr<job_thread> thread)
+                                 std::shared_ptr<job_thread> thread,
+                                 std::function<void(std::uint64_t)> measured)
     : database_(database), directory_(std::move(directory)), reserve_(reserve), scale_(scale),
-      thread_(std::move(thread)),
+      measured_(std::move(measured)), thread_(std::move(thread)),
       job_(thread_, reclaim_tick, [this](const std::stop_token& stop) { return run_round(stop); }) {}
 
 void space_reclaimer::wrote(const rocksdb::WriteBatch& changes) {
@@ -95,6 +96,9 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
   const auto free = free_bytes();
   const auto headroom = delete_headroom(database_.disk_bytes());
   const auto is_full = gauge_.measure(free, reserve_, headroom) >= disk_level::full;
+  is_short_ = is_full;
+  if (measured_)
+    measured_(free);
   if (is_full)
     eager_until_ = clock::now() + eager_after_full;
   if (const auto began = clock::now(); is_full || writer_waits || began >= next_range_compaction_) {

@@ -26,9 +26,11 @@ namespace quorate {
 class space_reclaimer {
 public:
   /// `database` outlives the reclaimer. `reserve` is the disk reserve in bytes, and `scale` the one that the database's
-  /// files are sized for (see rocks_options.hpp). `thread` may be shared with other reclaimers.
+  /// files are sized for (see rocks_options.hpp). `thread` may be shared with other reclaimers. `measured` gets the free
+  /// space in each round.
   space_reclaimer(const rocks_database& database, std::filesystem::path directory, std::uint64_t reserve,
-                  std::uint64_t scale, std::shared_ptr<job_thread> thread = std::make_shared<job_thread>());
+                  std::uint64_t scale, std::shared_ptr<job_thread> thread = std::make_shared<job_thread>(),
+                  std::function<void(std::uint64_t free)> measured = {});
   space_reclaimer(const space_reclaimer&) = delete;
   space_reclaimer& operator=(const space_reclaimer&) = delete;
 
@@ -39,6 +41,8 @@ public:
   /// Called by the writing thread before a write. Deletes first add to the history, so they can outrun compaction; if the
   /// write would leave too little space to compact it, this waits for a compaction, for a few seconds at most.
   void make_room_for(std::uint64_t bytes);
+  /// Whether free space is so low that `make_room_for` may wait. From any thread.
+  [[nodiscard]] bool may_delay_writes() const { return is_short_; }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -77,12 +81,14 @@ private:
   const std::filesystem::path directory_;
   const std::uint64_t reserve_;
   const std::uint64_t scale_;
+  const std::function<void(std::uint64_t)> measured_;
 
   std::atomic<std::uint64_t> written_bytes_ = 0;
   // An earlier process may have left garbage.
   std::atomic<bool> changed_ = true;       ///< since the last compaction below the reserve
   std::atomic<bool> has_erasures_ = true;  ///< since the last census began
-  std::atomic<bool> resting_ = false;      ///< in a long pause, which a write ends
+  std::atomic<bool> is_short_ = false;
+  std::atomic<bool> resting_ = false;  ///< in a long pause, which a write ends
 
   // Used by the writing thread: values of `written_bytes_`.
   std::uint64_t checked_at_bytes_ = 0;

@@ -21,9 +21,10 @@ constexpr std::size_t arena_block_bytes_max = 64u << 10;
 
 }  // namespace
 
-store_resources::store_resources(std::uint64_t scale, std::uint64_t files_per_store)
-    : cache_(make_block_cache(cache_bytes)), write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(
-                                                 write_buffer_bytes * scale / store_scale_max)),
+store_resources::store_resources(std::uint64_t scale, std::uint64_t files_per_store, std::size_t blocks,
+                                 std::size_t memtables)
+    : cache_(make_block_cache(blocks)),
+      write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(memtables * scale / store_scale_max)),
       open_files_(static_cast<int>(std::clamp(files_per_store, files_per_store_min, files_per_store_max))) {}
 
 void store_resources::apply_to(rocksdb::DBOptions& options, rocksdb::ColumnFamilyOptions& family) const {

@@ -19,7 +19,8 @@ public:
   static constexpr std::uint64_t files_per_store_min = 20;
 
   /// `scale`: see state_family_options. `files_per_store` is raised to the minimum.
-  store_resources(std::uint64_t scale, std::uint64_t files_per_store);
+  store_resources(std::uint64_t scale, std::uint64_t files_per_store, std::size_t blocks = cache_bytes,
+                  std::size_t memtables = write_buffer_bytes);
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
   [[nodiscard]] const std::shared_ptr<job_thread>& reclaim_thread() const { return reclaim_thread_; }

@@ -8,8 +8,8 @@ namespace quorate {
 
 namespace {
 
-// Compaction begins at 4, and writes are slowed down at 20.
-constexpr unsigned long level_0_backlog = 8;
+// Files beyond the number at which compaction begins. Writes are slowed down at 16.
+constexpr unsigned long level_0_backlog = 4;
 // Below the first level; writes are slowed down at 64 GiB.
 constexpr std::uint64_t compaction_backlog_bytes = std::uint64_t{2} << 30;
 
@@ -67,7 +67,7 @@ bool table_pacer::may_pause() const {
          memtables <= 1 && database_->GetIntProperty(names::kEstimatePendingCompactionBytes, &bytes) &&
          bytes < compaction_backlog_bytes &&
          database_->GetProperty(names::kNumFilesAtLevelPrefix + "0", &files) &&
-         std::strtoul(files.c_str(), nullptr, 10) < level_0_backlog;
+         std::strtoul(files.c_str(), nullptr, 10) < level_0_trigger_ + level_0_backlog;
 }
 
 rocksdb::TablePropertiesCollector* table_pacer::CreateTablePropertiesCollector(Context) {

@@ -8,6 +8,7 @@
 #include <rocksdb/table_properties.h>
 
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 
 namespace quorate {
@@ -28,6 +29,8 @@ public:
   void watch(rocksdb::DB* database);
   /// From any thread.
   [[nodiscard]] bool may_pause() const;
+  /// Sets the number of files at which level 0 is compacted.
+  void expect_level_0_files(int files) { level_0_trigger_ = static_cast<std::uint64_t>(files); }
 
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context context) override;
   [[nodiscard]] const char* Name() const override { return "table_pacer"; }
@@ -35,6 +38,7 @@ public:
 private:
   mutable std::mutex mutex_;
   rocksdb::DB* database_ = nullptr;
+  std::atomic<std::uint64_t> level_0_trigger_ = 4;
 };
 
 }  // namespace quorate

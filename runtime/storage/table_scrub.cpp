@@ -129,6 +129,11 @@ status verify_tables(const rocks_database& database, const read_throttle& thrott
   return std::nullopt;
 }
 
+status verify_data_file(const std::string& path, std::uint64_t size) {
+  const auto s = verify_file(path, size, *rocksdb::Env::Default(), false);
+  return s.ok() ? std::nullopt : status{failure{errc::corrupt, s.ToString()}};
+}
+
 table_scrub::table_scrub(const rocks_database& database, const scrub_pace& pace,
                          const std::shared_ptr<job_thread>& thread)
     : job_(thread, pace.pause * static_cast<duration::rep>(thread->jobs() + 1),

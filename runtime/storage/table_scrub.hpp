@@ -35,4 +35,7 @@ private:
   job_thread::job job_;
 };
 
+/// Checks one table or blob file, which need not belong to a database. Errors: corrupt.
+[[nodiscard]] status verify_data_file(const std::string& path, std::uint64_t size);
+
 }  // namespace quorate

@@ -96,7 +96,7 @@ struct spoil<replica> {
     for (std::uint64_t index = 0; index < r.next().value; ++index)
       for (std::uint64_t number = 0; number < 3; ++number) {
         const command_id id{session_id{index * limits::batch_commands_max}, sequence{number}};
-        if (r.executor_.open_sessions().find(id) != nullptr)
+        if (r.executor_->open_sessions().find(id) != nullptr)
           return r.waiting_.add(id, waiters::waiter{node_id{1}});
       }
     return false;

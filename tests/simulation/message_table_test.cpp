@@ -271,10 +271,11 @@ TEST_CASE("every message that a role sends is taken by the role that it is for, 
   for (const auto* type : sent)
     CHECK_MESSAGE((taken.contains(type) || no_class.contains(type->to)), type->name);
   const std::set<std::string> from_outside{
-      "disk_measured",  "change_requests", "client_requests",   "client_submission",  "client_withdrawal",
-      "feed_subscribe", "feed_credit",     "node_stops",        "disk_room",          "policy_change",
-      "own_figures",    "traced_batches",  "keyspace_requests", "keyspace_subscribe", "keyspace_credit",
-      "keyspace_admin", "external_calls",  "external_gone",     "routes_request",     "shard_erased"};
+      "disk_measured",   "change_requests", "client_requests", "client_submission", "client_withdrawal",
+      "feed_subscribe",  "feed_credit",     "node_stops",      "batch_executed",    "disk_room",
+      "policy_change",   "own_figures",     "traced_batches",  "keyspace_requests", "keyspace_subscribe",
+      "keyspace_credit", "keyspace_admin",  "external_calls",  "external_gone",     "routes_request",
+      "shard_erased"};
   for (const auto* type : taken)
     CHECK_MESSAGE((sent.contains(type) || from_outside.contains(type->name)), type->name);
 }

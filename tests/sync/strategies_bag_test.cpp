@@ -28,6 +28,7 @@ struct plan {
   std::size_t large = 300;  ///< bytes of most batches
   double restarts = 10;     ///< in percent of one kind of step
   double cuts = 20;
+  std::size_t file_bytes = 0;  ///< see toy_replica
 };
 
 struct cluster {
@@ -52,7 +53,7 @@ struct cluster {
   cluster(std::uint64_t seed, const plan& p) : random(seed), faults_of(p) {
     const auto count = p.nodes;
     for (std::uint32_t i = 0; i < count; ++i)
-      nodes.push_back({nullptr, prng{i}, {}, toy_replica{p.large}, {}, {}, 0, false});
+      nodes.push_back({nullptr, prng{i}, {}, toy_replica{p.large, p.file_bytes}, {}, {}, 0, false});
     for (std::uint32_t i = 0; i < count; ++i)
       restart(i);
     target = random.between(5, 40);
@@ -299,6 +300,11 @@ TEST_CASE("with every strategy, whatever is lost, doubled, late or damaged, all 
       if (!follows)
         CHECK(explore(6, 3, {&one, follows, 2, 200'000, 60, 80}));
     }
+}
+
+TEST_CASE("files arrive whole under the same faults, or rows take their place") {
+  for (const auto& one : sync::all_strategies())
+    CHECK(explore(100, 15, {.how = &one, .cuts = 80, .file_bytes = 900'000}));
 }
 
 }  // namespace quorate::testing::strategies_bag_test

@@ -6,6 +6,7 @@
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
 #include "sync/messages.hpp"
+#include "tests/sync/toy_files.hpp"
 
 #include <doctest/doctest.h>
 
@@ -27,7 +28,11 @@ namespace quorate::testing {
 /// of two snapshots shows.
 class toy_replica {
 public:
-  explicit toy_replica(std::size_t large) : large_(large) { write(); }
+  /// With `file_bytes`, it exchanges files, and only those count as snapshots.
+  explicit toy_replica(std::size_t large, std::size_t file_bytes = 0)
+      : large_(large), file_bytes_(file_bytes) {
+    write();
+  }
 
   [[nodiscard]] log_index next() const { return log_index{next_}; }
   /// The cluster has ordered so many batches, and this replica has heard of them.
@@ -82,14 +87,19 @@ public:
     auto begun = store_.begin_other();
     other_begun answer{msg.transfer, std::get<std::shared_ptr<other_state>>(std::move(begun)), store_.view()};
     answer.next = next();
+    if (file_bytes_ > 0)
+      answer.files = std::make_shared<toy_sink>(file_bytes_);
     answer.may_spool = [](std::uint64_t, bool) { return true; };
     return box::of(std::move(answer));
   }
   [[nodiscard]] box on(const other_whole& msg) {
     if (msg.at.value > next_) {
-      REQUIRE(!store_.take_other(msg.at));
+      if (msg.other)
+        REQUIRE(!store_.take_other(msg.at));
+      else
+        grow_to(msg.at.value);
       next_ = first_ = msg.at.value;
-      ++snapshots_;
+      snapshots_ += file_bytes_ > 0 && msg.other ? 0 : 1;
       check();
     }
     return box::of(came_to{msg.transfer, next()});
@@ -114,8 +124,14 @@ public:
 private:
   [[nodiscard]] box view_for(const fetch_log& msg) const {
     const state_size size{0, next_ * (3 * large_ + 100) / 4};
-    return box::of(
-        log_gone{msg.peer, msg.transfer, store_.view(), next(), next_ + 1, [size] { return size; }});
+    return box::of(log_gone{msg.peer,
+                            msg.transfer,
+                            store_.view(),
+                            next(),
+                            next_ + 1,
+                            [size] { return size; },
+                            {},
+                            file_bytes_ > 0 ? std::make_shared<toy_source>(next_, file_bytes_) : nullptr});
   }
   void apply(std::string bytes) {
     store_batch writes;
@@ -132,6 +148,7 @@ private:
   }
 
   std::size_t large_;
+  std::size_t file_bytes_;
   memory_store store_;
   std::uint64_t first_ = 0;
   std::uint64_t next_ = 0;

@@ -7,6 +7,7 @@
 #include "protocols/shell/type_ids.hpp"
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/clock_messages.hpp"
+#include "runtime/messages/execution_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
@@ -86,6 +87,7 @@ CAF_ADD_TYPE_ID(quorate_shards, (quorate::own_replicas))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::coordinator_view))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::disk_measured))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::courier_replies))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::batch_executed))
 CAF_END_TYPE_ID_BLOCK(quorate_shards)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::founded)
@@ -119,6 +121,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::node_command)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::router_replies)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::planner_replies)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::courier_replies)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::batch_executed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_requests)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_subscribe)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_credit)

@@ -9,6 +9,7 @@
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
 #include "runtime/node/shell/node_runner.hpp"
+#include "runtime/node/shell/pooled_threads.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
@@ -17,6 +18,7 @@
 #include "runtime/replica/replica.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/storage/journal_actor.hpp"
+#include "runtime/storage/process_limits.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
 #include <caf/scoped_actor.hpp>
@@ -101,6 +103,9 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
     environment_->alarms = setup.alarms ? setup.alarms : std::make_shared<alarm_thread>();
     create_pools();
     setup.node.offload_of = [this](group_id group) { return offload_of(group); };
+    // A view of a store in memory makes its next write copy all rows.
+    if (setup.loop != nullptr && disk_backed::of(*setup.node.state) != nullptr)
+      spread_work(setup.node);
   }
   environment_->journal = spawn_journal(system, {setup.target, setup.fatal, setup.threads});
   environment_->rows = spawn_row_reader(system, {setup.target, setup.fatal, setup.threads});
@@ -175,7 +180,7 @@ node_host::~node_host() {
 }
 
 void node_host::create_pools() {
-  const auto query_threads = std::clamp(std::thread::hardware_concurrency() / 2, 2U, 3U);
+  const auto query_threads = std::clamp(own_limits().cpus / 2, 2U, 16U);
   query_pool_ = std::make_unique<worker_pool>(system_, "shard.query", query_threads);
   disk_pool_ = std::make_unique<worker_pool>(system_, "shard.disk", 2);
   for (const auto kind : environment_->detached)
@@ -184,6 +189,30 @@ void node_host::create_pools() {
   user_query_pool_ = std::make_unique<user_query_pool>(
       [this](std::function<void()> body) { return system_.launch_thread("query.user", std::move(body)); },
       user_query_limits{.quick_max = query_threads});
+}
+
+void node_host::spread_work(node_setup& node) {
+  const auto cpus = own_limits().cpus;
+  // Each group has at most one batch here, so there is a thread for it even if all others are slow.
+  constexpr std::size_t groups_max = 2 * limits::replicas_of_node_max;
+  execution_pool_ = std::make_unique<user_query_pool>(
+      [this](std::function<void()> body) { return system_.launch_thread("executor", std::move(body)); },
+      user_query_limits{.threads_max = groups_max,
+                        .threads_per_type_max = groups_max,
+                        .quick_max = cpus,
+                        .slow_after = std::chrono::milliseconds{10}});
+  // This starts the first thread. A failure to start another one later only delays a batch.
+  static_cast<void>(execution_pool_->post({}, [] {}));
+  node.execution_of = [this](group_id group) {
+    const auto shard = environment_->shards.find(group);
+    return pooled_execution(*execution_pool_,
+                            shard != environment_->shards.end() ? shard->second.kept : nullptr,
+                            [this, group](log_index index) {
+                              if (const auto handle = local_role<replica>(*environment_->links, group))
+                                caf::anon_send(handle, own_, batch_executed{index});
+                            });
+  };
+  node.readers = pooled_reads(*query_pool_, std::clamp(cpus, 1U, 8U));
 }
 
 reader_offload node_host::offload_of(group_id group) const {
@@ -239,6 +268,8 @@ void node_host::stop() {
   caf::scoped_actor self{system_};
   for (const auto& actor : all)
     self->wait_for(caf::actor_cast<caf::actor>(actor));
+  if (execution_pool_)
+    execution_pool_->stop();
   query_pool_->stop();
   disk_pool_->stop();
   long_query_pool_->stop();

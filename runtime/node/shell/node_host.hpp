@@ -115,6 +115,8 @@ public:
 
 private:
   void create_pools();
+  /// Lets batches and reads of the node use several threads.
+  void spread_work(node_setup& node);
   [[nodiscard]] reader_offload offload_of(group_id group) const;
   void submit_to_edge(std::vector<client_request> requests);
   void submit_to_router(std::vector<client_request> requests);
@@ -131,6 +133,7 @@ private:
   std::unique_ptr<worker_pool> disk_pool_;
   std::unique_ptr<worker_pool> long_query_pool_;  ///< for all groups
   std::unique_ptr<user_query_pool> user_query_pool_;
+  std::unique_ptr<user_query_pool> execution_pool_;  ///< null without an event loop
   vital_parts vital_;
   caf::strong_actor_ptr node_;
   caf::actor_system& system_;

@@ -7,14 +7,14 @@
 namespace quorate {
 
 bool user_query_pool::post(const std::string& type, std::function<void()> work) {
-  const std::lock_guard lock{mutex_};
+  std::unique_lock lock{mutex_};
   if (stopping_)
     return false;
   auto& waiting = lanes_[type].waiting;
   if (waiting.size() >= limits_.waiting_per_type_max)
     return false;
   waiting.emplace_back(clock::now(), std::move(work));
-  call_thread();
+  call_thread(lock);
   return true;
 }
 
@@ -46,18 +46,20 @@ user_query_pool::clock::time_point user_query_pool::next_start() const {
   return *std::prev(starts_.end(), static_cast<std::ptrdiff_t>(limits_.quick_max)) + limits_.slow_after;
 }
 
-void user_query_pool::call_thread() {
-  if (next_lane() == lanes_.end() || (watched_ && next_start() > clock::now()))
-    return;
-  if (threads_.size() > starts_.size()) {
-    changed_.notify_one();
-  } else if (threads_.size() < limits_.threads_max) {
+void user_query_pool::call_thread(std::unique_lock<std::mutex>& lock) {
+  const auto is_needed = next_lane() != lanes_.end() && !(watched_ && next_start() > clock::now());
+  const auto has_idle = threads_.size() > starts_.size();
+  if (is_needed && !has_idle && threads_.size() < limits_.threads_max) {
     try {
       threads_.push_back(make_thread_([this] { run(); }));
     } catch (const std::system_error&) {
-      return;  // The query waits for an existing thread, or for the next attempt.
+      return lock.unlock();  // The query waits for an existing thread, or for the next attempt.
     }
   }
+  // First, or the woken thread would block on the mutex at once.
+  lock.unlock();
+  if (is_needed && has_idle)
+    changed_.notify_one();
 }
 
 void user_query_pool::run() {
@@ -83,8 +85,7 @@ void user_query_pool::run_first_of(lanes::iterator type, std::unique_lock<std::m
   own.waiting.pop_front();
   ++own.running;
   const auto start = starts_.insert(starts_.end(), clock::now());
-  call_thread();
-  lock.unlock();
+  call_thread(lock);
   std::exchange(work, nullptr)();
   lock.lock();
   starts_.erase(start);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The threads for queries that run user code.
+// The threads for queries that run user code. Another such pool executes batches.
 // Internal header: it may change in any release.
 #pragma once
 
@@ -56,8 +56,8 @@ private:
   [[nodiscard]] lanes::iterator next_lane();
   /// When few enough quick queries run for another one to start.
   [[nodiscard]] clock::time_point next_start() const;
-  /// Makes sure that some thread will start the next query in time.
-  void call_thread();
+  /// Makes sure that some thread will start the next query in time, and releases the lock.
+  void call_thread(std::unique_lock<std::mutex>& lock);
   void run();
   void run_first_of(lanes::iterator type, std::unique_lock<std::mutex>& lock);
 

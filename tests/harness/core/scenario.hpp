@@ -123,6 +123,8 @@ struct scenario {
   duration sync_max = std::chrono::milliseconds(2);
   /// How long sync, and a read of the log, take for one KiB of the disk. It stays so after the faults have ended.
   duration read_per_kib{};
+  /// If not 0, batches are executed beside the replica, as in a process, and some take up to this long.
+  duration execution_max{};
   duration local_max = std::chrono::microseconds(20);  ///< a message to a role of the same node takes so long
   double clock_drift = 0;                              ///< percent, at most, to either side
   client_plan clients;

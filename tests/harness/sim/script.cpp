@@ -47,6 +47,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("disk.sync-min", s.sync_min);
   visit("disk.sync-max", s.sync_max);
   visit("disk.read-per-kib", s.read_per_kib);
+  visit("execution-max", s.execution_max);
   visit("local-max", s.local_max);
   visit("clock-drift", s.clock_drift);
   visit("clients.operations-max", s.clients.operations_max);

@@ -72,6 +72,8 @@ void sim_node::start() {
   setup_.state = &disk_->state();
   setup_.saved = &disk_->journal();
   setup_.shard_host = around_.shards != nullptr && setup_.level >= shards_level ? this : nullptr;
+  if (around_.plan.execution_max > duration{0})
+    setup_.execution_of = [this](group_id group) { return threads_of(group); };
   settle_number();
   // A clock's origin means nothing; nothing may be concluded from it after a restart.
   clock_offset_ = std::chrono::seconds(prng_.below(1000));

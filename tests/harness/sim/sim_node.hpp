@@ -118,6 +118,9 @@ public:
   void be_spare() { wiped_ = true; }
 
 private:
+  class simulated_threads;
+  /// See scenario::execution_max.
+  [[nodiscard]] std::shared_ptr<execution_threads> threads_of(group_id group);
   void settle_number();
 
   struct waiting {

@@ -43,6 +43,12 @@ void misbehave(const std::string& how) {
     std::printf("%d", recurse(top));
 }
 
+void await_file(const char* handler, const std::string& file) {
+  std::fprintf(stderr, "a %s awaits its file\n", handler);
+  while (!std::filesystem::exists(file))
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+}
+
 struct ledger {
   std::string release;
 
@@ -68,10 +74,12 @@ struct ledger {
       throw quorate::rejection{"The value is missing."};
     misbehave(ask.how());
   }
-  void on(const Await& await, const quorate::state&) const {
-    std::fputs("a query awaits its file\n", stderr);
-    while (!std::filesystem::exists(await.file()))
-      std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  void on(const Await& await, const quorate::state&) const { await_file("query", await.file()); }
+  void on(const Stall& stall, quorate::state& state) const {
+    auto total = state.value<int>("total");
+    total.put(total.get_or() + 1);
+    const auto* suffix = std::getenv("STALL_SUFFIX");
+    await_file("command", stall.file() + (suffix != nullptr ? suffix : ""));
   }
   void on(const Store& store, quorate::state& state) const {
     state.map<int, std::string>("values").put(store.key(), store.value());
@@ -81,7 +89,7 @@ struct ledger {
 
 std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
   std::vector<quorate::replicated_actor> actors{
-      quorate::replicate<ledger, Add, Total, Fail, Ask, Await, Store, Clear>("ledger", {release})};
+      quorate::replicate<ledger, Add, Total, Fail, Ask, Await, Stall, Store, Clear>("ledger", {release})};
   // Once the cluster has enabled this one, the earlier program can no longer run.
   if (release == "doubling")
     actors.push_back(quorate::replicate<ledger, Add>("second"));

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/storage/row_cache.hpp"
+
+#include "actors/hash.hpp"
+
+namespace quorate {
+
+namespace {
+
+constexpr std::size_t absent_per_stripe_max = 128;
+constexpr std::size_t absent_key_bytes_max = 256;
+constexpr std::size_t slots_per_eviction = 16;
+/// After this many positions with only used rows, the next ones are evicted all the same.
+constexpr int second_chances_max = 8;
+constexpr std::size_t slots_swept_per_row = 4;
+
+class row_cached_view final : public store_view {
+public:
+  row_cached_view(std::shared_ptr<const store_view> rows, std::shared_ptr<row_cache> cache, write_stamp stamp)
+      : rows_(std::move(rows)), cache_(std::move(cache)), stamp_(stamp) {}
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    return cache_->get(key, stamp_, [&] { return rows_->get(key); });
+  }
+  /// Lists and watches read their values this way, and would displace the rows that are in use.
+  [[nodiscard]] std::vector<std::optional<std::string>>
+  get_many(std::span<const std::string> keys) const override {
+    return keys.size() == 1 ? store_view::get_many(keys) : rows_->get_many(keys);
+  }
+  void scan(std::string_view from, std::string_view to,
+            const std::function<bool(std::string_view, std::string_view)>& pair) const override {
+    rows_->scan(from, to, pair);
+  }
+  [[nodiscard]] std::optional<std::pair<std::string, std::string>>
+  last(std::string_view from, std::string_view upto) const override {
+    return rows_->last(from, upto);
+  }
+
+private:
+  std::shared_ptr<const store_view> rows_;
+  std::shared_ptr<row_cache> cache_;
+  write_stamp stamp_;
+};
+
+}  // namespace
+
+void row_cache_budget::evict_excess() {
+  if (bytes_ <= bytes_max_)
+    return;
+  const std::lock_guard lock{mutex_};
+  auto second_chances = 0;
+  for (auto bytes = bytes_.load(); bytes > bytes_max_; bytes = bytes_) {
+    // A cache is chosen in proportion to its size, so that all rows are examined equally often.
+    auto position = random_() % bytes;
+    for (auto* cache : caches_) {
+      const auto own = cache->bytes_.load();
+      if (position < own) {
+        second_chances =
+            cache->evict(random_(), second_chances >= second_chances_max) ? 0 : second_chances + 1;
+        break;
+      }
+      position -= own;
+    }
+  }
+}
+
+/// Locks a stripe, and accounts for the change of its size.
+class row_cache::change_lock {
+public:
+  change_lock(row_cache& cache, stripe& part)
+      : cache_(cache), part_(part), lock_(part.mutex), before_(part.rows.bytes()) {}
+  ~change_lock() {
+    // A negative difference wraps around, and so does the sum.
+    if (const auto difference = part_.rows.bytes() - before_; difference != 0) {
+      cache_.bytes_ += difference;
+      cache_.budget_->bytes_ += difference;
+    }
+  }
+  change_lock(const change_lock&) = delete;
+  change_lock& operator=(const change_lock&) = delete;
+
+private:
+  row_cache& cache_;
+  stripe& part_;
+  std::lock_guard<std::mutex> lock_;
+  std::size_t before_;
+};
+
+row_cache::row_cache(std::shared_ptr<row_cache_budget> budget)
+    : budget_(std::move(budget)),
+      seed_(std::uint64_t{std::random_device{}()} << 32 | std::random_device{}()) {
+  const std::lock_guard lock{budget_->mutex_};
+  budget_->caches_.push_back(this);
+}
+
+row_cache::~row_cache() {
+  const std::lock_guard lock{budget_->mutex_};
+  std::erase(budget_->caches_, this);
+  budget_->bytes_ -= bytes_;
+}
+
+row_cache::place row_cache::place_of(std::string_view key) {
+  const auto hash = hash_bytes(hash_bytes(seed_, key), {});
+  auto& part = stripes_[(hash >> 32) % stripe_count];
+  return {part, part.written[(hash >> 48) % stamps_per_stripe], static_cast<std::uint32_t>(hash)};
+}
+
+bool row_cache::find(std::string_view key, write_stamp reader, std::optional<std::string>& value) {
+  const auto at = place_of(key);
+  const std::lock_guard lock{at.part.mutex};
+  auto* row = at.part.rows.find(key, at.hash);
+  if (row == nullptr || row->since() > reader || erased_.covers(key, row->since()))
+    return false;
+  row->used = true;
+  if (row->exists)
+    value.emplace(row->value());
+  else
+    value.reset();
+  return true;
+}
+
+void row_cache::offer(std::string_view key, write_stamp reader, const std::optional<std::string>& value) {
+  if (value ? key.size() + value->size() > row_table::row_bytes_max : key.size() > absent_key_bytes_max)
+    return;
+  const auto at = place_of(key);
+  {
+    const change_lock lock{*this, at.part};
+    if (at.written > reader || erased_.covers(key, reader))
+      return;
+    if (!value)
+      make_room_for_absent(at);
+    at.part.rows.put(key, at.hash, value ? &*value : nullptr, reader);
+  }
+  budget_->evict_excess();
+}
+
+void row_cache::make_room_for_absent(const place& at) {
+  auto& part = at.part;
+  if (part.absent.size() < absent_per_stripe_max)
+    return part.absent.push_back(at.hash);
+  const auto oldest = std::exchange(part.absent[part.absent_count++ % absent_per_stripe_max], at.hash);
+  if (auto* row = part.rows.find_if(oldest, [](const row_table::row& one) { return !one.exists; }))
+    part.rows.erase(*row);
+}
+
+write_stamp row_cache::write(const store_batch& changes) {
+  using kind = store_batch::op::kind;
+  ++stamp_;
+  for (const auto& op : changes.ops()) {
+    if (op.what == kind::erase_range) {
+      // With a new stamp, it also covers the earlier puts of this write.
+      if (op.key < op.value)
+        erased_.erase(op.key, op.value, ++stamp_);
+      unswept_stripes_ = stripe_count + 1;
+      continue;
+    }
+    const auto at = place_of(op.key);
+    const change_lock lock{*this, at.part};
+    at.written = stamp_;
+    auto* row = at.part.rows.find(op.key, at.hash);
+    if (row != nullptr && op.what == kind::put && op.key.size() + op.value.size() <= row_table::row_bytes_max)
+      at.part.rows.put(op.key, at.hash, &op.value, stamp_);
+    else if (row != nullptr)
+      at.part.rows.erase(*row);
+  }
+  sweep(slots_swept_per_row * changes.ops().size());
+  budget_->evict_excess();
+  return stamp_;
+}
+
+write_stamp row_cache::replace_all() {
+  erased_.erase_all(++stamp_);
+  unswept_stripes_ = stripe_count + 1;
+  return stamp_;
+}
+
+void row_cache::sweep(std::size_t slots) {
+  if (unswept_stripes_ == 0)
+    return;
+  auto& part = stripes_[sweep_stripe_ % stripe_count];
+  const change_lock lock{*this, part};
+  part.rows.erase_if(sweep_slot_, slots,
+                     [this](const row_table::row& row) { return erased_.covers(row.key(), row.since()); });
+  sweep_slot_ += slots;
+  if (sweep_slot_ < part.rows.slots())
+    return;
+  sweep_slot_ = 0;
+  ++sweep_stripe_;
+  --unswept_stripes_;
+}
+
+bool row_cache::evict(std::uint64_t random, bool forced) {
+  auto& part = stripes_[random % stripe_count];
+  const change_lock lock{*this, part};
+  return part.rows.erase_if(random / stripe_count, slots_per_eviction, [forced](row_table::row& row) {
+    const bool was_used = row.used;
+    row.used = false;
+    return forced || !was_used;
+  }) > 0;
+}
+
+std::shared_ptr<const store_view> with_row_cache(std::shared_ptr<const store_view> rows,
+                                                 std::shared_ptr<row_cache> cache, write_stamp stamp) {
+  return std::make_shared<row_cached_view>(std::move(rows), std::move(cache), stamp);
+}
+
+}  // namespace quorate
