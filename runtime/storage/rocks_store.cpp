@@ -190,8 +190,12 @@ status rocks_store::load() {
     newest_ = log_index{index};
     ledger_->start_at(newest_);
     is_blank_ = false;
+    return std::nullopt;
   }
-  return std::nullopt;
+  return generation_reader{*database_, generation_, nullptr}.try_scan({}, {}, [this](auto, auto) {
+    is_blank_ = false;
+    return false;
+  });
 }
 
 std::optional<std::string> rocks_store::get(std::string_view key) const {

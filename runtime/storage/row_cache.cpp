@@ -179,9 +179,11 @@ void row_cache::sweep(std::size_t slots) {
     return;
   auto& part = stripes_[sweep_stripe_ % stripe_count];
   const change_lock lock{*this, part};
+  const auto slots_before = part.rows.slots();
   part.rows.erase_if(sweep_slot_, slots,
                      [this](const row_table::row& row) { return erased_.covers(row.key(), row.since()); });
-  sweep_slot_ += slots;
+  // A table that has shrunk has moved its rows.
+  sweep_slot_ = part.rows.slots() == slots_before ? sweep_slot_ + slots : 0;
   if (sweep_slot_ < part.rows.slots())
     return;
   sweep_slot_ = 0;
