@@ -49,9 +49,10 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
   if (board.sync.snapshot.active)
     out.back() = {"log", "This node is receiving a snapshot.", errc::not_caught_up};
   else if (board.replica.stalled_for.count() > 0)
-    out.back() = {
-        "log", "This node has been executing one batch for " + whole_seconds(board.replica.stalled_for) + ".",
-        errc::not_caught_up};
+    out.back() = {"log",
+                  "This node is stalled: it has been executing one batch for " +
+                      whole_seconds(board.replica.stalled_for) + ".",
+                  errc::not_caught_up};
   else if (newest > board.replica.next + batches_behind_max)
     out.back() = {
         "log", "This node is " + std::to_string(newest - board.replica.next) + " batches behind the others.",
