@@ -123,20 +123,20 @@ TEST_CASE("with slow batches, shards move") {
 }
 
 TEST_CASE("slow batches expose reads that overtake a batch which was shown" * doctest::skip(sanitized)) {
-  constexpr std::string_view stale = "barrier";
   const std::array table{mutant{.name = "denies shown batches",
-                                .expected = stale,
                                 .role = role_kind::replica,
                                 .defects = denies_shown_batches,
                                 .shape = with_log},
                          mutant{.name = "trusts a majority",
-                                .expected = stale,
                                 .role = role_kind::replica,
                                 .defects = trusts_a_majority,
                                 .shape = with_log}};
   for (const auto& found : hunt(table, *find_protocol("mencius"), 500)) {
     std::printf("%s\n", text(found).c_str());
-    CHECK_MESSAGE(found.as_expected(), text(found));
+    // Two checks see a stale read, and the seed decides which one is first.
+    const auto is_stale =
+        found.failure.starts_with("barrier:") || found.failure.starts_with("append log: read");
+    CHECK_MESSAGE(is_stale, text(found));
   }
 }
 
