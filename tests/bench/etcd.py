@@ -207,6 +207,7 @@ def parse_options():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=6, help="of a short run")
     parser.add_argument("--steady-seconds", type=int, default=60)
+    parser.add_argument("--largest", type=int, default=10_000_000, help="keys of the largest store")
     parser.add_argument("--output", type=Path, default=Path("build/bench"), help="directory for plots")
     parser.add_argument("--update-docs", action="store_true", help="rewrite the manual's tables and plots")
     parser.add_argument("--smoke", action="store_true", help="only check that the benchmark runs")

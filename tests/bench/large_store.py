@@ -52,7 +52,8 @@ class LargeStore:
 
     def keys(self):
         theirs = self.measure(ETCD, 2_000_000)
-        sizes = {keys: self.measure(QUORATE, keys) for keys in (2_000_000, 100_000, 10_000_000)}
+        sizes = {keys: self.measure(QUORATE, keys)
+                 for keys in dict.fromkeys((2_000_000, 100_000, self.options.largest))}
         ours = sizes[2_000_000]
         rows = [self.versus("puts /s", ours.puts.per_second, theirs.puts.per_second, at_least=3),
                 self.versus("gets /s", ours.gets.per_second, theirs.gets.per_second, at_least=4),
