@@ -48,13 +48,13 @@ std::string key_of(std::uint64_t number) {
   return "k" + std::to_string(10'000 + number);
 }
 
-store_batch random_puts(prng& random, row_map& rows) {
+store_batch random_puts(prng& random, row_map& rows, const std::string& suffix = {}) {
   store_batch changes;
   for (auto i = 0; i < 250; ++i) {
     std::string value;
     while (value.size() < 200)
       value += std::to_string(random.next());
-    const auto key = key_of(random.below(key_count));
+    const auto key = key_of(random.below(key_count)) + suffix;
     changes.put(key, rows[key] = value);
   }
   return changes;
@@ -227,7 +227,9 @@ TEST_CASE("damage is reported without a read") {
     prng random{4};
     std::uint64_t index = 16;
     CHECK(eventually([&] {
-      if (!store->write(random_puts(random, rows), log_index{index++}))
+      // New keys between the old ones. Overwrites would merge in the upper levels, and might never reach the last.
+      const auto changes = random_puts(random, rows, "/" + std::to_string(index));
+      if (!store->write(changes, log_index{index++}))
         static_cast<void>(store->flush_and_wait());
       return reported.load();
     }));
