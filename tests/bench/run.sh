@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|length|steady|typed|growth|admission|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
@@ -20,6 +20,7 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|length|s
   client     durable commands through the C++ client, compared with the hardware baseline
   kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers
   sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
+  sync-costs the messages of each sync strategy, in the simulator
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
   typed      replicated actors: a handle compared with the byte API, messages, timers, and speed and compile time
@@ -61,7 +62,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    docs | etcd | wan | compare | failover | client | kv | sync | length | steady | typed | growth | admission | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | wan | compare | failover | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -171,7 +172,8 @@ case "$what" in
   typed) programs=(typed_load effects_load actor_node) ;;
   growth | admission) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;
-  sync) programs=(sync_load sync_costs) ;;
+  sync) programs=(sync_load) ;;
+  sync-costs) programs=(sync_costs) ;;
   versus) programs=(compare client_load) ;;
   *) programs=("$what") ;;
 esac
@@ -199,8 +201,6 @@ elif [[ $what == typed ]]; then
 elif [[ $what == growth || $what == admission || $what == scale ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
 else
-  # What each strategy sends is simulated, and has options of its own.
-  [[ $what != sync ]] || "$built/tests/bench/sync_costs" $smoke --output="$output"
   "$built/tests/bench/${programs[0]}" $smoke --output="$output" "$@"
 fi
 echo "run.sh: results written to $output" >&2
