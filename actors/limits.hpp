@@ -13,6 +13,9 @@ inline constexpr std::size_t batch_commands_max = 8192;        ///< commands in 
 inline constexpr std::size_t batch_bytes_max = 1024 * 1024;  ///< of several commands; one alone may be longer
 /// The longest batch that there is, with what stands in front of its commands.
 inline constexpr std::size_t long_batch_bytes = command_bytes_max + 4 * 1024;
+/// These replace `command_bytes_max` and `outcome_bytes_max` where client_request::is_large and machine_answer::is_large are set.
+inline constexpr std::size_t large_command_bytes_max = 11 * 1024 * 1024;
+inline constexpr std::size_t large_outcome_bytes_max = 2 * 1024 * 1024;
 inline constexpr std::size_t chunk_bytes_max = 1024 * 1024;      ///< one chunk of sync
 inline constexpr std::size_t state_part_bytes_max = 256 * 1024;  ///< one part of an answer about a state
 inline constexpr std::uint64_t session_window = 65'536;     ///< sequences of a session that are remembered

@@ -62,6 +62,7 @@ struct member {
   std::vector<std::string> machines = {};  ///< that its program can run in a keyspace
   bool holds_shards = false;               ///< false: it only routes requests to shards
   std::string etcd = {};                   ///< the address of its etcd API; empty if it has none
+  std::string etcd_member = {};            ///< from level 6 on: a serialized wire::EtcdMember
   friend bool operator==(const member&, const member&) = default;
 };
 

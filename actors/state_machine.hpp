@@ -45,6 +45,8 @@ struct machine_answer {
   /// told that there was something, and can make it again by a query. Empty: there was nothing.
   std::string shown = {};
   bool more = false;  ///< there is something to show that was too much to be made here: a query has to
+  /// For the key-value store's large transactions; see limits::large_outcome_bytes_max.
+  bool is_large = false;
 };
 
 /// A clock that a state machine keeps in its state. It stands still until a command of a node moves it: see timekeeper.

@@ -66,8 +66,9 @@ struct client_request {
   shard_selector shards = {};
   /// Not for the state machine: a write's `body` is a shards::Command, and a read returns the version of the shard map.
   bool about_keyspaces = false;
-  /// Of a write: a role of this node sends it, as command_kind::node. Gateways must not set it.
+  /// Of a write: a role of this node sends it, as command_kind::node. Never set for a client's request.
   bool from_node = false;
+  bool is_large = false;  ///< of a write to group 0 in etcd mode; see limits::large_command_bytes_max
 };
 
 /// All requests that one turn of the gateway's event loop has.

@@ -7,8 +7,8 @@ set(external_actors_shell CAF::core Threads::Threads)
 set(external_runtime_replicated_codec CAF::core protobuf::libprotobuf nlohmann_json::nlohmann_json)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
 set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
-# Debian has no CMake files for it; its headers and the library are where the compiler looks.
-set(external_runtime_secrets sodium)
+# Debian has no CMake files for these; their headers and libraries are where the compiler looks.
+set(external_runtime_secrets sodium crypt)
 set(external_runtime_log spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads)
 # Its parser of configuration text.
 set(external_runtime_spec CAF::core)
@@ -17,9 +17,11 @@ set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
-# Debian has no CMake files for nghttp2 either.
-set(external_runtime_edges_grpc nghttp2 nlohmann_json::nlohmann_json Threads::Threads)
+# Debian has no CMake files for nghttp2 and wslay either.
+set(external_runtime_edges_grpc nghttp2 wslay OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
 set(external_runtime_edges_etcd OpenSSL::Crypto)
+set(external_runtime_etcd_files OpenSSL::Crypto)
+set(external_runtime_etcd_mode yaml-cpp)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
@@ -129,13 +131,13 @@ foreach(row IN LISTS rows)
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
 
-quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client)
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_runtime_etcd_mode)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
 # These messages are not on the request path.
 foreach(source IN LISTS all_generated)
-  if(source MATCHES "/runtime/(access|members|placement|shards)/[^/]*[.]cc$")
+  if(source MATCHES "/runtime/(access|etcd_files|members|placement|shards)/[^/]*[.]cc$")
     set_property(SOURCE "${source}" APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
   endif()
 endforeach()

@@ -21,6 +21,7 @@ namespace {
 constexpr const char* summary = R"(node_runtime: run one node of a leaderless replicated cluster.
 
   node_runtime --config-file=cluster.conf --node=n1 --data-dir=data/n1 [--log-level=info]
+  node_runtime etcd [FLAG...]    take etcd's flags instead; see node_runtime etcd --help
 )";
 
 constexpr const char* help_footer = R"(Config file keys (* required):
@@ -112,8 +113,8 @@ void declare_options(CLI::App& app) {
          "Join a cluster through a member's HTTP address or URL instead of bootstrapping\n"
          "one; takes effect if the data directory is new");
   option("--restore", "FILE",
-         "Start a single-node cluster from a snapshot saved with GET /snapshot;\n"
-         "the data directory must be new");
+         "Start a single-node cluster from a snapshot saved with GET /snapshot\n"
+         "or etcdctl; the data directory must be new");
   flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
   flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
                             "member; asks for confirmation; use with --data-dir only");

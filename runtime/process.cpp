@@ -4,6 +4,7 @@
 #include "actors/fatal_storage_error.hpp"
 #include "actors/wording.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/etcd_command.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/library_output.hpp"
 #include "runtime/log/node_logger.hpp"
@@ -66,7 +67,14 @@ node_hooks process_hooks(const std::atomic<bool>& stopping) {
           .damaged = [&stopping](const std::string& why) { restart_after_damage(why, stopping); },
           .repairing = [] { confirmed_at_restart = self_restarts(); },
           .restart = [] { ::kill(::getpid(), SIGUSR2); },
-          .wait = sleep_unless_stopped};
+          .wait = sleep_unless_stopped,
+          .removed =
+              [] {
+                log(severity::warning, "node",
+                    "this member has been removed from the cluster; to return, it needs an empty data "
+                    "directory and etcdctl member add");
+                ::kill(::getpid(), SIGTERM);
+              }};
 }
 
 /// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. \pre begin_process has blocked these
@@ -155,7 +163,8 @@ std::optional<int> run_once(const running_node_setup& setup) {
   return std::nullopt;
 }
 
-int run(const options& opts, const cluster_spec& spec) {
+int run(const options& opts, const cluster_spec& spec,
+        const std::shared_ptr<const etcd_mode::settings>& etcd) {
   prepare_self_restart();
   if (const auto failed = start_logging(spec.find(opts.node)->name, opts.level, opts.log))
     return fail(*failed);
@@ -173,7 +182,8 @@ int run(const options& opts, const cluster_spec& spec) {
                            .restore = opts.restore,
                            .restore_if_empty = restarted,
                            .verify_state = restarted,
-                           .files_max = raise_file_limit()};
+                           .files_max = raise_file_limit(),
+                           .etcd = etcd};
   for (;;) {
     if (const auto code = run_once(setup))
       return *code;
@@ -197,13 +207,48 @@ status run_offline(const options& opts) {
   return failed;
 }
 
+int print_help(const help_text& help) {
+  const auto printed = std::fputs(help.text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0;
+  return static_cast<int>(printed ? exit_code::stopped : exit_code::could_not_start);
+}
+
+/// `etcd` is null outside etcd mode.
+int check_and_run(const options& opts, cluster_spec& spec,
+                  const std::shared_ptr<const etcd_mode::settings>& etcd) {
+  spec.machine = founded_machine(spec.machine);
+  if (const auto failed = check_node(spec, opts.node))
+    return fail(*failed);
+  if (const auto failed = check_machine_runs_actors(spec.machine, "cluster.machine is",
+                                                    "remove that key from the config file"))
+    return fail(*failed);
+  // Keys, passwords and tokens are in memory.
+  if ((!spec.tls.ca.empty() || (etcd && (etcd->client_tls || etcd->peer_tls))) && !opts.core_dumps)
+    ::prctl(PR_SET_DUMPABLE, 0);
+  running_node::register_messages();
+  // Crash is the only recovery there is.
+  set_fatal_storage_error_handler([](const std::string& message) { end_process(message); });
+  // Whoever parses a message says what is wrong; Protobuf would write a line of its own for each.
+  google::protobuf::SetLogHandler(nullptr);
+  return run(opts, spec, etcd);
+}
+
+int run_as_etcd(std::span<const std::string> arguments) {
+  auto prepared = prepare_etcd_start(arguments);
+  if (const auto* help = std::get_if<help_text>(&prepared))
+    return print_help(*help);
+  if (const auto* failed = std::get_if<failure>(&prepared))
+    return fail(*failed);
+  auto& start = std::get<etcd_start>(prepared);
+  return check_and_run(start.process, start.spec, start.settings);
+}
+
 int run_command(int argc, const char* const* argv) {
+  if (const auto arguments = etcd_arguments({argv, static_cast<std::size_t>(argc)}))
+    return run_as_etcd(*arguments);
   const auto parsed =
       parse_command_line({argv + (argc > 0 ? 1 : 0), static_cast<std::size_t>(argc > 0 ? argc - 1 : 0)});
-  if (const auto* help = std::get_if<help_text>(&parsed)) {
-    const auto printed = std::fputs(help->text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0;
-    return static_cast<int>(printed ? exit_code::stopped : exit_code::could_not_start);
-  }
+  if (const auto* help = std::get_if<help_text>(&parsed))
+    return print_help(*help);
   if (const auto* failed = std::get_if<failure>(&parsed))
     return fail(*failed);
   const auto& opts = std::get<options>(parsed);
@@ -217,22 +262,7 @@ int run_command(int argc, const char* const* argv) {
   auto loaded = load_spec(opts.config_file, registered_names());
   if (const auto* failed = std::get_if<failure>(&loaded))
     return fail(*failed);
-  auto& spec = std::get<cluster_spec>(loaded);
-  spec.machine = founded_machine(spec.machine);
-  if (const auto failed = check_node(spec, opts.node))
-    return fail(*failed);
-  if (const auto failed = check_machine_runs_actors(spec.machine, "cluster.machine is",
-                                                    "remove that key from the config file"))
-    return fail(*failed);
-  // Keys, passwords and tokens are in memory.
-  if (!spec.tls.ca.empty() && !opts.core_dumps)
-    ::prctl(PR_SET_DUMPABLE, 0);
-  running_node::register_messages();
-  // Crash is the only recovery there is.
-  set_fatal_storage_error_handler([](const std::string& message) { end_process(message); });
-  // Whoever parses a message says what is wrong; Protobuf would write a line of its own for each.
-  google::protobuf::SetLogHandler(nullptr);
-  return run(opts, spec);
+  return check_and_run(opts, std::get<cluster_spec>(loaded), nullptr);
 }
 
 status add(program_parts&& own) {

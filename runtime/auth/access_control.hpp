@@ -41,6 +41,8 @@ struct access_control_setup {
   std::function<std::uint32_t()> level = {};
   /// What a command affects beyond its needs, for the audit log.
   std::function<audit_subject(const client_request&)> subject = {};
+  bool handshake_needs_certificate =
+      false;  ///< in etcd mode, where the HTTP port's TLS enforces that by itself
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request

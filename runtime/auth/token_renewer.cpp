@@ -8,6 +8,10 @@
 
 namespace quorate {
 
+std::uint64_t token_renewer::login_lifetime_s() const {
+  return lifetime_s_ != 0 ? lifetime_s_ : login_seconds;
+}
+
 void token_renewer::start(parts node) {
   const std::lock_guard lock{mutex_};
   ENSURE(!node_.submit, "a token renewer is started once");
@@ -27,10 +31,11 @@ void token_renewer::stop() {
 
 void token_renewer::note_use(const access_rules& rules, std::uint64_t number, std::uint64_t now_ms) {
   const auto* used = rules.find_token(number);
-  const auto earned_ms = now_ms + login_seconds * 1'000;
+  const auto earned_ms = now_ms + login_lifetime_s() * 1'000;
   if (used == nullptr || !used->login() || used->expires_ms() <= now_ms || used->expires_ms() >= earned_ms)
     return;
-  constexpr auto step_ms = static_cast<std::uint64_t>(std::chrono::milliseconds{step}.count());
+  const auto step_ms =
+      std::min<std::uint64_t>(std::chrono::milliseconds{step}.count(), (earned_ms - now_ms) / 8);
   if (earned_ms - used->expires_ms() < step_ms && !rules.is_crowded_out_soon(number))
     return;
   const std::lock_guard lock{mutex_};

@@ -36,6 +36,12 @@ public:
   token_renewer(const token_renewer&) = delete;
   token_renewer& operator=(const token_renewer&) = delete;
 
+  /// The time without use after which a login ends. Set it before the first use.
+  void set_login_lifetime(std::chrono::seconds lifetime) {
+    lifetime_s_ = static_cast<std::uint64_t>(lifetime.count());
+  }
+  [[nodiscard]] std::uint64_t login_lifetime_s() const;
+
   /// Uses are ignored until this is called. \pre it has not been called before
   void start(parts node);
   /// No function of `parts` is called afterwards.
@@ -51,6 +57,7 @@ private:
   [[nodiscard]] access::Change pending_change(const access_rules& rules);
 
   parts node_;
+  std::uint64_t lifetime_s_ = 0;  ///< 0: the default
   std::mutex mutex_;
   std::condition_variable changed_;
   /// The expiry that each token has earned. Only valid tokens get here, so `limits::tokens_max` bounds it.

@@ -44,6 +44,24 @@ void check_access(common settings, const node_report& node, std::vector<finding>
         {"access", "", warning.get<std::string>(), "Review quorate role list and quorate user list.", true});
 }
 
+void check_quota(common settings, const node_report& node, std::vector<finding>& findings) {
+  settings.nodes = endpoint_text(node.address);
+  // Only etcd mode has a quota.
+  const auto listed_members = list_of(node.view, "members");
+  if (!node.view.value("majority", false) ||
+      std::ranges::none_of(listed_members, [](const json& one) { return one.contains("etcd"); }))
+    return;
+  const auto history = settings.cluster().ask({"GET", "/history", {}, {}, false, repetition::no_retry});
+  const auto page = history.status == 200 ? parse_object(history.body) : json::object();
+  const auto quota = page.value("quota_bytes", 0.0);
+  if (const auto used = page.value("quota_used_bytes", 0.0); quota > 0 && used >= 0.8 * quota)
+    findings.push_back(
+        {"quota", "",
+         "keys and history use " + std::to_string(static_cast<std::int64_t>(100 * used / quota)) +
+             " % of the quota" + (used >= quota ? ", so writes are refused" : ""),
+         "Delete keys and compact, or raise --quota-backend-bytes on all members.", used < quota});
+}
+
 void check_own_certificates(const credentials& who, const diagnosis_limits& limits,
                             std::vector<finding>& findings) {
   if (const auto expiry = earliest_expiry(who.certificate);
@@ -162,8 +180,10 @@ int run_doctor(const invocation& args) {
   const auto node = std::ranges::find_if(
       reports, [](const node_report& r) { return r.responded() && r.view.value("founded", false); });
   try {
-    if (node != reports.end())
+    if (node != reports.end()) {
       check_access(settings, *node, findings);
+      check_quota(settings, *node, findings);
+    }
   } catch (const std::runtime_error& e) {
     findings.push_back({"unchecked", "", std::string{"access control was not checked: "} + e.what(),
                         "Run quorate doctor again.", true});

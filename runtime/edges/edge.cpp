@@ -92,8 +92,8 @@ std::pair<errc, payload> edge::judge(const client_request& r) {
           ? unanswered_ - reads > limits_.requests_max || writes_.bytes() + r.body.size() > limits_.bytes_max
           : reads >= limits_.requests_max)
     return {errc::overloaded, full};
-  if (write &&
-      (r.key.size() > limits::key_bytes_max || r.key.size() + r.body.size() > limits::command_bytes_max + 1))
+  const auto bytes_max = r.is_large ? limits::large_command_bytes_max : limits::command_bytes_max + 1;
+  if (write && (r.key.size() > limits::key_bytes_max || r.key.size() + r.body.size() > bytes_max))
     return {errc::too_large, too_long};
   if (r.idempotency.size() > limits::idempotency_bytes_max)
     return {errc::too_large, payload{"an idempotency key, including the user name, is limited to " +

@@ -37,6 +37,11 @@ public:
   /// Returns a generator of a snapshot file of the current state (see http_answer::pieces), or null before the
   /// node has a cluster. The caller sets `head.current`; this function sets the other fields.
   [[nodiscard]] virtual std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const = 0;
+  /// The same as an etcd database. The generator yields an empty piece while the next one is not ready, and throws
+  /// std::runtime_error if it fails. Null if too many are being written.
+  [[nodiscard]] virtual std::function<bool(std::string&)> etcd_backup(wire::SnapshotHead& /*head*/) const {
+    return {};
+  }
   /// Returns null if the node has no shards. The result lives as long as this object.
   [[nodiscard]] virtual shard_backups* backups() { return nullptr; }
 

@@ -29,9 +29,11 @@ struct cluster_status {
   std::uint64_t cluster_id = 0;
   disk_id self = {};
   std::uint64_t epoch = 0;
-  std::uint32_t level = 0;              ///< the feature level; 0 before the node has a cluster
-  std::uint64_t applied = 0;            ///< the number of log entries that this node has executed
-  std::vector<node_status> nodes = {};  ///< members by ID, then observers by ID
+  std::uint32_t level = 0;                         ///< the feature level; 0 before the node has a cluster
+  std::uint64_t applied = 0;                       ///< the number of log entries that this node has executed
+  std::vector<node_status> nodes = {};             ///< members by ID, then observers by ID
+  std::shared_ptr<const wire::Epoch> record = {};  ///< null before the node has a cluster
+  bool has_left = false;  ///< the node has been removed, and no member needs it any more
 };
 
 }  // namespace quorate

@@ -22,6 +22,8 @@ public:
   /// Returns the JSON object of GET /cluster.
   [[nodiscard]] virtual std::string cluster() const = 0;
   [[nodiscard]] virtual cluster_status status_of_cluster() const { return {}; }
+  /// The same with every change that the node has executed, for which it reads the state.
+  [[nodiscard]] virtual cluster_status executed_status() const { return status_of_cluster(); }
   /// Returns the size of the node's state on disk.
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
   /// Returns the liveness checks if `alive` is set, and otherwise the readiness checks.
@@ -30,7 +32,7 @@ public:
   [[nodiscard]] virtual health_check shard_check() const { return {"shards"}; }
   /// Returns the metrics in Prometheus' text format.
   [[nodiscard]] virtual std::string metrics() const = 0;
-  /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`.
+  /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`, and etcd's series are added.
   [[nodiscard]] virtual std::string sampled_metrics() const { return {}; }
   /// Returns the JSON object of GET /actors/status.
   [[nodiscard]] virtual std::string actor_status() const { return R"({"actors":[],"groups":[]})"; }

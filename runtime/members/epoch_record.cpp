@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/members/listings.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/shards/map_claims.hpp"
 
@@ -90,6 +91,7 @@ change_result admit(const wire::Epoch& now, const wire::Observer& asked) {
     if (o.node().name() == node.name())
       remember(next, o.node());
   drop_observers(next, [&](const auto& o) { return o.node().name() == node.name(); });
+  drop_departed_listings(next);
   for (const auto& o : next.observers())
     if (has_address(o.node()))
       return refused(errc::address_in_use, node.address() + " is " + o.node().name() + "'s address");
@@ -137,6 +139,7 @@ change_result dismiss(const wire::Epoch& now, std::uint32_t id) {
   auto next = now;
   remember(next, gone->node());
   drop_observers(next, [&](const auto& o) { return o.node().id() == id; });
+  drop_departed_listings(next);
   return {errc::ok, {}, std::move(next)};
 }
 
@@ -200,6 +203,7 @@ change_result reconfigure(const wire::Epoch& now, const wire::Change& change, lo
   std::sort(next.mutable_members()->begin(), next.mutable_members()->end(),
             [](const auto& a, const auto& b) { return a.id() < b.id(); });
   drop_observers(next, [&](const auto& o) { return find_member(next, o.node().id()) != nullptr; });
+  drop_departed_listings(next);
   next.set_number(now.number() + 1);
   next.set_start(at.next().value);
   next.set_protocol(change.protocol());
@@ -266,6 +270,7 @@ member member_of(const wire::Member& from) {
   out.machines.assign(from.machines().begin(), from.machines().end());
   out.holds_shards = from.holds_shards();
   out.etcd = from.etcd();
+  out.etcd_member = from.etcd_member();
   return out;
 }
 
@@ -284,6 +289,7 @@ wire::Member to_wire(const member& from) {
     out.add_machines(name);
   out.set_holds_shards(from.holds_shards);
   out.set_etcd(from.etcd);
+  out.set_etcd_member(from.etcd_member);
   return out;
 }
 
@@ -343,6 +349,9 @@ wire::Epoch forced_epoch(const wire::Epoch& now, const wire::Member& alone, log_
   next.clear_observers();
   next.clear_former();
   *next.add_members() = alone;
+  next.clear_listings();
+  if (const auto* own = listing_of(now, disk_id{alone.disk()}))
+    *next.add_listings() = *own;
   next.set_number(now.number() + 1);
   next.set_start(at.value);
   next.set_next_node(std::max(now.next_node(), alone.id() + 1));
@@ -356,6 +365,8 @@ change_result execute_change(const wire::Epoch& now, std::string_view change, lo
     return refused(errc::invalid_command, "this change of the cluster cannot be read");
   if (now.plan() != 0)
     return change_shard(now, asked, at);
+  if (now.level() >= listings_level && is_listing_change(asked))
+    return change_listings(now, asked, admit);
   switch (asked.kind()) {
   case wire::Change::ADMIT:
     return admit(now, asked.node());

@@ -62,6 +62,17 @@ const wire::Member* find(const wire::Founding& list, const std::string& name) {
   return found == list.members().end() ? nullptr : &*found;
 }
 
+/// Why two nodes in etcd mode cannot bootstrap one cluster; empty if they can.
+std::string origin_difference(const wire::Founding& ours, const wire::Founding& theirs) {
+  const auto shown = [](const wire::Founding& list) {
+    return list.snapshot().empty() ? "none" : list.snapshot();
+  };
+  if (ours.snapshot() != theirs.snapshot())
+    return "has imported a different etcd snapshot: here " + shown(ours) + "; there " + shown(theirs) +
+           ". Restore the same snapshot file on every member";
+  return ours.token() == theirs.token() ? "" : "has a different --initial-cluster-token";
+}
+
 }  // namespace
 
 std::uint64_t cluster_hash(std::string_view name) {
@@ -238,6 +249,13 @@ bool founding::supports(const wire::Founding& list, out& o) {
 void founding::join(const wire::Hello& msg, out& o) {
   if (!supports(msg.founding(), o))
     return;
+  // This node would execute the cluster's log on a state that the cluster never had.
+  if (!setup_.spec.snapshot().empty() && setup_.spec.snapshot() != msg.founding().snapshot()) {
+    tell_why(setup_.self,
+             "this node has imported an etcd snapshot, and can join only with an empty data directory",
+             severity::error, o);
+    return;
+  }
   if (msg.founding().machine() != setup_.spec.machine()) {
     tell_why(setup_.self,
              "this node runs the state machine " + quoted(setup_.spec.machine()) + ", but the cluster runs " +
@@ -369,6 +387,13 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
     return;
   if (const auto difference = founding_difference(setup_.spec, msg.founding()); !difference.empty()) {
     tell_why(*from, msg.name() + " has a different config file: " + difference, severity::error, o);
+    return;
+  }
+  if (const auto difference = origin_difference(setup_.spec, msg.founding()); !difference.empty()) {
+    // Its earlier hello may have come before it imported something else.
+    if (phase_ == wire::Hello::BLANK)
+      disks_.erase(*from);
+    tell_why(*from, msg.name() + " " + difference, severity::error, o);
     return;
   }
   if (msg.phase() == wire::Hello::CONFIRMED && !supports(msg.founding(), o))

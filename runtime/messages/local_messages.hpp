@@ -167,6 +167,7 @@ struct cluster_wish {
     relieve,  ///< the member called `node.name` has been away for long: the standby `names[0]` takes its place
     follow,   ///< `node` follows the log and has no vote
     look_up,  ///< changes nothing: reports on the accepted change with the ID `node.name` (change_status.hpp)
+    listing,  ///< executes `listing_change`
   };
   kind what = kind::add;
   member node = {};
@@ -177,6 +178,7 @@ struct cluster_wish {
   std::optional<epoch_id> expect = std::nullopt;  ///< refuse it where the cluster is in another epoch
   bool force = false;                             ///< also where too few of the new members answer
   bool drained = false;  ///< of a removal: it only completes a drain, and fails if that was cancelled
+  std::string listing_change = {};  ///< a serialized wire::Change; see runtime/members/listings.hpp
   friend bool operator==(const cluster_wish&, const cluster_wish&) = default;
 };
 

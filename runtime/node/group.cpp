@@ -100,6 +100,7 @@ void group::start(node_identity& who) {
     r.seat = {node_.self, node_.name, node_.disk, own == node_.addresses.end() ? "" : own->second,
               node_.http};
     r.seat.etcd = node_.etcd;
+    r.seat.etcd_member = node_.etcd_member;
     r.seat.level = node_.level;
     r.seat.protocols = node_.protocols;
     if (node_.shard_host != nullptr) {

@@ -41,6 +41,8 @@ void node::start() {
   }
   f.spec.set_machine(setup_.machine);
   f.spec.set_users(setup_.users);
+  f.spec.set_token(setup_.cluster_token);
+  f.spec.set_snapshot(setup_.imported_snapshot);
   set_founding_level(f.spec, setup_.level);
   if (setup_.make_machine)
     set_feature_entries(f.spec, feature_entries(*setup_.make_machine()));

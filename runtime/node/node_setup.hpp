@@ -83,6 +83,10 @@ struct node_setup {
   /// Returns the threads that execute a group's batches. If empty, or if it returns null, the replica does that itself.
   std::function<std::shared_ptr<execution_threads>(group_id)> execution_of = {};
   read_threads readers = {};
+  // In etcd mode; see wire::Member and wire::Founding:
+  std::string etcd_member = {};
+  std::string cluster_token = {};
+  std::string imported_snapshot = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

@@ -167,6 +167,7 @@ constexpr std::array names{
     metric_name{"kv_leases", gauge, "", "Leases."},
     metric_name{"kv_live_bytes", gauge, "", "Size of the current keys and values."},
     metric_name{"kv_history_bytes", gauge, "", "Size of the retained key-value history."},
+    metric_name{"kv_quota_bytes", gauge, "", "In etcd mode, the quota for keys and history together."},
 
     metric_name{"tls_certificate_expiry_timestamp_seconds", gauge, "certificate",
                 "Expiry time of the node, intermediate, ca or users-ca certificate, in Unix seconds."},

@@ -7,6 +7,7 @@
 #include "runtime/encoding/hex.hpp"
 #include "runtime/encoding/utf8.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/observe/histogram.hpp"
 #include "runtime/observe/metric_names.hpp"
 #include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
@@ -15,7 +16,6 @@
 #include <prometheus/text_serializer.h>
 
 #include <algorithm>
-#include <limits>
 
 namespace quorate {
 
@@ -35,7 +35,7 @@ public:
     m.counter.value = m.gauge.value = value;
   }
   void put(std::string_view name, const time_counts& times, const values& labels = {}) {
-    fill(add(name, labels).histogram, times);
+    add(name, labels).histogram = histogram_of(times);
   }
   /// What is not in the table: of a state machine, or a protocol, that others have made.
   void put_foreign(const std::string& name, double value) {
@@ -44,7 +44,7 @@ public:
   void put_foreign(const std::string& name, const measures_board::sum& sum, const std::string& about) {
     using enum prometheus::MetricType;
     if (sum.what == measure_effect::kind::time)
-      fill(add_foreign(name, Histogram, about).histogram, sum.times);
+      add_foreign(name, Histogram, about).histogram = histogram_of(sum.times);
     else if (sum.what == measure_effect::kind::level)
       add_foreign(name, Gauge, about).gauge.value = static_cast<double>(sum.value);
     else
@@ -53,14 +53,6 @@ public:
   [[nodiscard]] std::string text() const { return prometheus::TextSerializer{}.Serialize(families_); }
 
 private:
-  static void fill(prometheus::ClientMetric::Histogram& h, const time_counts& times) {
-    for (std::size_t i = 0; i < times.counts().size(); ++i) {
-      h.sample_count += times.counts()[i];
-      h.bucket.push_back({h.sample_count, i < time_counts::bounds ? seconds(time_counts::bound(i))
-                                                                  : std::numeric_limits<double>::infinity()});
-    }
-    h.sample_sum = seconds(times.sum());
-  }
   prometheus::ClientMetric& add_foreign(const std::string& name, prometheus::MetricType type,
                                         const std::string& about) {
     last_ = nullptr;

@@ -40,6 +40,7 @@ struct metric_facts {
   process_figures process;
   std::optional<etcd_traffic> etcd = std::nullopt;  ///< empty if the node has no etcd port
   actor_figures actors = {};
+  time_counts state_writes = {};  ///< of group 0, one for each batch
 };
 
 /// In Prometheus' text format 0.0.4.

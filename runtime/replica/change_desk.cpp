@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/change_desk.hpp"
 
+#include "actors/ensure.hpp"
 #include "actors/wording.hpp"
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/listings.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/shards/shard_map.hpp"
 
@@ -33,8 +35,9 @@ duration question_timeout(const change_desk::surroundings& around) {
 }
 
 std::string request_text(const cluster_wish& what) {
-  constexpr std::string_view verbs[] = {"add ",   "remove ",  "replace ", "members ", "protocol ",
-                                        "level ", "relieve ", "follow ",  "look up "};
+  constexpr std::string_view verbs[] = {
+      "add ",   "remove ",  "replace ", "members ", "protocol ",
+      "level ", "relieve ", "follow ",  "look up ", "update the member list"};
   return std::string{verbs[static_cast<std::size_t>(what.what)]} +
          (what.what == cluster_wish::kind::members    ? listed(what.names)
           : what.what == cluster_wish::kind::protocol ? what.protocol
@@ -73,12 +76,15 @@ void change_desk::look(const wire::Epoch& record) {
     described_.holds_shards = false;
     described_.etcd.clear();
   }
+  if (record.level() < listings_level)
+    described_.etcd_member.clear();
   // The planner needs to know observers too.
   outdated_ = seat != nullptr && (is_member(record, self_) || !described_.zone.empty()) &&
               (seat->address() != seat_.address || seat->http() != seat_.http ||
                seat->level() != seat_.level || !std::ranges::equal(seat->protocols(), seat_.protocols) ||
                seat->zone() != described_.zone || seat->holds_shards() != described_.holds_shards ||
-               seat->etcd() != described_.etcd || !std::ranges::equal(seat->machines(), described_.machines));
+               seat->etcd() != described_.etcd || seat->etcd_member() != described_.etcd_member ||
+               !std::ranges::equal(seat->machines(), described_.machines));
   if (!outdated_)
     renewed_at_.reset();
   std::map<std::uint32_t, joiner> joining;
@@ -367,7 +373,29 @@ bool change_desk::complete(wish& w, const surroundings& around, steps& out) {
   return true;
 }
 
+bool change_desk::move_listing(wish& w, const surroundings& around, steps& out) {
+  if (w.result && w.result->code == errc::ok) {
+    enter(w, stage::closed, around.now);
+    reply_stage(w, around.record, out);
+  } else if (w.result) {
+    reply(w, w.result->code, std::string{w.result->body.view()}, out);
+  } else if (!is_member(around.record, self_)) {
+    reply(w, errc::moved, "this node is not a member; members are " + names_of(around.record), out);
+  } else if (around.now >= w.deadline) {
+    reply(w, errc::unknown_outcome, "the change was not executed in time; check the member list", out);
+  } else {
+    wire::Change change;
+    const auto parsed = change.ParseFromString(w.asked.what.listing_change);
+    ENSURE(parsed && is_listing_change(change), "a gateway has built an invalid change of the listings");
+    propose(w, std::move(change), around, out);
+    return false;
+  }
+  return true;
+}
+
 bool change_desk::move(wish& w, const surroundings& around, steps& out) {
+  if (w.asked.what.what == cluster_wish::kind::listing)
+    return move_listing(w, around, out);
   const auto& record = around.record;
   const epoch_id current{record.number()};
   const auto is_new = !std::exchange(w.known, true);

@@ -117,6 +117,8 @@ private:
 
   /// \returns whether the wish has come to its end
   [[nodiscard]] bool move(wish& w, const surroundings& around, steps& out);
+  /// The same for a change of the listings, which takes one command and ends at its deadline.
+  [[nodiscard]] bool move_listing(wish& w, const surroundings& around, steps& out);
   /// Follows a change that has been executed. Returns whether it is complete.
   [[nodiscard]] bool complete(wish& w, const surroundings& around, steps& out);
   [[nodiscard]] bool ask_members(wish& w, const plan& p, const surroundings& around, steps& out);

@@ -83,8 +83,9 @@ std::optional<std::string> fault_of(const std::vector<machine_answer>& answers, 
            std::to_string(most);
   };
   for (const auto& a : answers) {
-    if (a.body.size() > limits::outcome_bytes_max)
-      return too_long(a.body.size(), limits::outcome_bytes_max);
+    const auto bytes_max = a.is_large ? limits::large_outcome_bytes_max : limits::outcome_bytes_max;
+    if (a.body.size() > bytes_max)
+      return too_long(a.body.size(), bytes_max);
     if (a.shown.size() > limits::shown_bytes_max)
       return too_long(a.shown.size(), limits::shown_bytes_max);
   }

@@ -163,6 +163,7 @@ reconfiguration_planner::decision reconfiguration_planner::plan_unsorted(const c
       p.newcomer = request.node;
     return p;
   case cluster_wish::kind::look_up:
+  case cluster_wish::kind::listing:
     break;
   }
   return failure{errc::no_such_node,

@@ -13,8 +13,9 @@ std::optional<outcome> replica::refuse(const command& c) const {
         payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
   if (c.kind == command_kind::shard_map && newest().level() < shards_level)
     return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
-  // Another machine might take an actor's message for a command of its own.
-  if (c.kind == command_kind::node && !has_effects())
+  // Another machine might take an actor's message for a command of its own. In etcd mode, nodes send the key-value store
+  // its quota and compactions.
+  if (c.kind == command_kind::node && !has_effects() && (shard_ || setup_.seat.etcd_member.empty()))
     return outcome{c.id, errc::not_spoken, payload{"this group runs no replicated actors"}};
   const auto counts =
       c.kind == command_kind::machine || c.kind == command_kind::access || c.kind == command_kind::shard_map;

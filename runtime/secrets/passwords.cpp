@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/secrets/passwords.hpp"
 
+#include "runtime/secrets/bcrypt.hpp"
+
 #include <sodium.h>
 
 #include <charconv>
@@ -67,6 +69,8 @@ std::string hash_password(const secret_text& password, std::string_view salt_see
 bool password_matches(const std::string& hash, const secret_text& password) {
   begin();
   static const auto nobodys = hash_password(secret_text{"nobody has this password"});
+  if (is_bcrypt_hash(hash))
+    return bcrypt_matches(hash, password);
   const auto text = password.reveal();
   const auto& compared = hash.empty() ? nobodys : hash;
   const auto same = crypto_pwhash_str_verify(compared.c_str(), text.data(), text.size()) == 0;

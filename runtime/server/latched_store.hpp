@@ -4,6 +4,7 @@
 
 #include "actors/disk_backed.hpp"
 #include "actors/store.hpp"
+#include "actors/time_counts.hpp"
 #include "runtime/server/failure_latch.hpp"
 
 namespace quorate {
@@ -17,8 +18,12 @@ public:
       : inner_(inner), disk_(disk_backed::of(inner)), latch_(latch) {}
 
   [[nodiscard]] status write(const store_batch& changes, log_index index) override {
-    return latch_.is_set() ? refusal() : inner_.write(changes, index);
+    const auto began = std::chrono::steady_clock::now();
+    auto failed = latch_.is_set() ? refusal() : inner_.write(changes, index);
+    write_times_.add(std::chrono::steady_clock::now() - began);
+    return failed;
   }
+  [[nodiscard]] const shared_time_counts& write_times() const { return write_times_; }
   [[nodiscard]] status take_other(log_index index) override {
     return latch_.is_set() ? refusal() : inner_.take_other(index);
   }
@@ -73,6 +78,7 @@ private:
   store& inner_;
   disk_backed* disk_;
   const failure_latch& latch_;
+  shared_time_counts write_times_;
 };
 
 }  // namespace quorate

@@ -36,7 +36,7 @@ bool replicas_check_state(const state_machine& machine, const command_view& comm
 node_access::node_access(const cluster_spec& spec, const node_storage& storage,
                          const std::shared_ptr<const state_machine>& machine,
                          std::function<std::uint32_t()> level, console_board& console, node_logger& log,
-                         std::function<shared_view()> shards)
+                         std::function<shared_view()> shards, bool handshake_needs_certificate)
     : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()) {
   const auto record = storage.epoch();
   auto stored = access_rules::load(*storage.state->view(),
@@ -78,6 +78,7 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
     show_audit_entry(console, entry);
     return audit_.write(entry);
   };
+  setup.handshake_needs_certificate = handshake_needs_certificate;
   setup.audit_writes = spec.audit.writes;
   setup.audit_reads = spec.audit.reads;
   if (spec.tls.require_client_certificate)

@@ -4,6 +4,7 @@
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/recovery/backup.hpp"
+#include "runtime/recovery/etcd_export.hpp"
 #include "runtime/recovery/join.hpp"
 #include "runtime/server/node_removal.hpp"
 
@@ -79,6 +80,13 @@ std::optional<std::string> node_admin::welcome(disk_id newcomer) const {
 
 std::function<bool(std::string&)> node_admin::backup(wire::SnapshotHead& head) const {
   return begin_backup(parts_.storage, parts_.spec.machine, head);
+}
+
+std::function<bool(std::string&)> node_admin::etcd_backup(wire::SnapshotHead& head) const {
+  constexpr long running_max = 4;
+  if (etcd_backup_ticket_.use_count() > running_max)
+    return {};
+  return begin_etcd_backup(parts_.storage, parts_.spec.machine, etcd_backup_ticket_, head);
 }
 
 status node_admin::set_balancer(balancers::chosen_policy policy) {

@@ -35,6 +35,7 @@ public:
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
   [[nodiscard]] std::optional<std::string> welcome(disk_id newcomer) const override;
   [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const override;
+  [[nodiscard]] std::function<bool(std::string&)> etcd_backup(wire::SnapshotHead& head) const override;
   [[nodiscard]] shard_backups* backups() override { return &backups_; }
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] status set_log(const log_request& request) override;
@@ -53,6 +54,8 @@ private:
 
   parts parts_;
   node_shard_backups backups_;
+  const std::shared_ptr<void> etcd_backup_ticket_ =
+      std::make_shared<char>();  ///< each running one has a copy
   std::mutex mutex_;
   std::map<token, reply_handler> pending_;
   std::uint64_t last_number_ = 0;

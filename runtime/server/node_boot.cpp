@@ -7,9 +7,11 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
 #include "runtime/recovery/backup.hpp"
+#include "runtime/recovery/etcd_import.hpp"
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/recovery/join.hpp"
 #include "runtime/recovery/node_return.hpp"
+#include "runtime/server/etcd_boot.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_tls.hpp"
 #include "runtime/server/stopped_groups.hpp"
@@ -35,9 +37,9 @@ status take_value(std::variant<T, failure> result, T& out) {
 
 status count_files(booted_node& node, std::uint64_t files_max) {
   const auto& spec = node.spec;
-  return take_value(
-      file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes, node.self.etcd_port != 0),
-      node.files);
+  return take_value(file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes,
+                                    node.self.etcd_port != 0 || node.etcd),
+                    node.files);
 }
 
 void share_files_with_shards(booted_node& node, node_logger& log) {
@@ -58,9 +60,10 @@ void share_files_with_shards(booted_node& node, node_logger& log) {
 }
 
 status lock_directory(booted_node& node, const std::string& path, node_logger& log) {
-  if (auto failed = take_value(data_directory::open(path, node.spec.name, node.self.name,
-                                                    system_calls::real(), migration::oldest_format),
-                               node.storage.disk))
+  if (auto failed =
+          take_value(data_directory::open(path, node.spec.name, node.self.name, system_calls::real(),
+                                          migration::oldest_format, node.etcd != nullptr),
+                     node.storage.disk))
     return failed;
   for (const auto& note : node.storage.disk->notes())
     log.write(severity::warning, "node", note);
@@ -69,12 +72,17 @@ status lock_directory(booted_node& node, const std::string& path, node_logger& l
 
 status bind_ports(booted_node& node) {
   const auto& self = node.self;
-  if (auto failed = take_value(listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
-                               node.peer_port))
-    return failed;
   if (auto failed =
-          take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port))
+          take_value(node.etcd ? etcd_boot::listen_at(node.etcd->settings().peer_listener, "other nodes")
+                               : listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
+                     node.peer_port))
     return failed;
+  if (self.http_port != 0 || !node.etcd)
+    if (auto failed =
+            take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port))
+      return failed;
+  if (node.etcd)
+    return node.etcd->bind_ports();
   if (self.etcd_port == 0)
     return std::nullopt;
   return take_value(listening_socket::open(self.etcd_host, self.etcd_port, "etcd clients"), node.etcd_port);
@@ -93,7 +101,9 @@ status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   options.sizes.open_files = node.files.give_spare_to_state();
   options.shard_files = node.files.shards;
   options.limits_shard_stores = true;
-  options.sizes.memory = staggered(options.sizes.memory, node.self.id);
+  // In etcd mode, the members are not known yet.
+  const auto self = node.etcd ? node_id{static_cast<std::uint32_t>(disk.disk().value)} : node.self.id;
+  options.sizes.memory = staggered(options.sizes.memory, self);
   if (auto failed = open_storage(node.storage, node.spec, options, *hooks.log))
     return failed;
   return disk.fresh() ? disk.mark_initialized() : std::nullopt;
@@ -133,9 +143,11 @@ status restore_if_requested(const booted_node& node, const running_node_setup& s
                             const known_names& known, node_logger& log) {
   if (setup.restore.empty())
     return std::nullopt;
-  if (const auto saved = node.storage.bootstrap();
-      setup.restore_if_empty && saved && saved->phase() == wire::Hello::FOUNDED)
+  const auto saved = node.storage.bootstrap();
+  if (setup.restore_if_empty && saved && saved->phase() == wire::Hello::FOUNDED)
     return std::nullopt;
+  if (saved && saved->phase() == wire::Hello::BLANK && is_etcd_database(setup.restore))
+    return restore_etcd_backup(node.storage, node.spec, setup.restore, log);
   return restore_backup(node.storage, node.spec.name, setup.restore, known, log);
 }
 
@@ -147,13 +159,14 @@ status apply_bootstrap_settings(booted_node& node, const known_names& known) {
     failed->message = node.storage.disk->path().string() + ": " + failed->message;
     return failed;
   }
-  node.config_warning = std::move(founded.warning_in);
+  if (!node.etcd)
+    node.config_warning = std::move(founded.warning_in);
   node.spec = std::move(founded.spec);
   node.members_at_join = std::move(founded.told);
   node.self = *node.spec.find(node.self.name);
   if (founded.self != node_id{})
     node.self.id = founded.self;
-  return check_restore_finished(node.storage);
+  return node.etcd && node.etcd->has_imported() ? status{} : check_restore_finished(node.storage);
 }
 
 status check_epoch_supported(const node_storage& storage) {
@@ -174,6 +187,8 @@ void log_exposure(const running_node_setup& setup, node_logger& log) {
     log.write(severity::warning, "node",
               "the data directory " + setup.data_dir +
                   " is accessible to other users of this machine; restrict it with chmod -R go=");
+  if (setup.etcd)
+    return;
   if (spec.insecure)
     log.write(
         severity::warning, "node",
@@ -204,6 +219,10 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
     known.machines = {setup.spec.machine};
 
   auto failed = check_etcd_encryption(node.spec, node.self);
+  if (!failed && setup.etcd) {
+    node.etcd = std::make_shared<etcd_boot>(setup.etcd);
+    failed = node.etcd->load_certificates();
+  }
   if (!failed)
     failed = count_files(node, setup.files_max);
   if (!failed)
@@ -216,6 +235,8 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   }
   if (!failed)
     failed = open_databases(node, setup.verify_state, hooks);
+  if (!failed && node.etcd)
+    failed = node.etcd->prepare(node.storage, node.spec, hooks);
   if (!failed)
     failed = join_if_requested(node, setup, known, hooks);
   if (!failed)

@@ -11,6 +11,8 @@
 
 namespace quorate {
 
+class etcd_boot;
+
 /// The resources and settings that a node's roles start from.
 struct booted_node {
   cluster_spec spec;  ///< with the settings fixed at bootstrap
@@ -26,6 +28,7 @@ struct booted_node {
   std::function<std::string(const wire::Epoch&)> config_warning = {};
   /// Set if the member named by --join has yet to tell whether the node has to join.
   std::optional<member_to_ask> join_undecided = std::nullopt;
+  std::shared_ptr<etcd_boot> etcd = {};  ///< in etcd mode, it takes the place of `tls` and `etcd_port`
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.

@@ -4,7 +4,9 @@
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "runtime/edges/etcd/gateway.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/observe/console_feed.hpp"
+#include "runtime/observe/etcd_metrics.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
@@ -22,9 +24,9 @@ namespace {
 constexpr std::array<std::string_view, 5> level_names{"trace", "debug", "info", "warning", "error"};
 
 /// Probes do not verify certificates, so they would not notice that all other clients fail.
-health_check certificate_check(const tls_watch& certificates) {
+health_check certificate_check(const std::vector<certificate_expiry>& certificates) {
   const auto now = std::time(nullptr);
-  for (const auto& one : certificates.expiries())
+  for (const auto& one : certificates)
     if (one.ends <= now && one.role != certificate_role::users_ca) {
       auto sentence = one.warning(now) + ".";
       sentence.front() = static_cast<char>(std::toupper(sentence.front()));
@@ -146,8 +148,8 @@ health_check node_monitor::shard_check() const {
 std::vector<health_check> node_monitor::readiness(const status_board::contents& board) const {
   readiness_facts f{
       .self = facts_.self, .stopping = stopping_, .journal_syncing_for = storage_.journal->syncing_for()};
-  if (parts_.certificates != nullptr)
-    f.certificate = certificate_check(*parts_.certificates);
+  if (const auto certificates = expiries(); !certificates.empty())
+    f.certificate = certificate_check(certificates);
   auto all = readiness_checks(board, f);
   // A stalled event loop leaves the board as it was when all was well.
   for (auto& check : liveness_checks(board, heartbeat_, std::chrono::steady_clock::now()))
@@ -156,8 +158,27 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   return all;
 }
 
+std::vector<certificate_expiry> node_monitor::expiries() const {
+  std::vector<certificate_expiry> all;
+  for (const auto* watch : {parts_.certificates, parts_.client_certificates})
+    if (watch != nullptr)
+      std::ranges::copy(watch->expiries(), std::back_inserter(all));
+  return all;
+}
+
 cluster_status node_monitor::status_of_cluster() const {
-  const auto board = parts_.host->figures();
+  return status_on(parts_.host->figures());
+}
+
+cluster_status node_monitor::executed_status() const {
+  auto board = parts_.host->figures();
+  const auto row = board.founded ? storage_.state->view()->get(store_keys::epoch) : std::nullopt;
+  if (auto stored = std::make_shared<wire::Epoch>(); row && stored->ParseFromString(*row))
+    board.replica.epoch = std::move(stored);
+  return status_on(board);
+}
+
+cluster_status node_monitor::status_on(const status_board::contents& board) const {
   cluster_status out;
   out.health = health_of(board, facts_.self);
   out.self = facts_.disk;
@@ -169,6 +190,10 @@ cluster_status node_monitor::status_of_cluster() const {
   out.epoch = record->number();
   out.level = std::max(record->level(), 1U);
   out.applied = board.replica.next;
+  out.record = board.replica.epoch;
+  out.has_left = board.replica.closed >= record->number() && find_disk(*record, facts_.disk) == nullptr &&
+                 std::ranges::count(record->former(), facts_.disk.value, &wire::Member::disk) > 0 &&
+                 parts_.host->shard_figures().replicas.empty();
   for (const auto& one : record->members())
     out.nodes.push_back(status_of_node(one, true, board, facts_.self, spec_));
   for (const auto& one : record->observers())
@@ -197,10 +222,10 @@ std::string node_monitor::sampled_metrics() const {
   std::unique_lock lock{mutex_};
   auto http = sampled_;
   lock.unlock();
-  return metrics_with(std::move(http));
+  return metrics_with(std::move(http), parts_.etcd != nullptr);
 }
 
-std::string node_monitor::metrics_with(http_traffic http) const {
+std::string node_monitor::metrics_with(http_traffic http, bool with_etcd_names) const {
   metric_facts f;
   f.page = facts();
   f.board = parts_.host->figures();
@@ -219,11 +244,10 @@ std::string node_monitor::metrics_with(http_traffic http) const {
   f.state.cache_bytes += storage_.shards->resources().cache_usage();
   for (const auto& [other, link] : parts_.links->others())
     f.peer_bytes[other] = accounts_->bytes(other);
-  for (const auto& one :
-       parts_.certificates != nullptr ? parts_.certificates->expiries() : std::vector<certificate_expiry>{}) {
+  for (const auto& one : expiries()) {
     const auto end = static_cast<double>(one.ends);
     if (one.role == certificate_role::own) {
-      f.certificate_end = end;
+      f.certificate_end = std::min(end, f.certificate_end.value_or(end));
     } else {
       auto& first = f.authority_ends.try_emplace(std::string{one.label()}, end).first->second;
       first = std::min(first, end);
@@ -236,7 +260,9 @@ std::string node_monitor::metrics_with(http_traffic http) const {
     f.machine = machine_->figures(machine_view{storage_.state->recent_view()});
   f.actors = actors_.figures(f.page.shards);
   f.process = read_process_figures();
-  return metrics_page(f);
+  if (parts_.state_writes != nullptr)
+    f.state_writes = parts_.state_writes->get();
+  return metrics_page(f) + (with_etcd_names ? etcd_metrics_page(f) : "");
 }
 
 std::string node_monitor::actor_status() const {

@@ -33,7 +33,7 @@ class gateway;
 /// It is created before the parts that it observes, because they record into it from their first moment.
 class node_monitor final : public monitor_backend {
 public:
-  /// None of these is null, except `certificates` without TLS and `etcd` without that port.
+  /// None of these is null, except the certificates without TLS and `etcd` without that port.
   struct observed {
     node_host* host = nullptr;
     const transport* network = nullptr;
@@ -43,6 +43,9 @@ public:
     const tls_watch* certificates = nullptr;
     audit_log* audit = nullptr;
     const etcd::gateway* etcd = nullptr;
+    const tls_watch* client_certificates =
+        nullptr;  ///< in etcd mode, where `certificates` are those for peers
+    const shared_time_counts* state_writes = nullptr;
   };
 
   /// The references must outlive the object.
@@ -63,6 +66,7 @@ public:
   [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
   [[nodiscard]] health_check shard_check() const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
+  [[nodiscard]] cluster_status executed_status() const override;
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] std::string metrics() const override { return metrics_with(parts_.http->traffic()); }
   [[nodiscard]] std::string sampled_metrics() const override;
@@ -79,7 +83,10 @@ public:
 
 private:
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
-  [[nodiscard]] std::string metrics_with(http_traffic http) const;
+  [[nodiscard]] std::string metrics_with(http_traffic http, bool with_etcd_names = false) const;
+  [[nodiscard]] cluster_status status_on(const status_board::contents& board) const;
+  /// Empty without TLS.
+  [[nodiscard]] std::vector<certificate_expiry> expiries() const;
   /// \pre the node has a cluster
   [[nodiscard]] std::uint64_t cluster_id() const;
 

@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/listings.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
@@ -46,6 +47,8 @@ std::vector<transport_peer> peers_among(const std::vector<member>& nodes, const 
         if (const auto place = split_endpoint(address))
           add(place->first, place->second);
       };
+      if (const auto* listing = listing_of(record, m.disk))
+        read(listing->address());
       read(m.address);
       if (const auto* known = spec.find(m.name))
         add(known->host, known->port);

@@ -16,6 +16,7 @@
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/capacity_meter.hpp"
 #include "runtime/server/console_files.hpp"
+#include "runtime/server/etcd_boot.hpp"
 #include "runtime/server/failure_latch.hpp"
 #include "runtime/server/former_peers.hpp"
 #include "runtime/server/latched_store.hpp"
@@ -25,6 +26,7 @@
 #include "runtime/server/node_data.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/peer_addresses.hpp"
+#include "runtime/server/peer_gate.hpp"
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -83,10 +85,12 @@ private:
   [[nodiscard]] status guarded(const std::function<status()>& step);
   [[nodiscard]] status start_parts();
   void create_actor_system();
-  void watch_certificates();
+  [[nodiscard]] std::unique_ptr<tls_watch> watch_certificates(const std::shared_ptr<tls_context>& tls);
+  void guard_etcd_peers(transport_setup& network);
+  [[nodiscard]] status start_etcd_port();
   [[nodiscard]] status create_transport();
   [[nodiscard]] http_options gateway_options();
-  [[nodiscard]] bool serves_etcd() const { return boot_.self.etcd_port != 0; }
+  [[nodiscard]] bool serves_etcd() const { return boot_.self.etcd_port != 0 || boot_.etcd; }
   void create_etcd_gateway();
   void start_roles(const http_options& http);
   void connect_replies(node_host_setup& host);
@@ -110,6 +114,8 @@ private:
   std::unique_ptr<node_monitor> monitor_;
   std::unique_ptr<node_access> access_;
   std::unique_ptr<tls_watch> certificates_;
+  std::unique_ptr<tls_watch> client_certificates_;  ///< these two are null outside etcd mode
+  std::unique_ptr<peer_gate> peers_;
   caf::actor_system_config config_;
   std::unique_ptr<caf::actor_system> system_;
   std::shared_ptr<links> links_;
@@ -157,10 +163,15 @@ status running_node::assembly::start_parts() {
     const auto record = host_->figures().replica.epoch;
     return record ? record->level() : 0U;
   };
-  access_ = std::make_unique<node_access>(spec, storage, machine, level, monitor_->timeline(), log_,
-                                          [this] { return host_->shard_view(); });
+  access_ = std::make_unique<node_access>(
+      spec, storage, machine, level, monitor_->timeline(), log_, [this] { return host_->shard_view(); },
+      boot_.etcd && boot_.etcd->settings().requires_certificates());
   access_->guard_connections(boot_.tls);
-  watch_certificates();
+  certificates_ = watch_certificates(boot_.etcd ? boot_.etcd->peer_tls() : boot_.tls);
+  if (boot_.etcd) {
+    client_certificates_ = watch_certificates(boot_.etcd->client_tls());
+    access_->control()->renewer().set_login_lifetime(boot_.etcd->settings().token_lifetime);
+  }
   create_actor_system();
   if (auto failed = create_transport())
     return failed;
@@ -180,7 +191,8 @@ status running_node::assembly::start_parts() {
   if (serves_etcd())
     create_etcd_gateway();
   monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
-                     certificates_.get(), &access_->audit(), etcd_.get()});
+                     certificates_.get(), &access_->audit(), etcd_.get(), client_certificates_.get(),
+                     &state_->write_times()});
 
   auto failed = http_->bind(std::move(boot_.http_port));
   if (!failed)
@@ -188,11 +200,8 @@ status running_node::assembly::start_parts() {
   if (!failed)
     failed = http_->start(std::bind_front(&failure_latch::guard, &failure_));
   if (!failed && grpc_)
-    failed = grpc_->start(std::move(boot_.etcd_port), std::bind_front(&failure_latch::guard, &failure_));
-  if (!failed && grpc_)
-    log_.write(severity::info, "node",
-               "serves the etcd API on " + endpoint(boot_.self.etcd_host, boot_.self.etcd_port));
-  if (!failed)
+    failed = start_etcd_port();
+  if (!failed && (!boot_.etcd || boot_.self.http_port != 0))
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
                    ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
@@ -202,18 +211,30 @@ status running_node::assembly::start_parts() {
   return failed;
 }
 
-void running_node::assembly::watch_certificates() {
-  if (!boot_.tls)
-    return;
+status running_node::assembly::start_etcd_port() {
+  const auto guard = std::bind_front(&failure_latch::guard, &failure_);
+  if (auto failed =
+          boot_.etcd ? grpc_->start_on(boot_.etcd->take_listeners(access_->refusal_recorder("etcd")), guard)
+                     : grpc_->start(std::move(boot_.etcd_port), guard))
+    return failed;
+  log_.write(severity::info, "node",
+             "serves the etcd API on " + (boot_.etcd ? joined_urls(boot_.etcd->settings().client_listeners)
+                                                     : endpoint(boot_.self.etcd_host, boot_.self.etcd_port)));
+  return std::nullopt;
+}
+
+std::unique_ptr<tls_watch>
+running_node::assembly::watch_certificates(const std::shared_ptr<tls_context>& tls) {
+  if (!tls)
+    return nullptr;
   const auto renewed = [this](const std::string& line) {
     log_.write(severity::info, "node", line);
     monitor_->timeline().happened(console_time(), "certificate", {}, line);
     access_->audit().write({"", "", "", "renew certificates", "ok"});
   };
-  certificates_ = std::make_unique<tls_watch>(
-      boot_.tls, tls_watch::listener{renewed, [this](const std::string& line) {
-                                       log_.write(severity::warning, "node", line);
-                                     }});
+  return std::make_unique<tls_watch>(tls, tls_watch::listener{renewed, [this](const std::string& line) {
+                                                                log_.write(severity::warning, "node", line);
+                                                              }});
 }
 
 void running_node::assembly::create_actor_system() {
@@ -249,6 +270,8 @@ status running_node::assembly::create_transport() {
   if (boot_.tls)
     t.streams = boot_.tls->streams(access_->refusal_recorder("transport"),
                                    std::bind_front(&node_access::identity_of_token, access_.get()));
+  if (boot_.etcd)
+    guard_etcd_peers(t);
 
   wire::DirectoryPoint start;
   start.set_boot(disk->boot().value);
@@ -268,6 +291,26 @@ status running_node::assembly::create_transport() {
   network_ = std::make_unique<transport>(*system_, std::move(t));
   network_->listen(std::move(boot_.peer_port));
   return std::nullopt;
+}
+
+void running_node::assembly::guard_etcd_peers(transport_setup& network) {
+  // No peer connects before `admin_` exists. A node repeats its request until it is admitted.
+  peers_ = std::make_unique<peer_gate>(boot_.spec, [this](const wire::Change& change) {
+    admin_->reconfigure({{.what = cluster_wish::kind::listing, .listing_change = change.SerializeAsString()},
+                         boot_.spec.timeouts.request},
+                        [](const reconfiguration_reply&) {});
+  });
+  peers_->update(boot_.members_at_join);
+  network.check_peer = [this](const peer_hello& hello, const std::string& principal) {
+    if (peer_gate::have_forked(history_->describe(hello.disk), hello.history))
+      return std::string{
+          "--force-new-cluster has separated it from this member. Stop the side that is not to be kept"};
+    return peers_->check({hello.name, hello.disk, principal, hello.refused ? "" : hello.join});
+  };
+  network.join = boot_.etcd->join_request();
+  network.serves_clients = false;
+  if (const auto& tls = boot_.etcd->peer_tls())
+    network.streams = tls->streams(access_->refusal_recorder("transport"));
 }
 
 http_options running_node::assembly::gateway_options() {
@@ -291,8 +334,8 @@ http_options running_node::assembly::gateway_options() {
   options.trace_ratio = spec.observe.trace_ratio;
   if (spec.observe.metrics_open)
     options.open_page = "/metrics";
-  if (boot_.tls && spec.tls.clients)
-    options.streams = boot_.tls->streams_for_anybody(access_->refusal_recorder("gateway"));
+  if (const auto& tls = boot_.etcd ? boot_.etcd->client_tls() : boot_.tls; tls && spec.tls.clients)
+    options.streams = tls->streams_for_anybody(access_->refusal_recorder("gateway"));
   return options;
 }
 
@@ -313,6 +356,9 @@ void running_node::assembly::create_etcd_gateway() {
   port.warn = [this](const std::string& line) { log_.write(severity::warning, "etcd", line); };
   if (settings.tls)
     port.streams = boot_.tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
+  settings.on_removed = hooks_.removed;
+  if (boot_.etcd)
+    boot_.etcd->configure(settings, port);
   grpc_ = std::make_unique<grpc_server>(std::move(port));
   etcd_ = std::make_unique<etcd::gateway>(*grpc_, settings, *data_, *admin_, *monitor_);
 }
@@ -321,6 +367,8 @@ void running_node::assembly::start_roles(const http_options& http) {
   const auto& [disk, journal, state, shards] = boot_.storage;
   node_host_setup h;
   h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
+  if (boot_.etcd)
+    boot_.etcd->configure(h.node);
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
   state_ = std::make_unique<latched_store>(*state, failure_);
   h.node.state = state_.get();
@@ -426,6 +474,8 @@ void running_node::assembly::set_members(const wire::Epoch& record) {
   monitor_->timeline().know(std::move(names));
   auto peers = peers_among(nodes, record, boot_.spec, boot_.self, boot_.members_at_join);
   add_former_peers(peers, record, boot_.spec, boot_.self);
+  if (peers_)
+    peers_->update(record);
   network_->know(peers);
 }
 
@@ -440,6 +490,8 @@ void running_node::assembly::stop() {
   // First, because clients of other nodes would also wait for a leader that is gone.
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
+  if (peers_)
+    peers_->close();
   join_watch_.reset();
   if (access_)
     access_->stop_renewing();
@@ -499,8 +551,9 @@ void running_node::announce_stop() {
 }
 
 void running_node::reload_certificates() {
-  if (assembly_->certificates_)
-    assembly_->certificates_->look();
+  for (auto* watch : {assembly_->certificates_.get(), assembly_->client_certificates_.get()})
+    if (watch != nullptr)
+      watch->look();
 }
 
 std::string_view running_node::restart_reason() const {

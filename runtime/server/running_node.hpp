@@ -17,6 +17,10 @@
 
 namespace quorate {
 
+namespace etcd_mode {
+struct settings;
+}
+
 struct booted_node;
 class http_gateway;
 class links;
@@ -39,6 +43,8 @@ struct running_node_setup {
   reply_router replies = {};
   /// The sink for the stream parts of those edges.
   std::function<void(std::vector<feed_part>)> feeds = {};
+  /// Set in etcd mode. `spec` is then a result of etcd_mode::spec_of.
+  std::shared_ptr<const etcd_mode::settings> etcd = {};
 };
 
 /// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or
@@ -55,6 +61,8 @@ struct node_hooks {
   std::function<void()> restart;
   /// Waits between attempts to join, on the thread of `start`. Returns false to give up. If null, there is one attempt.
   std::function<bool(duration)> wait = {};
+  /// Only in etcd mode, where it is required: the node has been removed from its cluster, and can be stopped.
+  std::function<void()> removed = {};
 };
 
 /// Owns a node's storage, ports, threads and actor system. It installs no signal handler, sets up no log and never ends or

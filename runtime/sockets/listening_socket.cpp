@@ -8,6 +8,8 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -73,6 +75,26 @@ std::variant<listening_socket, failure> listening_socket::open(const std::string
   const auto error = at ? errno : EINVAL;
   const auto which = address == host ? std::string{} : host + " resolves to " + address + " here: ";
   return cannot(which + reason(error), error == EADDRINUSE ? errc::in_use : errc::io_failed);
+}
+
+std::variant<listening_socket, failure> listening_socket::open_unix(const std::string& path,
+                                                                    const std::string& purpose) {
+  const auto cannot = [&](int error) {
+    return failure{error == EADDRINUSE ? errc::in_use : errc::io_failed,
+                   "cannot listen on " + path + " for " + purpose + ": " + reason(error)};
+  };
+  sockaddr_un at{};
+  at.sun_family = AF_UNIX;
+  if (path.copy(at.sun_path, sizeof at.sun_path - 1) < path.size())
+    return cannot(ENAMETOOLONG);
+  const auto* address = reinterpret_cast<const sockaddr*>(&at);
+  listening_socket opened{::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), path};
+  if (struct stat about = {}; ::lstat(path.c_str(), &about) == 0 && S_ISSOCK(about.st_mode) &&
+                              ::connect(opened.descriptor_, address, sizeof at) != 0 && errno == ECONNREFUSED)
+    ::unlink(path.c_str());
+  if (::bind(opened.descriptor_, address, sizeof at) != 0 || ::listen(opened.descriptor_, SOMAXCONN) != 0)
+    return cannot(errno);
+  return opened;
 }
 
 listening_socket::~listening_socket() {

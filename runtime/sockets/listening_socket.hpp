@@ -20,6 +20,10 @@ public:
   [[nodiscard]] static std::variant<listening_socket, failure>
   open(const std::string& host, std::uint16_t port, const std::string& purpose);
 
+  /// The same for a Unix socket. It replaces a socket file on which nothing listens.
+  [[nodiscard]] static std::variant<listening_socket, failure> open_unix(const std::string& path,
+                                                                         const std::string& purpose);
+
   listening_socket() = default;
   ~listening_socket();
   listening_socket(listening_socket&& other) noexcept

@@ -36,14 +36,14 @@ std::variant<std::set<std::string>, failure> names_in(const fs::path& path) {
   return names;
 }
 
-status refuse_without_identity(const fs::path& path, const std::set<std::string>& names) {
+status refuse_without_identity(const fs::path& path, const std::set<std::string>& names, bool is_shared) {
   if (names.contains(identity_file))
     return std::nullopt;
   if (names.contains("journal") || names.contains("state") || names.contains("shards"))
     return failure{errc::corrupt,
                    (path / identity_file).string() + " is missing, but the directory holds data"};
   for (const auto& name : names)
-    if (!is_of_file_system(name))
+    if (!is_shared && !is_of_file_system(name))
       return failure{errc::bad_config,
                      path.string() + " is not empty and not a data directory: it contains " + name};
   return std::nullopt;
@@ -98,7 +98,7 @@ data_directory::opened data_directory::open_any(const fs::path& path, system_cal
 
 data_directory::opened data_directory::open(const fs::path& path, const std::string& cluster,
                                             const std::string& node, system_calls& calls,
-                                            std::uint32_t oldest_format) {
+                                            std::uint32_t oldest_format, bool is_shared) {
   if (!is_plain(cluster) || !is_plain(node))
     return failure{errc::bad_config,
                    "cluster and node names must not be empty or contain control characters"};
@@ -111,7 +111,7 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   if (auto* failed = std::get_if<failure>(&names))
     return std::move(*failed);
   const auto& found = std::get<std::set<std::string>>(names);
-  if (auto failed = refuse_without_identity(path, found))
+  if (auto failed = refuse_without_identity(path, found, is_shared))
     return std::move(*failed);
   if (auto failed = result->load(cluster, node, oldest_format))
     return std::move(*failed);
@@ -124,7 +124,7 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   std::erase_if(strange, [](const std::string& name) {
     return name.starts_with("diverged-") || name.starts_with("audit.log");
   });
-  if (auto note = durable_files::note_of_strange(path, strange))
+  if (auto note = durable_files::note_of_strange(path, strange); note && !is_shared)
     result->notes_.push_back(std::move(*note));
   if (found.contains("journal"))
     if (auto failed = result->lock("the journal's directory", result->journal_path()))

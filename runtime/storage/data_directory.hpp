@@ -31,9 +31,10 @@ public:
   /// Errors: in_use (another process has it), bad_config (another node's or cluster's, another format, or
   /// something that is no data directory), corrupt (an identity that was damaged or is missing), io_failed.
   /// Formats from `oldest_format` on are accepted; migrate an older directory before `begin`.
+  /// With `is_shared`, a new directory may have other files in it, as etcd's may.
   [[nodiscard]] static opened open(const std::filesystem::path& path, const std::string& cluster,
                                    const std::string& node, system_calls& calls = system_calls::real(),
-                                   std::uint32_t oldest_format = format);
+                                   std::uint32_t oldest_format = format, bool is_shared = false);
   /// Opens one that is there, whosesoever it is. Errors: as above, and bad_config where there is none.
   [[nodiscard]] static opened open_any(const std::filesystem::path& path,
                                        system_calls& calls = system_calls::real(),

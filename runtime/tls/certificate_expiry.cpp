@@ -35,7 +35,9 @@ std::string certificate_expiry::warning(std::time_t now) const {
     out += " " + quoted(name);
   out += ends <= now ? " has expired, so new connections that depend on it fail"
                      : " expires in " + std::to_string((ends - now) / 3'600) + " hours";
-  return out.append(": ").append(words.remedy).append(" (no restart needed)");
+  return out.append(": ")
+      .append(words.remedy)
+      .append(" (no restart needed). If an installer issued it, renew it there");
 }
 
 }  // namespace quorate

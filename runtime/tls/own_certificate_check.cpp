@@ -172,11 +172,15 @@ check_own_certificate(ssl_ctx_st* context, x509_store_st* trusted, bool is_node,
   return as_client.expiries();
 }
 
+certificate_expiry expiry_of(const x509_st* certificate, certificate_role role) {
+  return {role, pem::common_name(X509_get_subject_name(certificate)),
+          unix_time(X509_get0_notAfter(certificate))};
+}
+
 std::optional<certificate_expiry> users_ca_expiry(const std::string& file) {
   std::vector<certificate_expiry> all;
   for (const auto& one : pem::read_all<pem::own_certificate>(file, PEM_read_X509))
-    all.push_back({certificate_role::users_ca, pem::common_name(X509_get_subject_name(one.get())),
-                   unix_time(X509_get0_notAfter(one.get()))});
+    all.push_back(expiry_of(one.get(), certificate_role::users_ca));
   if (all.empty())
     return std::nullopt;
   std::ranges::sort(all, {}, &certificate_expiry::ends);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/tls/tls_context.hpp"
 
+#include "runtime/tls/etcd_tls.hpp"
 #include "runtime/tls/tls_material.hpp"
 #include "runtime/tls/tls_stream.hpp"
 
@@ -13,7 +14,9 @@ namespace {
 /// Something that changes when one of the files does, also where another one takes its place.
 std::string look_of(const tls_files& files) {
   std::string out;
-  for (const auto& path : {files.ca, files.certificate, files.key, files.crl, files.users_ca, files.token}) {
+  const auto etcd = files.etcd ? *files.etcd : etcd_tls{};
+  for (const auto& path : {files.ca, files.certificate, files.key, files.crl, files.users_ca, files.token,
+                           etcd.dial_certificate, etcd.dial_key}) {
     struct stat about = {};
     if (path.empty() || ::stat(path.c_str(), &about) != 0) {
       out += "-;";

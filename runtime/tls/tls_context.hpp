@@ -21,6 +21,7 @@ struct x509_st;
 namespace quorate {
 
 class tls_material;
+struct etcd_tls;
 
 /// Files in PEM.
 struct tls_files {
@@ -34,6 +35,8 @@ struct tls_files {
   /// If set, returns the token in place of the first line of `token`, whose mode is then not checked. Must not throw.
   std::function<std::string()> read_token = {};
   bool users_ca_admin = false;  ///< `users_ca` may sign for the built-in user admin
+  std::shared_ptr<const etcd_tls> etcd =
+      {};  ///< set in etcd mode, where it replaces the rules of `tls_context`
   [[nodiscard]] bool any() const { return !ca.empty() || !certificate.empty() || !key.empty(); }
 };
 

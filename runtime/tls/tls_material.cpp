@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "actors/user_name.hpp"
+#include "runtime/tls/etcd_certificates.hpp"
 #include "runtime/tls/name_encoding.hpp"
 #include "runtime/tls/own_certificate_check.hpp"
 #include "runtime/tls/pem_files.hpp"
@@ -209,11 +210,20 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
                                 SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_alpn_select_cb(context, choose_http, nullptr);
-  if (auto wrong = check_key_file(files.token.empty() ? files.key : files.token); wrong && !files.read_token)
+  if (auto wrong = check_key_file(files.token.empty() ? files.key : files.token);
+      wrong && !files.read_token && !files.etcd)
     return std::move(*wrong);
   for (const auto& path : {files.ca, files.users_ca, files.crl, files.certificate, files.key})
     if (!path.empty() && ::access(path.c_str(), R_OK) != 0)
       return bad(path + " cannot be read: " + std::strerror(errno));
+  if (files.etcd) {
+    out->etcd_ = std::make_shared<etcd_certificates>();
+    if (auto wrong = out->etcd_->load(context, files))
+      return std::move(*wrong);
+    out->expiries_ = out->etcd_->expiries();
+    out->ends_ = out->expiries_.front().ends;
+    return std::shared_ptr<const tls_material>{out};
+  }
   auto* all = SSL_CTX_get_cert_store(context);
   if (auto wrong = add_authority(all, files.ca))
     return std::move(*wrong);
@@ -299,6 +309,8 @@ std::string tls_material::cluster_fault_of(x509_st* certificate, stack_st_X509* 
 
 std::string tls_material::fault_of(x509_st* certificate, stack_st_X509* between, const std::string& identity,
                                    bool known) const {
+  if (auto fault = etcd_ ? etcd_->fault_of(certificate, between) : ""; !fault.empty())
+    return fault;
   if (users_ == nullptr)
     return cluster_fault_of(certificate, between, known);
   auto users_fault = chain_fault_of(users_, certificate, between, known);
@@ -316,6 +328,10 @@ std::string tls_material::fault_of(x509_st* certificate, stack_st_X509* between,
   const std::string_view unknown_ca =
       X509_verify_cert_error_string(X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
   return cluster_fault == unknown_ca ? users_fault : cluster_fault;
+}
+
+std::string tls_material::etcd_identity_in(x509_st* certificate, stream_side side) const {
+  return etcd_->identity_of(certificate, only_common_name(certificate), side);
 }
 
 std::variant<std::string, failure> tls_material::identity_or_common_name_in(x509_st* certificate) const {

@@ -13,6 +13,8 @@ struct stack_st_X509;
 
 namespace quorate {
 
+class etcd_certificates;
+
 /// Who a certificate says that its owner is in this cluster, "node/n2"; or the end of a sentence that says why it is nobody's.
 [[nodiscard]] std::variant<std::string, failure> identity_of(x509_st* certificate,
                                                              const std::string& cluster);
@@ -55,6 +57,10 @@ public:
   /// The same, but with a separate user CA, a certificate without a spiffe URI is that of "user/<common name>".
   /// It is that of `unnamed_certificate` if that name is unusable, or is one that the user CA cannot sign for.
   [[nodiscard]] std::variant<std::string, failure> identity_or_common_name_in(x509_st* certificate) const;
+  /// Null outside etcd mode.
+  [[nodiscard]] const etcd_certificates* etcd() const { return etcd_.get(); }
+  /// \pre `etcd()` is not null
+  [[nodiscard]] std::string etcd_identity_in(x509_st* certificate, stream_side side) const;
   /// Why somebody's certificate is not good for who it says he is; empty: it is. `known`: his connection is there already, and time alone does
   /// not end it.
   [[nodiscard]] std::string fault_of(x509_st* certificate, stack_st_X509* between,
@@ -74,6 +80,7 @@ private:
   x509_store_st* users_ = nullptr;
   /// The keys of the user CA. If the cluster's root has signed it, its chains are valid for `nodes_` too.
   std::vector<std::shared_ptr<evp_pkey_st>> outside_keys_;
+  std::shared_ptr<etcd_certificates> etcd_;
   bool users_ca_admin_ = false;
   std::string cluster_;
   std::string identity_;

@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "runtime/sockets/refusals.hpp"
+#include "runtime/tls/etcd_certificates.hpp"
 
 #include <openssl/bio.h>
 #include <openssl/crypto.h>
@@ -91,6 +92,8 @@ tls_stream::tls_stream(std::shared_ptr<tls_context> context, int descriptor, str
   auto* bio = over_socket(&source_);
   SSL_set_bio(ssl_, bio, bio);
   SSL_set_verify(ssl_, SSL_VERIFY_PEER | (anybody || judge_ ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), nullptr);
+  if (const auto* etcd = material_->etcd())
+    etcd->prepare(ssl_, side);
   // CAF reads on for as long as the stream holds more. So that this has an end, it never holds more than the rest of one record.
   if (!anybody)
     SSL_set_read_ahead(ssl_, 0);
@@ -121,7 +124,8 @@ void tls_stream::accept_etcd_clients() {
   accepts_common_name_ = true;
   allow_http2(ssl_);
   // etcd's Go library stops at TLS 1.2 up to 3.5.7.
-  SSL_set_min_proto_version(ssl_, TLS1_2_VERSION);
+  if (material_->etcd() == nullptr)
+    SSL_set_min_proto_version(ssl_, TLS1_2_VERSION);
   demand_certificate_if_required();
 }
 
@@ -149,6 +153,8 @@ std::string tls_stream::refusal() {
   case SSL_R_UNSUPPORTED_PROTOCOL:
   case SSL_R_VERSION_TOO_LOW:
   case SSL_R_WRONG_SSL_VERSION:
+    if (material_->etcd() != nullptr)
+      return "the peer speaks no TLS version that --tls-min-version and --tls-max-version allow";
     return accepts_common_name_ ? "the peer speaks neither TLS 1.2 nor 1.3"
                                 : "the peer does not speak TLS 1.3";
   case SSL_R_WRONG_VERSION_NUMBER:
@@ -190,8 +196,9 @@ bool tls_stream::check_first_byte() {
 }
 
 bool tls_stream::identify(x509_st* certificate, stack_st_X509* between) {
-  auto who = accepts_common_name_ ? material_->identity_or_common_name_in(certificate)
-                                  : material_->identity_in(certificate);
+  auto who = material_->etcd() != nullptr ? material_->etcd_identity_in(certificate, side_)
+             : accepts_common_name_       ? material_->identity_or_common_name_in(certificate)
+                                          : material_->identity_in(certificate);
   if (const auto* none = std::get_if<failure>(&who)) {
     rejection_ = none->message;
     return false;

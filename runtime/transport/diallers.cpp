@@ -19,7 +19,8 @@ constexpr std::chrono::milliseconds closed_check_every{20};
 
 void transport::shared::update_peers() {
   for (const auto& peer : setup.others) {
-    schedule.set_peer(peer.id, {peer.policy, setup.self.name < peer.name, !peer.host.empty(), peer.votes});
+    const auto dials_first = setup.self.name < peer.name || !setup.join.empty();
+    schedule.set_peer(peer.id, {peer.policy, dials_first, !peer.host.empty(), peer.votes});
     setup.links->know(peer.id).set_on_demand(!stopping && peer.policy != connection_policy::mesh);
   }
 }

@@ -28,6 +28,8 @@ struct peer_hello {
   std::uint32_t version_max = 0;  ///< the sender supports `version` up to this; 0: only `version`
   std::string history = {};       ///< see transport_setup::describe_history; release 4716c50 sends none
   bool refused = false;  ///< the sender refuses the receiver because of the histories; expects no answer
+  /// In etcd mode: the peer URL of a node that asks to join. With `refused`: why the receiver cannot join yet.
+  std::string join = {};
 };
 
 /// The actors of the sender's roles: all of them after the hello, later ones as they start.
@@ -77,7 +79,7 @@ template <class Inspector>
 bool inspect(Inspector& f, peer_hello& x) {
   return inspect_extended(f, x,
                           std::tuple{f.field("version_max", x.version_max), f.field("history", x.history),
-                                     f.field("refused", x.refused)},
+                                     f.field("refused", x.refused), f.field("join", x.join)},
                           f.field("version", x.version), f.field("cluster", x.cluster),
                           f.field("name", x.name), f.field("disk", x.disk), f.field("boot", x.boot),
                           f.field("peer_handshake", x.handshake), f.field("answer", x.answer));

@@ -51,6 +51,8 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
         }
       },
       [this](const client_hello& msg) {
+        if (!shared_->setup.serves_clients)
+          return warn_once("ignoring a C++ client: in etcd mode, the peer port serves only peers");
         auto hello = msg;
         hello.remote = !msg.answerer || !shared_->guard->is_local(msg.answerer->node());
         hello.address = msg.answerer ? shared_->guard->address_of(msg.answerer->node()) : std::string{};
@@ -99,12 +101,12 @@ std::vector<node_id> peer_handshake::connected_as(std::string_view name, boot_id
 }
 
 void peer_handshake::send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer,
-                                bool refused) {
+                                bool refused, const std::string& reason) {
   const auto& s = shared_->setup;
   enqueue(self_, handshake,
           peer_hello{s.versions.oldest, s.cluster, s.self.name, s.disk, s.boot,
                      caf::actor_cast<caf::strong_actor_ptr>(self_), answer, s.versions.newest,
-                     s.describe_history ? s.describe_history(peer) : "", refused});
+                     s.describe_history ? s.describe_history(peer) : "", refused, refused ? reason : s.join});
 }
 
 void peer_handshake::send_roles(const caf::strong_actor_ptr& handshake,
@@ -113,7 +115,25 @@ void peer_handshake::send_roles(const caf::strong_actor_ptr& handshake,
 }
 
 void peer_handshake::refuse(const peer_hello& msg, const std::string& why) {
-  const auto line = "refused a connection from \"" + msg.name + "\": " + why;
+  warn_once("refused a connection from \"" + msg.name + "\": " + why);
+}
+
+bool peer_handshake::check_peer(const peer_hello& msg, const std::string& principal) {
+  const auto why = shared_->setup.check_peer(msg, principal);
+  if (why.empty() && msg.refused && !msg.join.empty())
+    warn_once("waiting to join: " + msg.name + " responded: " + msg.join);
+  if (why.empty())
+    return true;
+  if (!msg.refused && !msg.join.empty()) {
+    send_hello(msg.handshake, msg.disk, true, true, why);
+    warn_once("\"" + msg.name + "\" asks to join: " + why);
+  } else {
+    refuse(msg, why);
+  }
+  return false;
+}
+
+void peer_handshake::warn_once(const std::string& line) {
   if (refusals_.size() < refusals_max && refusals_.insert(line).second)
     shared_->setup.log(severity::warning, line);
 }
@@ -131,11 +151,13 @@ void peer_handshake::on(const peer_hello& msg) {
   // Whoever has gone can prove nothing any more, and his last words must not stand in another's way.
   if (!principal)
     return;
-  if (!principal->empty() && *principal != std::string{node_prefix} + msg.name)
+  if (!s.check_peer && !principal->empty() && *principal != std::string{node_prefix} + msg.name)
     return refuse(msg, "its certificate is for " + *principal + ", but it claims to be node " + msg.name);
   if (msg.cluster != s.cluster)
     return refuse(msg, "it belongs to cluster \"" + msg.cluster + "\", but this node belongs to \"" +
                            s.cluster + "\"");
+  if (s.check_peer && !check_peer(msg, *principal))
+    return;
   if (s.check_history && !msg.history.empty())
     if (const auto why = s.check_history(msg.name, msg.disk, msg.history); !why.empty()) {
       // The peer needs our history to draw its own conclusion.

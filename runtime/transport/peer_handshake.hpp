@@ -118,7 +118,11 @@ private:
 
   void on(const peer_hello& msg);
   void on(const peer_roles& msg);
-  void send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer, bool refused = false);
+  void send_hello(const caf::strong_actor_ptr& handshake, disk_id peer, bool answer, bool refused = false,
+                  const std::string& reason = {});
+  /// Applies transport_setup::check_peer, and returns whether the handshake continues.
+  [[nodiscard]] bool check_peer(const peer_hello& msg, const std::string& principal);
+  void warn_once(const std::string& line);
   void send_roles(const caf::strong_actor_ptr& handshake,
                   std::vector<std::pair<role_address, caf::strong_actor_ptr>> list);
   /// Gives the roles a first round trip to the node, until heartbeats measure it.

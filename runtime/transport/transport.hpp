@@ -58,6 +58,11 @@ struct transport_setup {
       check_history = {};
   /// An on-demand connection is closed after this long without a message between roles.
   duration idle_timeout = std::chrono::seconds{60};
+  // For etcd mode:
+  /// Replaces the comparison of a peer's name with its certificate. Returns why the peer is refused, or an empty string.
+  std::function<std::string(const peer_hello& hello, const std::string& principal)> check_peer = {};
+  std::string join = {};       ///< see peer_hello. A node that asks to join dials all others.
+  bool serves_clients = true;  ///< accepts the C++ client on the peer port
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.

@@ -35,6 +35,7 @@ for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,nod
   usr/lib/systemd/system/quorate@.service etc/quorate/cluster.conf; do
   compgen -G "$root/$file" >/dev/null || fail "the package has no $file"
 done
+[[ $("$root/usr/libexec/quorate/etcd" --version) == "etcd Version: "* ]] || fail "the package has no working etcd link"
 [[ ! -e $root/usr/include ]] || fail "the package has headers"
 user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/quorate@.service")
 grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the unit's user"

@@ -3,6 +3,7 @@
 
 #include "runtime/access/roles.hpp"
 #include "runtime/edges/etcd/auth_grants.hpp"
+#include "runtime/secrets/bcrypt.hpp"
 
 #include <iomanip>
 #include <sstream>
@@ -37,8 +38,10 @@ void check_and_submit(context& node, const grpc_call_ptr& call, const principal&
     match_stored_grant(*rules, *wanted->change.mutable_edit());
   if (wanted->password.empty())
     return submit_change(node, call, who, *wanted);
-  const auto hash = [wanted] {
-    wanted->change.mutable_edit()->set_password(hash_password(wanted->password));
+  const auto hash = [wanted, cost = node.options().bcrypt_cost] {
+    const auto& password = wanted->password;
+    wanted->change.mutable_edit()->set_password(
+        cost != 0 && fits_bcrypt(password) ? bcrypt_hash(password, cost) : hash_password(password));
   };
   const auto hashed = [&node, call, who, wanted] {
     if (wanted->change.edit().password().empty())

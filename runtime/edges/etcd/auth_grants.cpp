@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/etcd/auth_grants.hpp"
 
+#include "runtime/access/etcd_roles.hpp"
+
 #include <algorithm>
 
 namespace quorate::etcd {
@@ -13,16 +15,7 @@ constexpr std::string_view zero_key{"\0", 1};
 }  // namespace
 
 access::Grant grant_for(const context& node, std::string_view key, std::string_view range_end) {
-  access::Grant grant;
-  grant.set_service(node.service() + 1U);
-  // No key is empty, so a range from the zero byte on is the same as one without a beginning.
-  if (key != zero_key || range_end.empty())
-    grant.set_from(key.data(), key.size());
-  if (range_end.empty())
-    grant.set_to(std::string{key} + '\0');
-  else if (range_end != zero_key)
-    grant.set_to(range_end.data(), range_end.size());
-  return grant;
+  return grant_from_etcd(node.service(), key, range_end);
 }
 
 std::vector<access_need> keys_of_grant(const context& node, const access::Grant& grant, bool reads,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // etcd's Auth service, on the users and roles that all ports share. etcd's role "root" is the role "admin".
+#include "runtime/access/etcd_roles.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/auth/access_requests.hpp"
 #include "runtime/edges/etcd/auth_change.hpp"
@@ -17,11 +18,12 @@ namespace quorate::etcd {
 
 namespace {
 
-/// The name of both the user and the role.
-constexpr std::string_view root_name = "root";
+std::string stored_role(const context& node, const std::string& name) {
+  return node.options().is_etcd_mode || name == etcd_root ? role_from_etcd(name) : name;
+}
 
-std::string stored_role(const std::string& name) {
-  return name == root_name ? std::string{first_admin} : name;
+std::string_view shown_role(const context& node, std::string_view stored) {
+  return node.options().is_etcd_mode || stored == first_admin ? role_for_etcd(stored) : stored;
 }
 
 bool has_role(const access::User& user, std::string_view role) {
@@ -64,17 +66,18 @@ std::optional<error> protect_root(const access_rules& rules) {
 }
 
 /// Fails the call and returns false if the password cannot be stored.
-bool take_password(grpc_call& call, const secret_text& password, const std::string& hashed,
-                   auth_change& out) {
+bool take_password(const rpc& in, const secret_text& password, const std::string& hashed, auth_change& out) {
+  auto& call = *in.call;
+  const std::size_t bytes_min = in.node.options().is_etcd_mode ? 1 : password_bytes_min;
   if (!hashed.empty()) {
     fail(call,
          own_error(grpc_code::invalid_argument, "A hashed password is not accepted; send the password."));
     return false;
   }
-  if (const auto bytes = password.reveal().size(); bytes < password_bytes_min || bytes > password_bytes_max) {
-    fail(call, own_error(grpc_code::invalid_argument,
-                         "A password must be " + std::to_string(password_bytes_min) + " to " +
-                             std::to_string(password_bytes_max) + " bytes long."));
+  if (const auto bytes = password.reveal().size(); bytes < bytes_min || bytes > password_bytes_max) {
+    fail(call,
+         own_error(grpc_code::invalid_argument, "A password must be " + std::to_string(bytes_min) + " to " +
+                                                    std::to_string(password_bytes_max) + " bytes long."));
     return false;
   }
   out.password = password;
@@ -121,7 +124,7 @@ void log_in(context& node, const grpc_call_ptr& call, const std::string& user, p
   access::Token wanted;
   wanted.set_user(user);
   wanted.set_login(true);
-  auto issued = issue_token(std::move(wanted), login_seconds);
+  auto issued = issue_token(std::move(wanted), node.access().renewer().login_lifetime_s());
   issued.request.who = std::move(who);
   issued.request.timeout = node.timeout_of(*call);
   node.submit(std::move(issued.request), [&node, call, text = issued.token.text](const client_reply& reply) {
@@ -150,7 +153,7 @@ void serve_auth_enable(const rpc& in) {
   wanted.check = [](const access_rules& rules) -> std::optional<error> {
     if (rules.judged())
       return std::nullopt;
-    const auto* root = rules.find_user(root_name);
+    const auto* root = rules.find_user(etcd_root);
     if (root == nullptr || root->disabled())
       return errors::no_root_user;
     if (!has_role(*root, first_admin))
@@ -207,7 +210,7 @@ void serve_user_add(const rpc& in) {
     return fail(*in.call, errors::no_user);
   auth_change wanted{.conflict = errors::user_exists};
   wanted.edit(access::Edit::ADD_USER, request.name(), {});
-  if (request.options().no_password() || take_password(*in.call, password, request.hashedpassword(), wanted))
+  if (request.options().no_password() || take_password(in, password, request.hashedpassword(), wanted))
     run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -218,7 +221,7 @@ void serve_user_change_password(const rpc& in) {
     return;
   auth_change wanted;
   wanted.edit(access::Edit::SET_PASSWORD, request.name(), {});
-  if (take_password(*in.call, password, request.hashedpassword(), wanted))
+  if (take_password(in, password, request.hashedpassword(), wanted))
     run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -228,7 +231,7 @@ void serve_user_delete(const rpc& in) {
     return;
   auth_change wanted;
   wanted.change.set_delete_user(request.name());
-  if (request.name() == root_name)
+  if (request.name() == etcd_root)
     wanted.check = protect_root;
   run_change(in, std::move(wanted), {request.name()});
 }
@@ -238,9 +241,9 @@ void serve_user_grant_role(const rpc& in) {
   if (!in.parse(request))
     return;
   auth_change wanted;
-  wanted.edit(access::Edit::GRANT_ROLE, request.user(), stored_role(request.role()));
+  wanted.edit(access::Edit::GRANT_ROLE, request.user(), stored_role(in.node, request.role()));
   // A script for etcd that uses such a name means a role of its own, not access to all keys.
-  if (find_built_in(request.role()) != nullptr)
+  if (!in.node.options().is_etcd_mode && find_built_in(request.role()) != nullptr)
     return fail(*in.call, own_error(grpc_code::invalid_argument,
                                     "The role " + request.role() +
                                         " is built in and is not limited to keys. Choose another name, or "
@@ -253,8 +256,8 @@ void serve_user_revoke_role(const rpc& in) {
   if (!in.parse(request))
     return;
   auth_change wanted{.conflict = errors::role_not_granted};
-  wanted.edit(access::Edit::REVOKE_ROLE, request.name(), stored_role(request.role()));
-  if (request.name() == root_name && stored_role(request.role()) == first_admin)
+  wanted.edit(access::Edit::REVOKE_ROLE, request.name(), stored_role(in.node, request.role()));
+  if (request.name() == etcd_root && stored_role(in.node, request.role()) == first_admin)
     wanted.check = protect_root;
   run_change(in, std::move(wanted), {request.name(), request.role()});
 }
@@ -263,17 +266,17 @@ void serve_user_get(const rpc& in) {
   pb::AuthNameRequest request;
   if (!in.parse(request))
     return;
-  run_query(
-      in, required_right::user,
-      [name = request.name()](const access::Page& page, bool is_admin) -> std::variant<std::string, error> {
-        const auto found = std::ranges::find(page.users(), name, &access::Page::NamedUser::name);
-        if (found == page.users().end())
-          return static_cast<error>(is_admin ? errors::user_not_found : errors::forbidden);
-        std::vector<std::string_view> roles;
-        for (const auto& role : found->user().roles())
-          roles.push_back(role == first_admin ? root_name : std::string_view{role});
-        return name_list(std::move(roles));
-      });
+  run_query(in, required_right::user,
+            [&node = in.node, name = request.name()](const access::Page& page,
+                                                     bool is_admin) -> std::variant<std::string, error> {
+              const auto found = std::ranges::find(page.users(), name, &access::Page::NamedUser::name);
+              if (found == page.users().end())
+                return static_cast<error>(is_admin ? errors::user_not_found : errors::forbidden);
+              std::vector<std::string_view> roles;
+              for (const auto& role : found->user().roles())
+                roles.push_back(shown_role(node, role));
+              return name_list(std::move(roles));
+            });
 }
 
 void serve_user_list(const rpc& in) {
@@ -292,8 +295,8 @@ void serve_role_add(const rpc& in) {
   if (request.name().empty())
     return fail(*in.call, errors::empty_role);
   auth_change wanted{.conflict = errors::role_exists};
-  if (request.name() != root_name)
-    wanted.edit(access::Edit::ADD_ROLE, {}, request.name());
+  if (request.name() != etcd_root)
+    wanted.edit(access::Edit::ADD_ROLE, {}, stored_role(in.node, request.name()));
   run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -302,10 +305,10 @@ void serve_role_delete(const rpc& in) {
   if (!in.parse(request))
     return;
   auth_change wanted;
-  if (request.role() == root_name)
+  if (request.role() == etcd_root)
     wanted.check = protect_root;
   else
-    wanted.change.set_delete_role(request.role());
+    wanted.change.set_delete_role(stored_role(in.node, request.role()));
   run_change(in, std::move(wanted), {request.role()});
 }
 
@@ -327,8 +330,9 @@ void serve_role_grant_permission(const rpc& in) {
   auth_change wanted;
   wanted.keys =
       keys_of_grant(in.node, grant, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write));
-  if (request.name() != root_name)
-    *wanted.edit(access::Edit::SET_GRANT, {}, request.name()).mutable_grant() = std::move(grant);
+  if (request.name() != etcd_root)
+    *wanted.edit(access::Edit::SET_GRANT, {}, stored_role(in.node, request.name())).mutable_grant() =
+        std::move(grant);
   run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -339,8 +343,9 @@ void serve_role_revoke_permission(const rpc& in) {
   auth_change wanted{.conflict = errors::permission_not_granted};
   auto grant = grant_for(in.node, request.key(), request.range_end());
   wanted.keys = keys_of_grant(in.node, grant, true, true);
-  if (request.role() != root_name)
-    *wanted.edit(access::Edit::REMOVE_GRANT, {}, request.role()).mutable_grant() = std::move(grant);
+  if (request.role() != etcd_root)
+    *wanted.edit(access::Edit::REMOVE_GRANT, {}, stored_role(in.node, request.role())).mutable_grant() =
+        std::move(grant);
   run_change(in, std::move(wanted), {request.role()});
 }
 
@@ -349,7 +354,7 @@ void serve_role_get(const rpc& in) {
   if (!in.parse(request))
     return;
   run_query(in, required_right::user,
-            [&node = in.node, name = stored_role(request.role())](
+            [&node = in.node, name = stored_role(in.node, request.role())](
                 const access::Page& page, bool is_admin) -> std::variant<std::string, error> {
               if (const auto* built_in = find_built_in(name)) {
                 pb::AuthRoleGetResponse response;
@@ -365,11 +370,11 @@ void serve_role_get(const rpc& in) {
 }
 
 void serve_role_list(const rpc& in) {
-  run_query(in, required_right::admin, [](const access::Page& page, bool) {
-    std::vector<std::string_view> names{root_name};
+  run_query(in, required_right::admin, [&node = in.node](const access::Page& page, bool) {
+    std::vector<std::string_view> names{etcd_root};
     for (const auto& role : page.roles())
-      if (role.name() != root_name)
-        names.emplace_back(role.name());
+      if (role.name() != etcd_root)
+        names.push_back(shown_role(node, role.name()));
     return name_list(std::move(names));
   });
 }

@@ -21,6 +21,11 @@ bool reports_denials_in_stream(const grpc_call& call) {
   return call.method()->path == "/etcdserverpb.Watch/Watch";
 }
 
+bool lists_cluster(const grpc_call& call) {
+  return call.method()->path == "/etcdserverpb.Cluster/MemberList" ||
+         call.method()->path == "/etcdserverpb.Maintenance/Alarm";
+}
+
 bool claims_identity(const grpc_call& call) {
   return !call.peer_identity().empty() || !call.metadata("token").empty() ||
          !call.metadata("authorization").empty();
@@ -63,7 +68,8 @@ void call_gate::identify(const grpc_call_ptr& call, bool current) {
                       return call->admit(anonymous_terms);
                     if (!current && claims_identity(*call))
                       return catch_up(call);
-                    if (reports_denials_in_stream(*call))
+                    if (reports_denials_in_stream(*call) ||
+                        (lists_cluster(*call) && node_.right_to_list(*call) == required_right::none))
                       call->admit(anonymous_terms);
                     else if (node_.check_available(*call))
                       admit_checked(call);

@@ -12,7 +12,8 @@ inline constexpr std::size_t anonymous_message_bytes_max = 16 * 1024;
 
 /// Authenticates each call and checks its user's rate limit before the server reads the body. Services still
 /// authorize, charge and audit the request itself. For the server's thread.
-/// Invariant: without valid credentials, only logins, probes and Watch reach a service.
+/// Invariant: without valid credentials, only logins, probes and Watch reach a service; see also
+/// context::right_to_list.
 class call_gate {
 public:
   /// The context outlives the gate.

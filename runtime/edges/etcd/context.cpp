@@ -3,6 +3,7 @@
 #include "runtime/edges/etcd/context.hpp"
 
 #include "actors/state_machine.hpp"
+#include "runtime/edges/etcd/members_view.hpp"
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/members/feature_level.hpp"
@@ -47,9 +48,14 @@ channel_backend channel_backend_of(data_backend& data, monitor_backend& monitor)
 
 context::context(grpc_server& server, etcd::options settings, data_backend& data, admin_backend& admin,
                  monitor_backend& monitor)
-    : server_(server), options_(settings), data_(data), admin_(admin), monitor_(monitor),
+    : server_(server), options_(std::move(settings)), data_(data), admin_(admin), monitor_(monitor),
       access_(data.access()), has_services_(data.has_services()), has_store_(hosts_key_value_store(data)),
       channel_(channel_settings_of(options_), channel_backend_of(data, monitor), thread_of_channel()) {
+  own_flags_.set_request_bytes_max(request_bytes_max);
+  own_flags_.set_txn_ops_max(kvs::txn_ops_max);
+  const auto parsed = own_flags_.MergeFromString(options_.own_flags);
+  ENSURE(parsed, "the node's own flags cannot be parsed");
+  store_limits_ = own_flags_;
   ticker_ = server_.after({}, [this] { tick(); });
 }
 
@@ -76,8 +82,15 @@ const cluster_status& context::refresh_cluster() {
     no_majority_since_ = now();
   header_ids_.clear();
   append_number(header_ids_, 1, cluster_.cluster_id);
-  append_number(header_ids_, 2, cluster_.self.value);
+  append_number(header_ids_, 2, member_id_in(cluster_, cluster_.self));
+  if (options_.is_etcd_mode)
+    store_limits_ = common_limits(cluster_, own_flags_);
   return cluster_;
+}
+
+bool context::has_large_limits() const {
+  return store_limits_.request_bytes_max() > request_bytes_max ||
+         store_limits_.txn_ops_max() > kvs::txn_ops_max;
 }
 
 bool context::has_leader() {
@@ -130,6 +143,7 @@ void context::tick() {
   ticker_ = server_.after(leader_check_interval, [this] { tick(); });
   std::erase_if(need_leader_, [](const auto& call) { return call.expired(); });
   std::erase_if(drain_handlers_, [](const auto& handler) { return handler.expired(); });
+  traffic_.observe(cluster());
   if (has_leader())
     return;
   for (const auto& waiting : std::exchange(need_leader_, {}))

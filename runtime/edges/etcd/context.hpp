@@ -68,6 +68,16 @@ public:
   [[nodiscard]] const cluster_status& cluster();
   /// The same, as of now.
   [[nodiscard]] const cluster_status& refresh_cluster();
+  /// The quota and the limits of requests, as of the last refresh.
+  [[nodiscard]] const wire::EtcdMember& store_limits() const { return store_limits_; }
+  /// Whether those limits need the store's `large` requests.
+  [[nodiscard]] bool has_large_limits() const;
+  [[nodiscard]] bool is_over_quota() const { return local_head().value_or(kvs::head{}).is_over_quota(); }
+  /// Who may list members and alarms. Installers check health with a certificate that names no user, as etcd allows.
+  [[nodiscard]] required_right right_to_list(const grpc_call& call) const {
+    return options_.is_etcd_mode && !call.peer_identity().empty() ? required_right::none
+                                                                  : required_right::user;
+  }
   /// False after `suspect_timeout` without a majority.
   [[nodiscard]] bool has_leader();
   /// Whether the client wants the call to fail while there is no leader.
@@ -177,6 +187,8 @@ private:
   const bool has_store_;
 
   cluster_status cluster_;
+  wire::EtcdMember own_flags_;
+  wire::EtcdMember store_limits_;
   time_point cluster_read_at_{};
   std::optional<time_point> no_majority_since_;
   std::vector<std::weak_ptr<grpc_call>> need_leader_;

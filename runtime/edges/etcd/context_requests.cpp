@@ -146,8 +146,10 @@ bool context::run_aside(std::function<void()> work, std::function<void()> done) 
 }
 
 void context::end_call(const grpc_call& call, grpc_code code) {
-  if (call.method() != nullptr)
+  if (call.method() != nullptr) {
     traffic_.count_call(*call.method(), code, server_.now() - call.started());
+    traffic_.end_stream(call);
+  }
   while (!audited_.empty()) {
     const auto entry = audited_.extract(&call);
     if (!entry)

@@ -81,6 +81,8 @@ error error_of(errc code, std::string_view message) {
     return errors::invalid_auth_management;
   case errc::no_such_node:
     return errors::member_not_found;
+  case errc::address_in_use:
+    return errors::peer_url_exists;
   case errc::no_majority:
     return errors::unhealthy;
   default:

@@ -57,6 +57,13 @@ inline constexpr known_error lease_exists{failed_precondition, "etcdserver: leas
 inline constexpr known_error ttl_too_large{out_of_range, "etcdserver: too large lease TTL"};
 
 inline constexpr known_error member_not_found{not_found, "etcdserver: member not found"};
+inline constexpr known_error bad_member_urls{invalid_argument, "etcdserver: given member URLs are invalid"};
+inline constexpr known_error peer_url_exists{failed_precondition, "etcdserver: Peer URLs already exists"};
+inline constexpr known_error not_a_learner{failed_precondition,
+                                           "etcdserver: can only promote a learner member"};
+inline constexpr known_error learner_not_ready{
+    failed_precondition, "etcdserver: can only promote a learner member which is in sync with leader"};
+inline constexpr known_error bad_transferee{failed_precondition, "etcdserver: bad leader transferee"};
 inline constexpr known_error unhealthy{unavailable, "etcdserver: unhealthy cluster"};
 
 inline constexpr known_error no_user{invalid_argument, "etcdserver: user name is empty"};

@@ -2,24 +2,26 @@
 #include "runtime/edges/etcd/gateway.hpp"
 
 #include "runtime/edges/etcd/call_gate.hpp"
+#include "runtime/edges/etcd/housekeeping.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/watch_service.hpp"
 
 namespace quorate::etcd {
 
 struct gateway::services {
-  services(grpc_server& server, const options& settings, data_backend& data, admin_backend& admin,
+  services(grpc_server& server, options settings, data_backend& data, admin_backend& admin,
            monitor_backend& monitor)
-      : node(server, settings, data, admin, monitor), watches(node), gate(node) {}
+      : node(server, std::move(settings), data, admin, monitor), watches(node), gate(node), chores(node) {}
 
   context node;
   watch_service watches;
   call_gate gate;
+  housekeeping chores;
 };
 
 gateway::gateway(grpc_server& server, options settings, data_backend& data, admin_backend& admin,
                  monitor_backend& monitor)
-    : services_(std::make_unique<services>(server, settings, data, admin, monitor)) {
+    : services_(std::make_unique<services>(server, std::move(settings), data, admin, monitor)) {
   auto& node = services_->node;
   add_methods(node, services_->watches);
   add_endpoints(node);

@@ -108,7 +108,8 @@ void respond_with_health(grpc_call& call, std::string_view reason) {
 
 void get_health(context& node, const grpc_call_ptr& call) {
   const auto health = node.refresh_cluster().health;
-  if (!health.ok && health.why == errc::disk_full && !has_parameter(*call, "exclude=NOSPACE"))
+  const auto is_full = (!health.ok && health.why == errc::disk_full) || node.is_over_quota();
+  if (is_full && !has_parameter(*call, "exclude=NOSPACE"))
     return respond_with_health(*call, "ALARM NOSPACE");
   if (!health.ok && health.why == errc::state_differs && !has_parameter(*call, "exclude=CORRUPT"))
     return respond_with_health(*call, "ALARM CORRUPT");

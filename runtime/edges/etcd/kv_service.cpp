@@ -4,6 +4,7 @@
 #include "runtime/edges/etcd/kv_codec.hpp"
 #include "runtime/edges/etcd/large_delete.hpp"
 #include "runtime/edges/etcd/large_range.hpp"
+#include "runtime/edges/etcd/request_check.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/arrival.hpp"
@@ -22,6 +23,7 @@ std::int64_t revision_of_command(std::string_view answer) {
 void execute_body(const rpc& in, request_kind kind, std::string body, responder respond) {
   client_request request;
   request.kind = kind;
+  request.is_large = in.node.has_large_limits();
   request.body = payload{std::move(body)};
   in.node.execute(in.call, std::move(request), respond);
 }
@@ -41,11 +43,15 @@ void respond_to_write(context& node, const grpc_call_ptr& call, const payload& r
 }
 
 void execute_write(const rpc& in, kv_message kind, std::uint32_t command_field, responder respond) {
-  if (in.request.size() > request_bytes_max)
+  if (in.request.size() > in.node.store_limits().request_bytes_max())
     return fail(*in.call, errors::too_large);
   auto body = in.node.begin_body(in.request.size());
   request_summary summary;
-  append_message(body, command_field, [&] { summary = append_request(body, kind, in.request); });
+  append_message(body, command_field, [&] {
+    summary = append_request(body, kind, in.request);
+    if (kind == kv_message::put && in.request.size() > request_bytes_max)
+      append_number(body, kvs::msg::Put::kLargeFieldNumber, 1);
+  });
   if (summary.malformed)
     return fail(*in.call, errors::malformed);
   execute_body(in, request_kind::write, std::move(body), respond);
@@ -148,17 +154,22 @@ void serve_txn(const rpc& in) {
   auto body = in.node.begin_body(in.request.size());
   const auto tag_at = body.size();
   request_summary summary;
-  append_message(body, kvs::msg::Command::kTxnFieldNumber,
-                 [&] { summary = append_request(body, kv_message::txn, in.request); });
+  append_message(body, kvs::msg::Command::kTxnFieldNumber, [&] {
+    if (in.node.has_large_limits())
+      append_number(body, kvs::msg::Txn::kLargeFieldNumber, 1);
+    summary = append_request(body, kv_message::txn, in.request);
+  });
   const auto txn = bytes_in(std::string_view{body}.substr(tag_at), kvs::msg::Command::kTxnFieldNumber);
   if (const auto why = check_txn(summary, txn))
     return fail(*in.call, *why);
+  if (in.node.options().is_etcd_mode && has_too_many_operations(txn, in.node.store_limits().txn_ops_max()))
+    return fail(*in.call, errors::too_many_ops);
   if (summary.writes == 0) {
     // The field has another number in a query. Both tags are one byte long.
     body[tag_at] = static_cast<char>(kvs::msg::Query::kTxnFieldNumber << 3 | 2);
     return execute_body(in, read_kind_of(summary), std::move(body), respond_to_read_only_txn);
   }
-  if (in.request.size() > request_bytes_max)
+  if (in.request.size() > in.node.store_limits().request_bytes_max())
     return fail(*in.call, errors::too_large);
   execute_body(in, request_kind::write, std::move(body),
                respond_to_write<kvs::msg::Answer::kTxnFieldNumber, append_txn_response>);

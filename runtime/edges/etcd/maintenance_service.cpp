@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // etcd's Maintenance service, except Snapshot.
 #include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/edges/etcd/members_view.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/kv.pb.h"
@@ -15,16 +16,12 @@ namespace {
 constexpr std::uint64_t database_bytes_min = 4'096;
 constexpr std::uint64_t hash_page_bytes = 16U << 20;
 
-/// There is no leader, but tools expect that exactly one member is named.
-std::uint64_t nominal_leader(const cluster_status& cluster) {
-  const auto first =
-      std::ranges::find_if(cluster.nodes, [](const node_status& n) { return n.votes && n.reachable; });
-  return cluster.has_majority && first != cluster.nodes.end() ? first->disk.value : 0;
-}
-
 void reply_with_status(context& node, grpc_call& call) {
-  const auto& cluster = node.refresh_cluster();
-  const auto bytes = static_cast<std::int64_t>(std::max(node.monitor().state_bytes(), database_bytes_min));
+  const auto cluster = node.monitor().executed_status();
+  const auto head = node.local_head().value_or(kvs::head{});
+  // Tools compare the size with the quota.
+  const auto used = head.quota_bytes != 0 ? head.used_bytes() : node.monitor().state_bytes();
+  const auto bytes = static_cast<std::int64_t>(std::max(used, database_bytes_min));
   pb::StatusResponse response;
   response.set_version(std::string{server_version});
   response.set_dbsize(bytes);
@@ -33,8 +30,10 @@ void reply_with_status(context& node, grpc_call& call) {
   response.set_raftindex(cluster.applied);
   response.set_raftappliedindex(cluster.applied);
   response.set_raftterm(cluster.epoch + 1);
-  response.set_islearner(std::ranges::none_of(
-      cluster.nodes, [&](const node_status& n) { return n.votes && n.disk == cluster.self; }));
+  response.set_islearner(!cluster.record || is_learner(*cluster.record, cluster.self));
+  if (head.is_over_quota())
+    response.add_errors("memberID:" + std::to_string(member_id_in(cluster, cluster.self)) +
+                        " alarm:NOSPACE ");
   if (!cluster.has_majority)
     response.add_errors(std::string{errors::no_leader.text});
   else if (!cluster.health.ok)
@@ -44,12 +43,14 @@ void reply_with_status(context& node, grpc_call& call) {
 
 void reply_with_alarms(context& node, grpc_call& call, pb::AlarmType wanted) {
   pb::AlarmResponse response;
-  for (const auto& one : node.refresh_cluster().nodes)
+  const auto is_over_quota = node.is_over_quota();
+  const auto& cluster = node.refresh_cluster();
+  for (const auto& one : cluster.nodes)
     for (const auto& [type, raised] :
-         {std::pair{pb::NOSPACE, one.disk_full}, {pb::CORRUPT, one.state_differs}})
+         {std::pair{pb::NOSPACE, one.disk_full || is_over_quota}, {pb::CORRUPT, one.state_differs}})
       if (raised && (wanted == pb::NONE || wanted == type)) {
         auto& alarm = *response.add_alarms();
-        alarm.set_memberid(one.disk.value);
+        alarm.set_memberid(member_id_in(cluster, one.disk));
         alarm.set_alarm(type);
       }
   node.reply(call, node.local_revision(), response.SerializeAsString());
@@ -107,7 +108,7 @@ void serve_alarm(const rpc& in) {
   if (request.action() != pb::AlarmRequest::GET)
     return fail(*in.call, own_error(grpc_code::unimplemented,
                                     "Alarms reflect the state of the nodes and cannot be activated."));
-  in.node.admit(in.call, {.right = required_right::user},
+  in.node.admit(in.call, {.right = in.node.right_to_list(*in.call)},
                 [&node = in.node, call = in.call, wanted = request.alarm()](const principal&) {
                   reply_with_alarms(node, *call, wanted);
                 });

@@ -4,6 +4,7 @@
 #include "runtime/edges/etcd/request_check.hpp"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/watch_service.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
 
 namespace quorate::etcd {
 
@@ -36,9 +37,11 @@ public:
     auto method = describe(name, json, Request::descriptor(), Response::descriptor());
     method.streams_responses = true;
     method.on_open = [&node = node_, open = std::move(open)](const grpc_call_ptr& call) {
+      node.traffic().begin_stream(*call);
       if (node.check_available(*call))
         open(call);
     };
+    node_.traffic().add_method(method);
     node_.server().add(std::move(method));
   }
 
@@ -51,13 +54,15 @@ private:
                                      const google::protobuf::Descriptor* response) const {
     grpc_method method;
     method.path.append("/").append(service_).append("/").append(name);
-    for (const auto path : json)
+    for (const auto path : node_.options().serves_json ? json : json_names{})
       for (const auto* prefix : {"/v3/", "/v3beta/"})
         method.json_paths.emplace_back(prefix).append(path);
     method.request_type = request;
     method.response_type = response;
-    method.accepts = [request](grpc_call& call, std::string_view message) {
-      const auto why = check_request(*request, message);
+    method.accepts = [request, &node = node_](grpc_call& call, std::string_view message) {
+      const auto is_large = node.has_large_limits() && request == pb::TxnRequest::descriptor();
+      const auto why =
+          check_request(*request, message, is_large ? kvs::large_request_fields_max / 2 : request_fields_max);
       if (why)
         fail(call, *why);
       return !why;
@@ -70,9 +75,11 @@ private:
   void add_with_request(grpc_method method, handler serve) {
     method.on_request = [&node = node_, &watches = watches_, serve,
                          checked = checked_](const grpc_call_ptr& call, std::string_view request) {
+      node.traffic().begin_stream(*call);
       if (!checked || node.check_available(*call))
         serve({node, watches, call, request});
     };
+    node_.traffic().add_method(method);
     node_.server().add(std::move(method));
   }
 
@@ -119,15 +126,18 @@ void add_data_methods(method_table& table, context& node, watch_service& watches
   table.unary<ResignRequest, HeaderResponse>("Resign", {"election/resign"}, serve_resign);
 }
 
-void add_cluster_methods(method_table& table) {
+void add_cluster_methods(method_table& table, bool is_etcd_mode) {
   using namespace pb;
   table.begin_service("etcdserverpb.Cluster");
   table.unary<MemberListRequest, MembersResponse>("MemberList", {"cluster/member/list"}, serve_member_list);
   table.unary<MemberRemoveRequest, MembersResponse>("MemberRemove", {"cluster/member/remove"},
                                                     serve_member_remove);
-  table.unary<Empty, Empty>("MemberAdd", {"cluster/member/add"}, serve_member_change);
-  table.unary<Empty, Empty>("MemberUpdate", {"cluster/member/update"}, serve_member_change);
-  table.unary<Empty, Empty>("MemberPromote", {"cluster/member/promote"}, serve_member_change);
+  table.unary<MemberAddRequest, MemberAddResponse>("MemberAdd", {"cluster/member/add"},
+                                                   is_etcd_mode ? serve_member_add : serve_member_change);
+  table.unary<MemberUpdateRequest, MembersResponse>("MemberUpdate", {"cluster/member/update"},
+                                                    is_etcd_mode ? serve_member_update : serve_member_change);
+  table.unary<MemberRemoveRequest, MembersResponse>(
+      "MemberPromote", {"cluster/member/promote"}, is_etcd_mode ? serve_member_promote : serve_member_change);
 
   table.begin_service("etcdserverpb.Maintenance");
   table.unary<Empty, StatusResponse>("Status", {"maintenance/status"}, serve_status);
@@ -135,7 +145,8 @@ void add_cluster_methods(method_table& table) {
   table.unary<Empty, HashResponse>("Hash", {"maintenance/hash"}, serve_hash);
   table.unary<HashKVRequest, HashKVResponse>("HashKV", {"maintenance/hashkv"}, serve_hash_kv);
   table.unary<Empty, HeaderResponse>("Defragment", {"maintenance/defragment"}, serve_without_effect);
-  table.unary<Empty, HeaderResponse>("MoveLeader", {"maintenance/transfer-leadership"}, serve_without_effect);
+  table.unary<MoveLeaderRequest, HeaderResponse>("MoveLeader", {"maintenance/transfer-leadership"},
+                                                 serve_move_leader);
   table.unary<Empty, Empty>("Downgrade", {"maintenance/downgrade"}, serve_downgrade);
   table.server_stream<Empty, SnapshotResponse>("Snapshot", {"maintenance/snapshot"}, serve_snapshot);
 }
@@ -173,7 +184,7 @@ void add_auth_methods(method_table& table) {
 void add_methods(context& node, watch_service& watches) {
   method_table table{node, watches};
   add_data_methods(table, node, watches);
-  add_cluster_methods(table);
+  add_cluster_methods(table, node.options().is_etcd_mode);
   add_auth_methods(table);
 
   table.skip_availability_check();

@@ -6,6 +6,7 @@
 #include "runtime/gateway/request_admission.hpp"
 
 #include <chrono>
+#include <functional>
 #include <string>
 
 namespace quorate::etcd {
@@ -29,6 +30,17 @@ struct options {
   duration slow_request = std::chrono::milliseconds{250};
   std::size_t watchers_max = 100'000;
   double trace_ratio = 0;  ///< of the calls without a `traceparent`
+
+  // The rest is for etcd mode (docs/etcd.md#etcd-mode).
+  bool is_etcd_mode = false;
+  bool serves_json = true;
+  bool has_encrypted_peers = false;
+  std::string own_flags = {};        ///< a serialized wire::EtcdMember
+  unsigned bcrypt_cost = 0;          ///< 0: passwords are hashed with Argon2id
+  duration kept_time = {};           ///< of the history; 0: no limit
+  std::uint64_t kept_revisions = 0;  ///< 0: no limit
+  std::function<void()> on_removed =
+      {};  ///< called once on the server's thread, when the node has left its cluster
 };
 
 }  // namespace quorate::etcd

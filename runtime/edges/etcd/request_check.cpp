@@ -5,6 +5,8 @@
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/limits.hpp"
 
+#include <algorithm>
+#include <array>
 #include <google/protobuf/descriptor.h>
 
 namespace quorate::etcd {
@@ -26,9 +28,9 @@ bool has_wire_type_of(const google::protobuf::FieldDescriptor& field, const fiel
 }
 
 std::optional<error> check_fields(const google::protobuf::Descriptor& type, std::string_view message,
-                                  int depth, std::size_t& fields) {
+                                  int depth, std::ptrdiff_t& fields_left) {
   field_reader in{message};
-  while (in.next() && ++fields <= request_fields_max) {
+  while (in.next() && --fields_left >= 0) {
     const auto* const field = type.FindFieldByNumber(static_cast<int>(in.field()));
     if (field == nullptr)
       continue;
@@ -38,7 +40,7 @@ std::optional<error> check_fields(const google::protobuf::Descriptor& type, std:
                                                " has the wrong wire type"};
     if (field->message_type() == nullptr || depth == checked_depth_max)
       continue;
-    if (auto why = check_fields(*field->message_type(), in.bytes(), depth + 1, fields))
+    if (auto why = check_fields(*field->message_type(), in.bytes(), depth + 1, fields_left))
       return why;
   }
   return in.malformed() ? std::optional<error>{errors::malformed} : std::nullopt;
@@ -46,12 +48,26 @@ std::optional<error> check_fields(const google::protobuf::Descriptor& type, std:
 
 }  // namespace
 
-std::optional<error> check_request(const google::protobuf::Descriptor& type, std::string_view message) {
-  std::size_t fields = 0;
-  auto why = check_fields(type, message, 0, fields);
-  if (why || fields <= request_fields_max)
+std::optional<error> check_request(const google::protobuf::Descriptor& type, std::string_view message,
+                                   std::size_t fields_max) {
+  auto fields_left = static_cast<std::ptrdiff_t>(fields_max);
+  auto why = check_fields(type, message, 0, fields_left);
+  if (why || fields_left >= 0)
     return why;
   return &type == pb::TxnRequest::descriptor() ? errors::too_many_ops : errors::too_large;
+}
+
+bool has_too_many_operations(std::string_view txn, std::int64_t ops_max) {
+  std::array<std::int64_t, pb::TxnRequest::kFailureFieldNumber + 1> counts{};
+  for (field_reader in{txn}; in.next();)
+    if (in.field() < counts.size())
+      ++counts[in.field()];
+  const auto left = ops_max - std::ranges::max(counts);
+  for (field_reader in{txn}; left >= 0 && in.next();)
+    if (in.field() != pb::TxnRequest::kCompareFieldNumber &&
+        has_too_many_operations(bytes_in(in.bytes(), pb::RequestOp::kRequestTxnFieldNumber), left))
+      return true;
+  return left < 0;
 }
 
 }  // namespace quorate::etcd

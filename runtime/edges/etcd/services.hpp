@@ -71,14 +71,19 @@ void open_lease_keep_alive(context& node, const grpc_call_ptr& call);
 // cluster_service.cpp
 void serve_member_list(const rpc& in);
 void serve_member_remove(const rpc& in);
+void serve_member_add(const rpc& in);
+void serve_member_update(const rpc& in);
+void serve_member_promote(const rpc& in);
+/// Refuses those three, outside etcd mode.
 void serve_member_change(const rpc& in);
+void serve_move_leader(const rpc& in);
 
 // maintenance_service.cpp
 void serve_status(const rpc& in);
 void serve_alarm(const rpc& in);
 void serve_hash(const rpc& in);
 void serve_hash_kv(const rpc& in);
-/// Defragment and MoveLeader.
+/// Defragment, and disarming an alarm.
 void serve_without_effect(const rpc& in);
 void serve_downgrade(const rpc& in);
 

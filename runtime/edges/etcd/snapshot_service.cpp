@@ -2,11 +2,9 @@
 // Maintenance.Snapshot: sends a backup in the form that etcd's clients check.
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/etcd/wire.hpp"
-
-#include <openssl/evp.h>
+#include "runtime/etcd_files/sha256.hpp"
 
 #include <algorithm>
-#include <array>
 
 namespace quorate::etcd {
 
@@ -17,8 +15,7 @@ class snapshot_stream : public std::enable_shared_from_this<snapshot_stream> {
 public:
   snapshot_stream(context& node, grpc_call_ptr call, std::function<bool(std::string&)> pieces,
                   std::int64_t revision)
-      : node_(node), call_(std::move(call)), pieces_(std::move(pieces)), revision_(revision),
-        digest_ok_(digest_ && EVP_DigestInit_ex(digest_.get(), EVP_sha256(), nullptr) == 1) {}
+      : node_(node), call_(std::move(call)), pieces_(std::move(pieces)), revision_(revision) {}
 
   /// Sends one piece per turn, so that other calls are served in between.
   void schedule() {
@@ -29,25 +26,31 @@ public:
 private:
   static constexpr std::size_t block_bytes = 512;
   static constexpr std::size_t blob_bytes_max = 1U << 20;
+  static constexpr std::chrono::milliseconds poll_interval{5};
 
   void send_next() {
     scheduled_ = false;
     if (call_->ended() || !call_->writable())
       return;
     std::string piece;
-    const auto more = pieces_(piece);
+    auto more = false;
+    try {
+      more = pieces_(piece);
+    } catch (const std::runtime_error& why) {
+      return fail(*call_, own_error(grpc_code::internal, why.what()));
+    }
+    if (more && piece.empty()) {
+      poll_ = node_.server().after(poll_interval, [this] { schedule(); });
+      return;
+    }
     if (!more)
       piece.append((block_bytes - (sent_ + piece.size()) % block_bytes) % block_bytes, '\0');
-    digest_ok_ = digest_ok_ && EVP_DigestUpdate(digest_.get(), piece.data(), piece.size()) == 1;
+    digest_.add(piece);
     for (std::size_t at = 0; at < piece.size(); at += blob_bytes_max)
       send_blob(std::string_view{piece}.substr(at, blob_bytes_max));
     if (more)
       return schedule();
-    std::array<char, 32> sum{};
-    if (!digest_ok_ ||
-        EVP_DigestFinal_ex(digest_.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr) != 1)
-      return fail(*call_, own_error(grpc_code::internal, "The snapshot's SHA-256 cannot be computed."));
-    send_blob({sum.data(), sum.size()});
+    send_blob(digest_.finish());
     call_->finish();
   }
 
@@ -64,10 +67,10 @@ private:
   grpc_call_ptr call_;
   std::function<bool(std::string&)> pieces_;
   std::int64_t revision_;
-  std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> digest_{EVP_MD_CTX_new(), &EVP_MD_CTX_free};
-  bool digest_ok_;
+  etcd_files::sha256 digest_;
   std::size_t sent_ = 0;
   bool scheduled_ = false;
+  grpc_timer poll_;
 };
 
 void begin_snapshot(context& node, const grpc_call_ptr& call, bool current) {
@@ -81,6 +84,10 @@ void begin_snapshot(context& node, const grpc_call_ptr& call, bool current) {
   auto pieces = node.admin().backup(head);
   if (!pieces)
     return fail(*call, errors::not_executed);
+  if (node.options().is_etcd_mode)
+    pieces = node.admin().etcd_backup(head);
+  if (!pieces)
+    return fail(*call, errors::too_many_requests);
   const auto stream = std::make_shared<snapshot_stream>(node, call, std::move(pieces),
                                                         static_cast<std::int64_t>(head.revision()));
   call->set_handlers({.on_writable = [stream] { stream->schedule(); }});

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/etcd/traffic.hpp"
 
+#include "runtime/edges/etcd/members_view.hpp"
+#include "runtime/edges/etcd/options.hpp"
+
 namespace quorate::etcd {
 
 void traffic_counter::count_call(const grpc_method& method, grpc_code code, duration took) {
@@ -14,6 +17,44 @@ void traffic_counter::count_call(const grpc_method& method, grpc_code code, dura
     ++totals_.refused;
 }
 
+void traffic_counter::add_method(const grpc_method& method) {
+  const std::lock_guard lock{mutex_};
+  totals_.methods[method.path.substr(1)].type = method.on_open             ? "bidi_stream"
+                                                : method.streams_responses ? "server_stream"
+                                                                           : "unary";
+}
+
+void traffic_counter::begin_stream(const grpc_call& call) {
+  if (!call.method()->streams_responses)
+    return;
+  const std::lock_guard lock{mutex_};
+  methods_[call.method()].open_streams.insert(&call);
+}
+
+void traffic_counter::end_stream(const grpc_call& call) {
+  if (!call.method()->streams_responses)
+    return;
+  const std::lock_guard lock{mutex_};
+  methods_[call.method()].open_streams.erase(&call);
+}
+
+void traffic_counter::observe(const cluster_status& cluster) {
+  const std::lock_guard lock{mutex_};
+  auto& shown = totals_.cluster;
+  shown.version = server_version;
+  shown.cluster_version = cluster_version;
+  shown.member_id = member_id_in(cluster, cluster.self);
+  shown.is_learner = cluster.record && is_learner(*cluster.record, cluster.self);
+  shown.leader_id = nominal_leader(cluster);
+  if (shown.leader_id != 0 && std::exchange(last_leader_, shown.leader_id) != shown.leader_id)
+    ++shown.leader_changes;
+  auto before = std::exchange(shown.peers, {});
+  for (const auto& node : cluster.nodes)
+    if (node.disk != cluster.self && (node.votes || !cluster.record || !is_large_cluster(*cluster.record)))
+      shown.peers[node.id] = {member_id_in(cluster, node.disk),
+                              before[node.id].missed_checks + (node.reachable ? 0 : 1)};
+}
+
 void traffic_counter::set_watchers(std::size_t count) {
   const std::lock_guard lock{mutex_};
   totals_.watchers = count;
@@ -25,6 +66,7 @@ etcd_traffic traffic_counter::get(time_point now, bool sample) {
   for (const auto& [method, counts] : methods_) {
     auto& named = out.methods[method->path.substr(1)];
     named.took = counts.took;
+    named.open_streams = counts.open_streams.size();
     for (std::size_t code = 0; code < counts.by_code.size(); ++code)
       if (counts.by_code[code] > 0)
         named.codes[std::string{to_string(static_cast<grpc_code>(code))}] = counts.by_code[code];

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/edges/grpc/grpc_method.hpp"
+#include "runtime/gateway/cluster_status.hpp"
 #include "runtime/gateway/write_meter.hpp"
 #include "runtime/messages/etcd_traffic.hpp"
 
@@ -10,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace quorate::etcd {
 
@@ -22,6 +24,13 @@ public:
 
   /// `method` must outlive the object.
   void count_call(const grpc_method& method, grpc_code code, duration took);
+  /// Reports the method before its first call.
+  void add_method(const grpc_method& method);
+  /// These two do nothing for a unary call.
+  void begin_stream(const grpc_call& call);
+  void end_stream(const grpc_call& call);
+  /// Call it periodically.
+  void observe(const cluster_status& cluster);
   void begin_write(time_point now) { writes_->begin(now); }
   void end_write(errc code, duration took) { writes_->end(code, took); }
   /// The writes that have ended since the last call end one write gap together.
@@ -35,12 +44,14 @@ private:
   struct method_counts {
     std::array<std::uint64_t, 17> by_code{};
     time_counts took;
+    std::unordered_set<const grpc_call*> open_streams;
   };
 
   std::shared_ptr<write_meter> writes_ = std::make_shared<write_meter>();
   std::mutex mutex_;  ///< guards what follows
   std::unordered_map<const grpc_method*, method_counts> methods_;
   etcd_traffic totals_;
+  std::uint64_t last_leader_ = 0;
 };
 
 }  // namespace quorate::etcd

@@ -31,8 +31,10 @@ constexpr std::size_t tls_handshake_bytes = 160 * 1024;
 
 }  // namespace
 
-grpc_connection::grpc_connection(grpc_loop& loop, int socket, std::shared_ptr<grpc_peer> peer)
-    : loop_(loop), socket_(socket), stream_(loop.options().streams(socket, stream_side::accepted)),
+grpc_connection::grpc_connection(grpc_loop& loop, int socket, std::shared_ptr<grpc_peer> peer,
+                                 const stream_factory& streams)
+    : loop_(loop), socket_(socket),
+      stream_((streams ? streams : loop.options().streams)(socket, stream_side::accepted)),
       peer_(std::move(peer)), input_account_(loop.input_pool()), output_account_(loop.output_pool()),
       request_account_(loop.request_pool()), seat_(
                                                  loop.roster(),
@@ -173,7 +175,9 @@ void grpc_connection::begin_session(http_version version) {
   idle_at_ = loop_.now() + loop_.options().idle_timeout;
   check_at(idle_at_);
   const auto& user_of = loop_.hooks().user_of_connection;
-  const auto user = user_of ? user_of(peer_->identity) : std::optional{std::string{}};
+  const auto user = !peer_->may_call_methods ? std::nullopt
+                    : user_of                ? user_of(peer_->identity)
+                                             : std::optional{std::string{}};
   // Where no credentials are needed, a connection that has made no call can still be evicted.
   if (user && peer_->identity.empty())
     anonymous_ = false;

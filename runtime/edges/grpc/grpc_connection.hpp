@@ -21,8 +21,9 @@ class grpc_connection {
 public:
   using clock = std::chrono::steady_clock;
 
-  /// Takes over a non-blocking socket.
-  grpc_connection(grpc_loop& loop, int socket, std::shared_ptr<grpc_peer> peer);
+  /// Takes over a non-blocking socket. Without `streams`, those of the loop's options apply.
+  grpc_connection(grpc_loop& loop, int socket, std::shared_ptr<grpc_peer> peer,
+                  const stream_factory& streams = {});
   ~grpc_connection();
   grpc_connection(const grpc_connection&) = delete;
   grpc_connection& operator=(const grpc_connection&) = delete;

@@ -48,6 +48,8 @@ void grpc_exchange::add_header(std::string_view name, std::string_view value) {
   } else if (name == ":path") {
     const auto mark = value.find('?');
     route_ = loop.routes().find(value.substr(0, mark));
+    if (route_.method != nullptr && !peer_->may_call_methods)
+      route_ = {};
     if (mark != std::string_view::npos)
       keep_field("?", value.substr(mark + 1));
     if (route_.method == nullptr || route_.json)

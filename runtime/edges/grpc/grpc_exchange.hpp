@@ -23,6 +23,7 @@ struct grpc_peer {
   std::shared_ptr<std::atomic<std::size_t>> all_calls;  ///< the same for the whole server
   /// The memory of the server's calls without credentials that have ended, but that a service still holds.
   std::shared_ptr<std::atomic<std::size_t>> abandoned_bytes = {};
+  bool may_call_methods = true;  ///< see grpc_listener
 };
 
 /// Routes a request, splits its body into messages for the service, and encodes the service's output.

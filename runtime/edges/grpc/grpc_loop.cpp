@@ -71,15 +71,38 @@ grpc_loop::~grpc_loop() {
   ::close(wakeup_);
 }
 
-status grpc_loop::listen(listening_socket socket) {
-  listener_ = socket.release();
-  if (!sockets_.add(listener_, &listener_) || !sockets_.add(wakeup_, &wakeup_))
+status grpc_loop::listen_on(grpc_listener listener) {
+  const auto is_first = listeners_.empty();
+  const auto socket = listener.socket.release();
+  listeners_.push_back({socket, std::move(listener.streams), listener.serves_methods});
+  if (!sockets_.add(socket, &listeners_) || (is_first && !sockets_.add(wakeup_, &wakeup_)))
     return failure{errc::io_failed,
                    "cannot wait for gRPC connections: " + std::generic_category().message(errno)};
-  sockets_.change(listener_, &listener_, true, false);
+  watch_listeners(true);
   sockets_.change(wakeup_, &wakeup_, true, false);
-  port_ = bound_port_of(listener_);
+  if (is_first)
+    port_ = bound_port_of(socket);
   return std::nullopt;
+}
+
+void grpc_loop::watch_listeners(bool watched) {
+  for (const auto& one : listeners_)
+    sockets_.change(one.socket, &listeners_, watched, false);
+}
+
+const grpc_loop::open_listener* grpc_loop::next_ready_listener() {
+  for (std::size_t tried = 0; tried < listeners_.size(); ++tried)
+    if (const auto& one = listeners_[++last_listener_ % listeners_.size()];
+        has_waiting_connection(one.socket))
+      return &one;
+  return nullptr;
+}
+
+void grpc_loop::close_listeners() {
+  for (const auto& one : std::exchange(listeners_, {})) {
+    sockets_.remove(one.socket);
+    ::close(one.socket);
+  }
 }
 
 void grpc_loop::post(std::function<void()> action) {
@@ -168,9 +191,9 @@ bool grpc_loop::serve_sockets(milliseconds timeout) {
   now_ = clock::now();
   auto busy = false;
   for (const auto& event : std::span{ready}.first(count)) {
-    if (event.whose == &listener_) {
+    if (event.whose == &listeners_) {
       accept_due_ = true;
-      sockets_.change(listener_, &listener_, false, false);
+      watch_listeners(false);
     } else if (event.whose == &wakeup_) {
       eventfd_t ignored = 0;
       ::eventfd_read(wakeup_, &ignored);
@@ -243,13 +266,14 @@ void grpc_loop::accept_connections() {
     if (pacer_.is_behind())
       return;
     // Nobody is evicted for a connection that is not there.
-    accept_due_ = has_waiting_connection(listener_);
-    if (!accept_due_)
-      return sockets_.change(listener_, &listener_, true, false);
+    const auto* listener = next_ready_listener();
+    accept_due_ = listener != nullptr;
+    if (listener == nullptr)
+      return watch_listeners(true);
     const auto room = roster_.make_room(now_.time_since_epoch());
     if (room == connection_roster::room::later)
       return pause_accepting();
-    const auto socket = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    const auto socket = ::accept4(listener->socket, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
       warn("gRPC connections cannot be accepted: " + std::generic_category().message(errno));
       pause_accepting();
@@ -257,7 +281,7 @@ void grpc_loop::accept_connections() {
     if (socket < 0)
       return;
     if (room == connection_roster::room::free) {
-      add_connection(socket);
+      add_connection(socket, *listener);
       continue;
     }
     ::close(socket);
@@ -271,18 +295,19 @@ void grpc_loop::pause_accepting() {
   accept_due_ = false;
   after(accept_retry_delay, [this] {
     if (!draining())
-      sockets_.change(listener_, &listener_, true, false);
+      watch_listeners(true);
   }).detach();
 }
 
-void grpc_loop::add_connection(int socket) {
+void grpc_loop::add_connection(int socket, const open_listener& from) {
   configure_client_socket(socket);
   auto peer = std::make_shared<grpc_peer>();
   peer->id = ++last_connection_;
   peer->address = address_behind(socket);
   peer->all_calls = calls_;
   peer->abandoned_bytes = abandoned_bytes_;
-  auto connection = std::make_unique<grpc_connection>(*this, socket, std::move(peer));
+  peer->may_call_methods = from.serves_methods;
+  auto connection = std::make_unique<grpc_connection>(*this, socket, std::move(peer), from.streams);
   if (const auto* const key = connection.get(); connection->start())
     connections_.emplace(key, std::move(connection));
   check_at(now_ + check_interval_max);
@@ -341,8 +366,7 @@ void grpc_loop::warn(const std::string& line) {
 void grpc_loop::drain() {
   drain_until_ = now_ + options_.drain_timeout;
   accept_due_ = false;
-  sockets_.remove(listener_);
-  ::close(std::exchange(listener_, -1));
+  close_listeners();
   if (hooks_.on_drain)
     hooks_.on_drain();
   for (const auto& [key, connection] : connections_)
@@ -368,8 +392,7 @@ void grpc_loop::release() {
     published_.connections = published_.input_bytes = published_.output_bytes = 0;
     dropped.swap(posted_);
   }
-  if (listener_ >= 0)
-    ::close(std::exchange(listener_, -1));
+  close_listeners();
   // Connections are left only if a handler has thrown.
   hooks_ = {};
   close_connections();

@@ -28,7 +28,10 @@ public:
 
   [[nodiscard]] grpc_routes& routes() { return routes_; }
   [[nodiscard]] grpc_hooks& hooks() { return hooks_; }
-  [[nodiscard]] status listen(listening_socket socket);
+  [[nodiscard]] status listen(listening_socket socket) {
+    return listen_on({std::move(socket), options_.streams});
+  }
+  [[nodiscard]] status listen_on(grpc_listener listener);
   [[nodiscard]] std::uint16_t port() const { return port_; }
   /// Returns after `drain`, once the connections are closed.
   void run();
@@ -70,12 +73,22 @@ public:
   void count_refusal() { ++counts_.refused; }
 
 private:
+  struct open_listener {
+    int socket;
+    stream_factory streams;
+    bool serves_methods;
+  };
+
   void turn();
   [[nodiscard]] std::chrono::milliseconds prepare_wait();
   /// Returns whether any connection was ready.
   bool serve_sockets(std::chrono::milliseconds timeout);
   void accept_connections();
-  void add_connection(int socket);
+  /// Returns a listener with a waiting connection, or null. They take turns.
+  [[nodiscard]] const open_listener* next_ready_listener();
+  void watch_listeners(bool watched);
+  void close_listeners();
+  void add_connection(int socket, const open_listener& from);
   void pause_accepting();
   /// Accepts connections and reads the anonymous ones, as far as the pacer allows.
   void serve_newcomers();
@@ -95,8 +108,9 @@ private:
   grpc_routes routes_;
   grpc_hooks hooks_;
   socket_poll sockets_;
-  int listener_ = -1;
-  bool accept_due_ = false;  ///< connections wait, and the listener is not watched meanwhile
+  std::vector<open_listener> listeners_;
+  std::size_t last_listener_ = 0;
+  bool accept_due_ = false;  ///< connections wait, and the listeners are not watched meanwhile
   int wakeup_ = -1;          ///< an eventfd
   std::uint16_t port_ = 0;
   clock::time_point now_ = clock::now();

@@ -25,8 +25,16 @@ void grpc_server::set_hooks(grpc_hooks hooks) {
 
 status grpc_server::start(listening_socket socket,
                           std::function<void(const std::function<void()>& loop)> wrapper) {
-  if (auto failed = loop_->listen(std::move(socket)))
-    return failed;
+  std::vector<grpc_listener> only;
+  only.push_back({std::move(socket), options().streams});
+  return start_on(std::move(only), std::move(wrapper));
+}
+
+status grpc_server::start_on(std::vector<grpc_listener> listeners,
+                             std::function<void(const std::function<void()>& loop)> wrapper) {
+  for (auto& one : listeners)
+    if (auto failed = loop_->listen_on(std::move(one)))
+      return failed;
   thread_ = std::thread{[this, wrapper = std::move(wrapper)]() noexcept {
     if (wrapper)
       wrapper([this] { loop_->run(); });

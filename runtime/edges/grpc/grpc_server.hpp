@@ -24,6 +24,13 @@ struct grpc_stats {
   std::uint64_t refused = 0;  ///< connections and calls refused at a limit
 };
 
+/// A socket on which the server accepts connections.
+struct grpc_listener {
+  listening_socket socket;
+  stream_factory streams = plain_streams;
+  bool serves_methods = true;  ///< false: only the endpoints, for probes and metrics
+};
+
 /// Callbacks on the server's thread. Each is optional.
 struct grpc_hooks {
   /// Runs after each turn's input, timers and posted functions, and before its output is written: the place
@@ -64,6 +71,9 @@ public:
   /// catch exceptions. \pre called at most once
   [[nodiscard]] status start(listening_socket socket,
                              std::function<void(const std::function<void()>& loop)> wrapper = {});
+  /// The same on several sockets, without `grpc_options::streams`. `port` is that of the first.
+  [[nodiscard]] status start_on(std::vector<grpc_listener> listeners,
+                                std::function<void(const std::function<void()>& loop)> wrapper = {});
   /// Sends GOAWAY, completes unary calls within `drain_timeout`, cancels the rest and joins the thread. No
   /// handler runs afterwards. Not from the server's thread. Does nothing the second time.
   void stop();

@@ -5,6 +5,7 @@
 #include "runtime/edges/grpc/grpc_json.hpp"
 #include "runtime/edges/grpc/grpc_loop.hpp"
 #include "runtime/edges/grpc/grpc_session.hpp"
+#include "runtime/edges/grpc/websocket_session.hpp"
 #include "runtime/edges/http/http_date.hpp"
 #include "runtime/edges/http/http_output.hpp"
 #include "runtime/edges/http/http_parser.hpp"
@@ -26,6 +27,8 @@ public:
   http1_session& operator=(const http1_session&) = delete;
 
   void receive(std::string_view bytes) override {
+    if (websocket_)
+      return websocket_->receive(bytes);
     if (finished_ || rejected_)
       return;
     auto held = std::exchange(unparsed_, {});
@@ -39,7 +42,7 @@ public:
   }
 
   [[nodiscard]] bool wants_input() const override {
-    return !put_aside_ || unparsed_.size() < unparsed_bytes_max;
+    return websocket_ ? websocket_->wants_input() : !put_aside_ || unparsed_.size() < unparsed_bytes_max;
   }
   [[nodiscard]] bool can_resume() const override {
     return put_aside_ && !unparsed_.empty() && !finished_ && !rejected_ && can_parse();
@@ -48,6 +51,8 @@ public:
   void call_changed(grpc_exchange&) override {}
 
   void produce(std::string& out, std::size_t bytes_max) override {
+    if (websocket_)
+      return websocket_->produce(out, bytes_max);
     if (bytes_max == 0 || finished_)
       return;
     out += std::exchange(own_output_, {});
@@ -61,17 +66,20 @@ public:
     finished_ = last_ && !call_;
   }
 
+  [[nodiscard]] std::size_t queued_bytes() const override {
+    return websocket_ ? websocket_->queued_bytes() : 0;
+  }
   [[nodiscard]] std::size_t memory_bytes() const override {
     // The parser keeps its largest header, in up to three copies, and a piece of the body.
     constexpr std::size_t parser_bytes = 4 * 1024;
     const auto header_bytes =
         std::min<std::size_t>(connection_.received_bytes(), connection_.loop().options().header_bytes_max);
-    return parser_bytes + 3 * header_bytes +
+    return (websocket_ ? websocket_->memory_bytes() : 0) + parser_bytes + 3 * header_bytes +
            parser_.all_fields().capacity() * sizeof(http_parser::field_list::value_type);
   }
 
   void drain() override { last_ = true; }
-  [[nodiscard]] bool finished() const override { return finished_; }
+  [[nodiscard]] bool finished() const override { return websocket_ ? websocket_->finished() : finished_; }
 
 private:
   [[nodiscard]] bool can_parse() const { return !call_ || (!request_done_ && call_->accepts_input()); }
@@ -89,6 +97,8 @@ private:
         connection_.close_after(connection_.loop().options().header_timeout);
       return;
     }
+    if (!call_ && progress == http_parser::progress::complete && begin_websocket())
+      return websocket_->receive(std::exchange(bytes, {}));
     if (!call_)
       begin_call();
     call_->receive(parser_.body());
@@ -97,6 +107,16 @@ private:
       return;
     request_done_ = put_aside_ = true;
     call_->end_request();
+  }
+
+  [[nodiscard]] bool begin_websocket() {
+    const auto target = origin_form(parser_.target());
+    if (!is_websocket_upgrade(parser_) || !connection_.peer()->may_call_methods ||
+        !connection_.loop().routes().find(target.substr(0, target.find('?'))).json)
+      return false;
+    connection_.keep_open();
+    websocket_ = make_websocket_session(connection_, target, parser_);
+    return true;
   }
 
   void begin_call() {
@@ -178,6 +198,7 @@ private:
   grpc_connection& connection_;
   http_parser parser_;
   http_date date_;
+  std::unique_ptr<grpc_session> websocket_;  ///< takes over after an upgrade
   std::string unparsed_;
   std::size_t unparsed_share_ = 0;
   std::string own_output_;         ///< comes before the call's response

@@ -101,7 +101,9 @@ status http_loop::open(const std::string& address) {
 status http_loop::listen(listening_socket socket) {
   const auto v6 = socket.address().find(':') != std::string::npos;
   socket_error error;
-  acceptor_.assign(v6 ? tcp::v6() : tcp::v4(), socket.release(), error);
+  // In etcd mode the port is optional, but this loop still samples the node's figures.
+  if (socket.is_open())
+    acceptor_.assign(v6 ? tcp::v6() : tcp::v4(), socket.release(), error);
   if (error)
     return failure{errc::io_failed,
                    "cannot listen on " + socket.address() + " for clients: " + error.message()};
@@ -110,7 +112,8 @@ status http_loop::listen(listening_socket socket) {
   if (error)
     return failure{errc::io_failed, "cannot wait for client connections: " + error.message()};
   wait_for_sockets();
-  accept();
+  if (acceptor_.is_open())
+    accept();
   tick();
   return std::nullopt;
 }

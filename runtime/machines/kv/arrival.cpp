@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/arrival.hpp"
 
+#include "runtime/encoding/protobuf_wire.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 
@@ -27,13 +29,18 @@ public:
   explicit field_counter(std::string_view message)
       : in_(reinterpret_cast<const std::uint8_t*>(message.data()), static_cast<int>(message.size())) {}
 
+  void allow_large() {
+    fields_max_ = large_request_fields_max;
+    txn_parts_max_ = large_txn_parts_max;
+  }
+
   [[nodiscard]] status check(const Descriptor* type) {
     count_message(type, 0);
-    if (txn_parts_ > txn_parts_max)
+    if (txn_parts_ > txn_parts_max_)
       return refusal_for(refusal_reason::too_many_operations);
-    if (fields_ > request_fields_max)
+    if (fields_ > fields_max_)
       return failure{errc::too_large, "A request to the key-value store is limited to " +
-                                          std::to_string(request_fields_max) + " fields: split it."};
+                                          std::to_string(fields_max_) + " fields: split it."};
     return std::nullopt;
   }
 
@@ -46,7 +53,7 @@ private:
     auto open_groups = 0;
     while (const auto tag = in_.ReadTag()) {
       open_groups += (tag & 7) == group_start ? 1 : (tag & 7) == group_end ? -1 : 0;
-      if (++fields_ > request_fields_max || !count_field(open_groups == 0 ? type : nullptr, tag, depth))
+      if (++fields_ > fields_max_ || !count_field(open_groups == 0 ? type : nullptr, tag, depth))
         return false;
     }
     return in_.ConsumedEntireMessage();
@@ -56,6 +63,8 @@ private:
     std::uint64_t number = 0;
     switch (tag & 7) {
     case varint:
+      if (type == txn_type_ && tag >> 3 == msg::Txn::kLargeFieldNumber)
+        allow_large();
       return in_.ReadVarint64(&number);
     case fixed64:
       return in_.Skip(8);
@@ -79,7 +88,7 @@ private:
     const auto* nested = field != nullptr ? field->message_type() : nullptr;
     if (nested == nullptr)
       return in_.Skip(bytes);
-    if ((type == txn_type_ && ++txn_parts_ > txn_parts_max) || depth == message_depth_max)
+    if ((type == txn_type_ && ++txn_parts_ > txn_parts_max_) || depth == message_depth_max)
       return false;
     const auto outer = in_.PushLimit(bytes);
     const auto complete = count_message(nested, depth + 1);
@@ -91,7 +100,14 @@ private:
   const Descriptor* txn_type_ = msg::Txn::descriptor();
   std::size_t fields_ = 0;
   int txn_parts_ = 0;
+  std::size_t fields_max_ = request_fields_max;
+  int txn_parts_max_ = txn_parts_max;
 };
+
+bool is_large_txn(std::string_view command) {
+  return encoding::number_in(encoding::bytes_in(command, msg::Command::kTxnFieldNumber),
+                             msg::Txn::kLargeFieldNumber) != 0;
+}
 
 }  // namespace
 
@@ -144,7 +160,11 @@ status parse_query(std::string_view bytes, msg::Query& out) {
     return invalid("The key-value store cannot parse this query.");
   if (auto wrong = check_size(msg::Command::descriptor(), out.again().command()))
     return wrong;
-  return check_size(msg::Answer::descriptor(), out.again().answer());
+  if (!is_large_txn(out.again().command()))
+    return check_size(msg::Answer::descriptor(), out.again().answer());
+  field_counter answer{out.again().answer()};
+  answer.allow_large();
+  return answer.check(msg::Answer::descriptor());
 }
 
 }  // namespace quorate::kvs

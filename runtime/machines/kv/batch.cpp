@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "runtime/machines/kv/import.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 #include "runtime/machines/kv/values.hpp"
@@ -149,9 +150,19 @@ std::optional<failure> check_key(std::string_view key) {
   return std::nullopt;
 }
 
+batch::refusal batch::check_quota() const {
+  if (!head_.is_over_quota())
+    return std::nullopt;
+  return failure{errc::disk_full,
+                 "The keys and their history have reached the quota of " + std::to_string(head_.quota_bytes) +
+                     " bytes: delete keys and compact, or raise --quota-backend-bytes on all members."};
+}
+
 batch::refusal batch::check(const msg::Put& put) const {
-  if (auto wrong = check_shape(put))
+  if (auto wrong = check_shape(put, is_large_))
     return wrong;
+  if (auto full = check_quota())
+    return full;
   if ((put.ignore_value() || put.ignore_lease()) && !find(put.key()).live)
     return refusal_for(refusal_reason::key_not_found);
   if (put.lease() != 0 && !find_lease(static_cast<std::uint64_t>(put.lease())))
@@ -193,6 +204,8 @@ machine_answer batch::put_plain(std::string_view key, std::string_view value) {
     auto why = refusal_for(refusal_reason::importing);
     return {why.code, std::move(why.message)};
   }
+  if (auto full = check_quota())
+    return {full->code, std::move(full->message)};
   const auto before = find(key);
   entry next;
   next.create = before.live ? before.live->create : next_revision();
@@ -201,62 +214,6 @@ machine_answer batch::put_plain(std::string_view key, std::string_view value) {
   write(key, next, before);
   end_revision();
   return {errc::ok, plain_put_answer(head_.revision, next.version, next.create)};
-}
-
-void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
-  found_rows keys;
-  moment_at(now).scan_stored(key_range::of(range.key(), range.range_end()),
-                             [&](std::string_view key, std::string_view row) {
-                               keys.emplace_back(key, row);
-                               return true;
-                             });
-  delete_found(range, std::move(keys), out);
-}
-
-batch::refusal batch::delete_whole(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
-  extent all;
-  found_rows keys;
-  auto wrong = count(key_range::of(range.key(), range.range_end()), all, now, &keys);
-  if (!wrong)
-    delete_found(range, std::move(keys), out);
-  return wrong;
-}
-
-void batch::delete_found(const msg::DeleteRange& range, found_rows keys, msg::DeleteAnswer& out) {
-  for (auto& [key, row] : keys) {
-    pair before{std::move(row), std::nullopt};
-    before.live = decode_entry(*before.row);
-    if (range.prev_kv() &&
-        room_.take(key.size() + before.live->value_bytes() + before.live->content_type.size() + 64))
-      *out.add_previous() = loaded_pair_of(rows_, key, *before.live, head_.clock_ms);
-    erase(key, before);
-  }
-  out.set_deleted(static_cast<std::int64_t>(keys.size()));
-}
-
-bool batch::may_delete_in_parts(const msg::DeleteRange& range) const {
-  return rows_.level() >= large_ranges_level && !range.prev_kv() && !range.range_end().empty() &&
-         (range.parts() == msg::DeleteRange::IF_TOO_LARGE || range.parts() == msg::DeleteRange::NEXT);
-}
-
-void batch::delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
-  const auto keys = key_range::of(range.key(), range.range_end());
-  if (range.parts() == msg::DeleteRange::IF_TOO_LARGE && !delete_whole(range, out))
-    return;
-  extent part;
-  std::vector<std::string> doomed;
-  moment_at(now, &part.rows).scan_stored(keys, [&](std::string_view key, std::string_view row) {
-    out.set_more(doomed.size() == part_keys_max || part.bytes >= part_bytes_max);
-    if (!out.more())
-      doomed.emplace_back(key);
-    part.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
-    return !out.more();
-  });
-  // The next part skips the deleted keys that this one has passed.
-  out.set_more(out.more() || part.rows.exceeded);
-  for (const auto& key : doomed)
-    erase(key, find(key));
-  out.set_deleted(static_cast<std::int64_t>(doomed.size()));
 }
 
 moment batch::moment_at(place before, row_budget* budget) const {
@@ -309,16 +266,6 @@ batch::refusal batch::execute(const msg::Put& command, msg::Answer& out) {
     return wrong;
   put(command, *out.mutable_put());
   return std::nullopt;
-}
-
-batch::refusal batch::execute(const msg::DeleteRange& command, msg::Answer& out) {
-  if (auto wrong = check_key(command.key()))
-    return wrong;
-  if (may_delete_in_parts(command)) {
-    delete_in_parts(command, *out.mutable_delete_range());
-    return std::nullopt;
-  }
-  return delete_whole(command, *out.mutable_delete_range());
 }
 
 batch::refusal batch::execute(const msg::Increment& command, msg::Answer& out) {
@@ -506,6 +453,8 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
   using what = msg::Command;
   if (head_.closed && !command.has_import_step() && !command.has_advance())
     return refusal_for(refusal_reason::importing);
+  if (auto full = command.has_grant() || command.has_increment() ? check_quota() : std::nullopt)
+    return full;
   switch (command.what_case()) {
   case what::kPut:
     return execute(command.put(), out);
@@ -524,6 +473,8 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
   case what::kIncrement:
     return execute(command.increment(), out);
   case what::kKeepHistory:
+    if (from_node && rows_.level() >= large_requests_level && command.keep_history().has_quota_bytes())
+      head_.quota_bytes = command.keep_history().quota_bytes();
     return execute(command.keep_history());
   case what::kAdvance:
     return from_node ? execute(command.advance(), out) : refusal{advance_of_client()};
@@ -537,6 +488,7 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
 
 machine_answer batch::execute(const msg::Command& command, bool from_node, const principal_view& who) {
   who_ = who;
+  is_large_ = command.put().large() || command.txn().large();
   // All of it is in memory until the batch is written.
   if (history_written() >= batch_changes_max)
     return batch_is_full();
@@ -551,6 +503,7 @@ machine_answer batch::execute(const msg::Command& command, bool from_node, const
   shown_ += room - room_.left;
   answer.set_revision(static_cast<std::int64_t>(head_.revision));
   machine_answer out;
+  out.is_large = is_large_;
   auto whole = answer.SerializeAsString();
   if (strip(answer) || room_.exceeded) {
     out.body = answer.SerializeAsString();

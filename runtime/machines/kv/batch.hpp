@@ -55,6 +55,8 @@ public:
   /// Writes a key with its metadata as given, and no history. `e.mod.sub` is ignored. The lease need not
   /// exist yet.
   void load(std::string_view key, entry e);
+  /// Undoes `load`, if the key is there.
+  void unload(std::string_view key);
   /// Puts or deletes a key in revision `e.mod.main`. \pre that is the open revision, or the next one
   void replay(std::string_view key, const entry& e);
   /// Marks the last change of the open revision, if there is one.
@@ -94,6 +96,7 @@ private:
 
   // --- commands ---
   [[nodiscard]] refusal check(const msg::Put& put) const;
+  [[nodiscard]] refusal check_quota() const;
   /// What a command reads and deletes.
   struct extent {
     std::size_t keys = 0;
@@ -162,6 +165,7 @@ private:
   machine_state& rows_;
   head head_;
   principal_view who_ = {};  ///< who has sent the command
+  bool is_large_ = false;    ///< the command has the field `large`
   bool changing_ = false;    ///< the command has a revision
   std::uint32_t sub_ = 0;    ///< changes in it
   change_writer changes_;
@@ -186,6 +190,7 @@ private:
 [[nodiscard]] std::optional<failure> check_shape(const msg::Txn& txn);
 /// The same for other commands.
 [[nodiscard]] std::optional<failure> check_shape(const msg::Put& put);
+[[nodiscard]] std::optional<failure> check_shape(const msg::Put& put, bool is_large);
 [[nodiscard]] std::optional<failure> check_shape(const msg::LeaseGrant& grant, bool allows_negative_id);
 [[nodiscard]] std::optional<failure> check_shape(const msg::KeepAlive& renewal);
 [[nodiscard]] std::optional<failure> check_shape(const msg::KeepHistory& history);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What can be said of a command without looking at the store.
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <string>
-#include <vector>
 
 namespace quorate::kvs {
 
@@ -13,33 +15,53 @@ namespace {
 
 /// What a part of a transaction may write, whichever way its comparisons come out.
 struct written {
-  std::vector<std::string_view> puts;  ///< sorted
-  std::vector<key_range> deleted;
+  std::set<std::string_view> puts;
+  std::map<std::string, std::string, std::less<>>
+      deleted;  ///< disjoint ranges; an empty end is the end of all keys
 
-  void add(written&& other) {
-    for (const auto key : other.puts)
-      puts.insert(std::ranges::upper_bound(puts, key), key);
-    deleted.insert(deleted.end(), std::make_move_iterator(other.deleted.begin()),
-                   std::make_move_iterator(other.deleted.end()));
-  }
-  [[nodiscard]] bool collides(const written& other) const {
-    const auto hit = [](const written& a, const written& b) {
-      return !b.deleted.empty() && std::ranges::any_of(a.puts, [&](std::string_view key) {
-        return std::ranges::any_of(b.deleted, [&](const key_range& r) { return r.contains(key); });
-      });
+  void add_deleted(key_range range) {
+    const auto reaches = [](const std::string& end, const std::string& key) {
+      return end.empty() || end >= key;
     };
-    return hit(*this, other) || hit(other, *this) || std::ranges::any_of(puts, [&](std::string_view key) {
-             return std::ranges::binary_search(other.puts, key);
-           });
+    if (!range.contains(range.from))
+      return;
+    auto next = deleted.upper_bound(range.from);
+    if (next != deleted.begin() && reaches(std::prev(next)->second, range.from))
+      range.from = (--next)->first;
+    for (; next != deleted.end() && reaches(range.to, next->first); next = deleted.erase(next))
+      if (!range.to.empty() && reaches(next->second, range.to))
+        range.to = next->second;
+    deleted.emplace(std::move(range.from), std::move(range.to));
+  }
+  void add(written&& other) {
+    puts.merge(other.puts);
+    for (const auto& [from, to] : other.deleted)
+      add_deleted({from, to});
+  }
+  [[nodiscard]] bool touches(std::string_view key) const {
+    const auto next = deleted.upper_bound(key);
+    return puts.contains(key) ||
+           (next != deleted.begin() && (std::prev(next)->second.empty() || key < std::prev(next)->second));
+  }
+  /// Takes logarithmic time in the size of `other`.
+  [[nodiscard]] bool collides(const written& other) const {
+    const auto has_put_of_other = [&](const auto& range) {
+      const auto first = other.puts.lower_bound(range.first);
+      return first != other.puts.end() && (range.second.empty() || *first < range.second);
+    };
+    return std::ranges::any_of(puts, [&](std::string_view key) { return other.touches(key); }) ||
+           std::ranges::any_of(deleted, has_put_of_other);
   }
 };
 
 class shape {
 public:
+  explicit shape(int parts_max) : parts_max_(parts_max) {}
+
   std::optional<failure> check(const msg::Txn& txn, int ops_max, int depth, written& all) {
     const auto most = std::max({txn.compare_size(), txn.success_size(), txn.failure_size()});
     parts_ += txn.compare_size() + txn.success_size() + txn.failure_size();
-    if (most > ops_max || parts_ > txn_parts_max)
+    if (most > ops_max || parts_ > parts_max_)
       return refusal_for(refusal_reason::too_many_operations);
     if (depth > txn_depth_max)
       return refusal_for(refusal_reason::nested_too_deeply);
@@ -59,7 +81,8 @@ public:
   }
 
 private:
-  int parts_ = 0;  ///< of the whole transaction: each is compared with all others
+  const int parts_max_;
+  int parts_ = 0;  ///< of the whole transaction
 
   template <class Ops>
   std::optional<failure> branch(const Ops& ops, int ops_left, int depth, written& all) {
@@ -69,11 +92,11 @@ private:
       switch (op.what_case()) {
       case msg::Op::kPut:
         wrong = check_key(op.put().key());
-        own.puts.push_back(op.put().key());
+        own.puts.insert(op.put().key());
         break;
       case msg::Op::kDeleteRange:
         wrong = check_key(op.delete_range().key());
-        own.deleted.push_back(key_range::of(op.delete_range().key(), op.delete_range().range_end()));
+        own.add_deleted(key_range::of(op.delete_range().key(), op.delete_range().range_end()));
         break;
       case msg::Op::kRange:
         wrong = check_key(op.range().key());
@@ -116,16 +139,22 @@ bool strip(msg::DeleteAnswer& answer) {
 
 std::optional<failure> check_shape(const msg::Txn& txn) {
   written all;
-  return shape{}.check(txn, txn_ops_max, 1, all);
+  return txn.large() ? shape{large_txn_parts_max}.check(txn, large_txn_ops_max, 1, all)
+                     : shape{txn_parts_max}.check(txn, txn_ops_max, 1, all);
 }
 
 std::optional<failure> check_shape(const msg::Put& put) {
+  return check_shape(put, put.large());
+}
+
+std::optional<failure> check_shape(const msg::Put& put, bool is_large) {
   if (auto wrong = check_key(put.key()))
     return wrong;
   if (put.content_type().size() > content_type_bytes_max)
     return failure{errc::too_large,
                    "A content type has at most " + std::to_string(content_type_bytes_max) + " bytes."};
-  if (put.key().size() + put.value().size() + put.content_type().size() > pair_bytes_max)
+  if (put.key().size() + put.value().size() + put.content_type().size() >
+      (is_large ? large_pair_bytes_max : pair_bytes_max))
     return refusal_for(refusal_reason::value_too_large);
   if (put.ttl_ms() < 0 || static_cast<std::uint64_t>(put.ttl_ms()) > ttl_ms_max)
     return invalid("A key lives for at least a millisecond, and at most " + std::to_string(ttl_ms_max) + ".");

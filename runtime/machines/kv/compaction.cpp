@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compacts the history, and erases what has been compacted.
+#include "actors/bytes.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
+#include "runtime/machines/kv/quota_credit.hpp"
 #include "runtime/machines/kv/values.hpp"
 
 #include <algorithm>
@@ -87,6 +90,25 @@ struct compacted_rows {
   }
 };
 
+/// Takes `erased` bytes off the history's size, and settles the credit of `quota_credit_key`.
+void reduce_history(machine_state& state, head& h, std::uint64_t erased) {
+  const auto row = state.level() >= large_requests_level ? state.get(quota_credit_key) : std::nullopt;
+  const auto before = row ? byte_reader{*row}.big<std::uint64_t>() : 0;
+  auto credit = before - std::min(before, erased);
+  if (h.quota_bytes != 0 && h.sweeping == 0) {
+    credit = 0;
+    state.scan(change_key({h.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
+      const auto is_compacted = last_revision_in(change_row{bytes}) <= h.compacted;
+      credit += is_compacted ? retained_bytes(bytes) : 0;
+      return is_compacted;
+    });
+  }
+  h.history_bytes += before;
+  h.history_bytes -= std::min(h.history_bytes, erased + credit);
+  if (credit != before)
+    state.put(std::string{quota_credit_key}, ordered_key(credit));
+}
+
 }  // namespace
 
 batch::refusal batch::execute(const msg::Compact& command, msg::Answer&) {
@@ -160,11 +182,11 @@ void batch::sweep() {
   };
   head_.sweeping = 0;
   rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), collect);
-  if (found.rows.empty())
-    return;
-  head_.swept = found.next_revision;
-  head_.history_bytes -= std::min<std::uint64_t>(head_.history_bytes, found.row_bytes + found.value_bytes);
+  if (!found.rows.empty())
+    head_.swept = found.next_revision;
+  const auto erased = found.row_bytes + found.value_bytes;
   std::move(found).erase_from(rows_, counts_);
+  reduce_history(rows_, head_, erased);
 }
 
 }  // namespace quorate::kvs

@@ -6,6 +6,7 @@
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/import.hpp"
+#include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/queries.hpp"
@@ -73,6 +74,14 @@ bool has_few_keys(const msg::Txn& txn) {
          std::ranges::all_of(txn.success(), is_single) && std::ranges::all_of(txn.failure(), is_single);
 }
 
+/// Makes the command what a release that does not know the field `large` would see.
+void ignore_large(msg::Command& command) {
+  if (command.has_put())
+    command.mutable_put()->clear_large();
+  else if (command.has_txn())
+    command.mutable_txn()->clear_large();
+}
+
 bool uses_leases(const msg::Command& command) {
   return command.has_grant() || command.has_revoke() || command.has_keep_alive() ||
          command.put().lease() != 0 || (command.has_txn() && attaches_lease(command.txn()));
@@ -107,6 +116,8 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
       }
       auto* command = google::protobuf::Arena::CreateMessage<msg::Command>(&arena);
       if (parse(*command, some[i].body)) {
+        if (in_shard_ || state.level() < large_requests_level)
+          ignore_large(*command);
         read[i].command = command;
         keys_of(*command, keys);
       }
@@ -180,12 +191,15 @@ std::vector<machine_clock> key_value::clocks(const store_view& state) const {
 
 std::vector<std::pair<std::string, double>> key_value::figures(const store_view& state) const {
   const auto h = head_of(state);
-  return {{"kv_revision", static_cast<double>(h.revision)},
-          {"kv_compacted_revision", static_cast<double>(h.compacted)},
-          {"kv_keys", static_cast<double>(h.keys)},
-          {"kv_leases", static_cast<double>(h.leases)},
-          {"kv_live_bytes", static_cast<double>(h.live_bytes)},
-          {"kv_history_bytes", static_cast<double>(h.history_bytes)}};
+  std::vector<std::pair<std::string, double>> out{{"kv_revision", static_cast<double>(h.revision)},
+                                                  {"kv_compacted_revision", static_cast<double>(h.compacted)},
+                                                  {"kv_keys", static_cast<double>(h.keys)},
+                                                  {"kv_leases", static_cast<double>(h.leases)},
+                                                  {"kv_live_bytes", static_cast<double>(h.live_bytes)},
+                                                  {"kv_history_bytes", static_cast<double>(h.history_bytes)}};
+  if (h.quota_bytes != 0)
+    out.emplace_back("kv_quota_bytes", static_cast<double>(h.quota_bytes));
+  return out;
 }
 
 std::optional<event_window> key_value::retained_events(service_id /*service*/,
@@ -254,7 +268,11 @@ std::vector<access_need> key_value::needs(const command_view& command) const {
     return {access_need::key(access_verb::write, put->key)};
   msg::Command asked;
   // What cannot be read is refused by `apply`.
-  return parse(asked, command.body) ? needs_of(asked) : std::vector<access_need>{};
+  if (!parse(asked, command.body))
+    return {};
+  if (in_shard_)
+    ignore_large(asked);
+  return needs_of(asked);
 }
 
 std::vector<access_need> key_value::needs_to_ask(std::string_view request) const {
@@ -274,7 +292,14 @@ status key_value::check_on_arrival(const command_view& command) const {
 
 std::optional<std::vector<access_need>> key_value::revised_needs(const command_view& command,
                                                                  std::uint32_t level) const {
-  return level >= lease_access_level ? revised_needs_of(command) : std::nullopt;
+  static_assert(lease_access_level == large_requests_level);
+  if (level >= lease_access_level)
+    return revised_needs_of(command);
+  msg::Command asked;
+  if (parse_plain_put(command.body) || !parse(asked, command.body) || !asked.txn().large())
+    return std::nullopt;
+  ignore_large(asked);
+  return needs_of(asked);
 }
 
 std::optional<machine_answer> key_value::answer_instead_of_denial(std::string_view request,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes keys with revisions that another store has given them, for an import.
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/quota_credit.hpp"
 
 namespace quorate::kvs {
 
@@ -8,6 +9,8 @@ void batch::clear(std::uint64_t revision) {
   for (const auto prefix : {current_prefix, change_prefix, value_prefix, lease_prefix, owned_prefix,
                             attached_prefix, due_prefix, conversion_key})
     rows_.erase_range(std::string{prefix}, behind(prefix));
+  if (rows_.get(quota_credit_key))
+    rows_.erase(std::string{quota_credit_key});
   empty_ranges_.clear();
   counts_.clear(rows_);
   changes_ = {};
@@ -33,6 +36,16 @@ void batch::load(std::string_view key, entry e) {
     rows_.erase(value_key(before.live->mod));
   e.mod.sub = head_.loaded++;
   write_current(key, e, store(e), before);
+}
+
+void batch::unload(std::string_view key) {
+  if (!find(key).live)
+    return;
+  entry gone;
+  gone.deleted = true;
+  load(key, gone);
+  counts_.note(key, {.rows = -1});
+  rows_.erase(current_key(key));
 }
 
 void batch::replay(std::string_view key, const entry& e) {

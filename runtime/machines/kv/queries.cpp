@@ -222,6 +222,7 @@ machine_answer status_of(const head& h) {
   out.set_history_bytes(static_cast<std::int64_t>(h.history_bytes));
   out.set_history_revisions_max(static_cast<std::int64_t>(h.revisions_max));
   out.set_history_bytes_max(static_cast<std::int64_t>(h.bytes_max));
+  out.set_quota_bytes(static_cast<std::int64_t>(h.quota_bytes));
   out.set_live_bytes(static_cast<std::int64_t>(h.live_bytes));
   out.set_converting(h.layout == row_layout::converting);
   out.set_closed(h.closed);

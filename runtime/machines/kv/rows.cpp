@@ -159,8 +159,11 @@ std::string encode(const head& h) {
                h.live_bytes, h.loaded, h.generation);
   else if (h.horizon_ms != 0)
     put_little(out, h.horizon_ms);
-  if (h.layout != row_layout::inline_values && (h.rests_until_ms != 0 || h.overdue_from != 0))
+  if (h.layout != row_layout::inline_values &&
+      (h.rests_until_ms != 0 || h.overdue_from != 0 || h.quota_bytes != 0))
     put_little(out, h.rests_until_ms, h.overdue_from);
+  if (h.layout != row_layout::inline_values && h.quota_bytes != 0)
+    put_little(out, h.quota_bytes);
   return out;
 }
 
@@ -194,6 +197,8 @@ std::optional<head> decode_head(std::string_view bytes) {
     h.rests_until_ms = in.little<std::uint64_t>();
     h.overdue_from = in.little<std::uint64_t>();
   }
+  if (in.ok() && !in.at_end())
+    h.quota_bytes = in.little<std::uint64_t>();
   return in.ok() && in.at_end() ? std::optional{h} : std::nullopt;
 }
 

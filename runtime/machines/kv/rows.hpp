@@ -119,9 +119,14 @@ struct head {
   std::uint32_t loaded = 0;      ///< keys that an import has loaded; makes their places unique
   /// How often an import has emptied the store, after which a revision may be used again.
   std::uint32_t generation = 0;
-  // The remaining fields are stored from feature level 6 on, while either is not 0.
+  // The remaining fields are stored from feature level 6 on, while one is not 0.
   std::uint64_t rests_until_ms = 0;  ///< see machine_clock
   std::uint64_t overdue_from = 0;    ///< with `overdue`: the expiry index has no row before this time
+  /// Once `used_bytes` has reached it, puts, increments and lease grants fail with `disk_full`. 0, and not stored: none.
+  std::uint64_t quota_bytes = 0;
+
+  [[nodiscard]] std::uint64_t used_bytes() const { return live_bytes + history_bytes; }
+  [[nodiscard]] bool is_over_quota() const { return quota_bytes != 0 && used_bytes() >= quota_bytes; }
   friend bool operator==(const head&, const head&) = default;
 };
 

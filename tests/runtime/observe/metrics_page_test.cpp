@@ -52,7 +52,7 @@ metric_facts full() {
       node_report{{{group_id{1}, {.state = replica_state::serving, .load = {4'096, 7, 3}}}}});
   f.page.shards.view = std::make_shared<const shard_view>(std::move(view));
   for (const auto* name : {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_live_bytes",
-                           "kv_history_bytes", "other"})
+                           "kv_history_bytes", "kv_quota_bytes", "other"})
     f.machine.emplace_back(name, 5);
   f.actors.actors = {{"orders"}};
   for (const auto lag : {3'000, 7'000})

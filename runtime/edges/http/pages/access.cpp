@@ -277,7 +277,8 @@ page_result get_me(const page_request& asked, const edge_backend& node) {
   const auto rules = node.rules ? node.rules() : nullptr;
   ordered_json out{
       {"status", "success"}, {"principal", asked.who.name}, {"judged", rules && rules->judged()}};
-  if (node.access && node.access->requires_certificate(rules && rules->judged()))
+  if (node.access && (node.access->setup().handshake_needs_certificate ||
+                      node.access->requires_certificate(rules && rules->judged())))
     out["certificate_required"] = true;
   if (asked.who.token != 0)
     out["token"] = asked.who.token;
@@ -495,7 +496,8 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
   access::Token token;
   token.set_user(user);
   token.set_login(true);
-  return slow_page{{}, user, password, token_request(std::move(token), login_seconds)};
+  const auto seconds = node.access ? node.access->renewer().login_lifetime_s() : login_seconds;
+  return slow_page{{}, user, password, token_request(std::move(token), seconds)};
 }
 
 page_result get_changes(const page_request& asked, const edge_backend&) {

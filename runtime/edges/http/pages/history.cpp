@@ -67,6 +67,10 @@ http_answer history_answer(std::string_view body, std::string_view) {
   add("bytes", s.history_bytes());
   add("revisions_max", s.history_revisions_max());
   add("bytes_max", s.history_bytes_max());
+  if (s.quota_bytes() != 0) {
+    add("quota_bytes", s.quota_bytes());
+    add("quota_used_bytes", s.live_bytes() + s.history_bytes());
+  }
   out.body += '}';
   return out;
 }

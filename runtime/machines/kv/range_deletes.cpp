@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Deletes a range of keys, at once or in parts.
+#include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/values.hpp"
+
+namespace quorate::kvs {
+
+void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
+  found_rows keys;
+  moment_at(now).scan_stored(key_range::of(range.key(), range.range_end()),
+                             [&](std::string_view key, std::string_view row) {
+                               keys.emplace_back(key, row);
+                               return true;
+                             });
+  delete_found(range, std::move(keys), out);
+}
+
+batch::refusal batch::delete_whole(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
+  extent all;
+  found_rows keys;
+  auto wrong = count(key_range::of(range.key(), range.range_end()), all, now, &keys);
+  if (!wrong)
+    delete_found(range, std::move(keys), out);
+  return wrong;
+}
+
+void batch::delete_found(const msg::DeleteRange& range, found_rows keys, msg::DeleteAnswer& out) {
+  for (auto& [key, row] : keys) {
+    pair before{std::move(row), std::nullopt};
+    before.live = decode_entry(*before.row);
+    if (range.prev_kv() &&
+        room_.take(key.size() + before.live->value_bytes() + before.live->content_type.size() + 64))
+      *out.add_previous() = loaded_pair_of(rows_, key, *before.live, head_.clock_ms);
+    erase(key, before);
+  }
+  out.set_deleted(static_cast<std::int64_t>(keys.size()));
+}
+
+bool batch::may_delete_in_parts(const msg::DeleteRange& range) const {
+  return rows_.level() >= large_ranges_level && !range.prev_kv() && !range.range_end().empty() &&
+         (range.parts() == msg::DeleteRange::IF_TOO_LARGE || range.parts() == msg::DeleteRange::NEXT);
+}
+
+void batch::delete_in_parts(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
+  const auto keys = key_range::of(range.key(), range.range_end());
+  if (range.parts() == msg::DeleteRange::IF_TOO_LARGE && !delete_whole(range, out))
+    return;
+  extent part;
+  std::vector<std::string> doomed;
+  moment_at(now, &part.rows).scan_stored(keys, [&](std::string_view key, std::string_view row) {
+    out.set_more(doomed.size() == part_keys_max || part.bytes >= part_bytes_max);
+    if (!out.more())
+      doomed.emplace_back(key);
+    part.bytes += key.size() + row.size() + stored_entry(row).referenced_bytes;
+    return !out.more();
+  });
+  // The next part skips the deleted keys that this one has passed.
+  out.set_more(out.more() || part.rows.exceeded);
+  for (const auto& key : doomed)
+    erase(key, find(key));
+  out.set_deleted(static_cast<std::int64_t>(doomed.size()));
+}
+
+batch::refusal batch::execute(const msg::DeleteRange& command, msg::Answer& out) {
+  if (auto wrong = check_key(command.key()))
+    return wrong;
+  if (may_delete_in_parts(command)) {
+    delete_in_parts(command, *out.mutable_delete_range());
+    return std::nullopt;
+  }
+  return delete_whole(command, *out.mutable_delete_range());
+}
+
+}  // namespace quorate::kvs

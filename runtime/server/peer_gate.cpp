@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/peer_gate.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/etcd_mode/settings.hpp"
+#include "runtime/members/epoch_lookup.hpp"
+#include "runtime/members/history.pb.h"
+#include "runtime/members/listings.hpp"
+#include "runtime/sockets/ip_address.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+peer_gate::peer_gate(const cluster_spec& spec, std::function<void(const wire::Change&)> propose)
+    : propose_(std::move(propose)) {
+  for (const auto& node : spec.nodes)
+    if (!node.host.empty())
+      hosts_[node.name].insert(node.host);
+}
+
+void peer_gate::update(const wire::Epoch& record) {
+  const std::lock_guard lock{mutex_};
+  record_ = record;
+  for (const auto& nodes : {members_of(record), observers_of(record)})
+    for (const auto& node : nodes) {
+      const auto* listing = listing_of(record, node.disk);
+      for (const auto& address : {node.address, listing != nullptr ? listing->address() : ""})
+        if (const auto place = split_endpoint(address))
+          hosts_[node.name].insert(place->first);
+    }
+}
+
+bool peer_gate::have_forked(const std::string& ours, const std::string& theirs) {
+  wire::History own;
+  wire::History other;
+  return own.ParseFromString(ours) && other.ParseFromString(theirs) &&
+         own.lineage().bootstrap() == other.lineage().bootstrap() &&
+         own.lineage().id() != other.lineage().id();
+}
+
+void peer_gate::close() {
+  const std::lock_guard lock{mutex_};
+  propose_ = [](const wire::Change&) {};
+}
+
+std::string peer_gate::check(const visitor& peer) {
+  const std::lock_guard lock{mutex_};
+  if (!peer.join_url.empty() && find_disk(record_, peer.disk) == nullptr)
+    return check_invitation(peer);
+  if (peer.principal.empty())
+    return {};
+  const auto known = hosts_.find(peer.name);
+  if (known == hosts_.end())
+    return "it is not a member; add it with etcdctl member add, and start it with "
+           "--initial-cluster-state=existing";
+  const std::vector<std::string> hosts{known->second.begin(), known->second.end()};
+  if (std::ranges::any_of(hosts,
+                          [&](const std::string& host) { return is_peer_for_host(peer.principal, host); }))
+    return {};
+  return "its certificate is not valid for the host of its peer URL, " + listed(hosts);
+}
+
+std::string peer_gate::check_invitation(const visitor& peer) const {
+  const auto url = parse_peer_url(peer.join_url);
+  if (!url || !etcd_mode::is_member_name(peer.name))
+    return "the name or the peer URL is invalid";
+  if (!peer.principal.empty() && !is_peer_for_host(peer.principal, url->host))
+    return "the peer certificate is not valid for " + url->host;
+  if (record_.members().empty())
+    return "this node has no cluster yet";
+  if (member_named(record_, peer.name) != nullptr || observer_named(record_, peer.name) != nullptr)
+    return "the member " + peer.name +
+           " has another data directory. If that is lost, run etcdctl member remove and member add";
+  const auto invitation = std::ranges::find_if(record_.listings(), [&](const wire::Listing& one) {
+    return one.disk() == 0 &&
+           (one.address() == url->address() || std::ranges::count(one.peer_urls(), url->text) > 0);
+  });
+  if (invitation == record_.listings().end())
+    return "no member was added with the peer URL " + url->text + "; run etcdctl member add";
+  wire::Change change;
+  change.set_kind(wire::Change::ACCEPT);
+  change.mutable_listing()->set_id(invitation->id());
+  *change.mutable_node()->mutable_node() = to_wire({node_id{}, peer.name, peer.disk});
+  propose_(change);
+  return "the admission is in progress";
+}
+
+}  // namespace quorate

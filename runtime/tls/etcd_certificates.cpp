@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/tls/etcd_certificates.hpp"
+
+#include "actors/access.hpp"
+#include "actors/user_name.hpp"
+#include "actors/wording.hpp"
+#include "runtime/sockets/ip_address.hpp"
+#include "runtime/sockets/service_url.hpp"
+#include "runtime/tls/own_certificate_check.hpp"
+
+#include <openssl/err.h>
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+/// A peer's principal is `node_prefix` and its hosts, with commas. No host is spelt like this.
+constexpr std::string_view any_peer_host = "*";
+
+failure unusable(const std::string& what) {
+  const auto* reason = ERR_reason_error_string(ERR_peek_error());
+  ERR_clear_error();
+  return {errc::bad_config, what + (reason == nullptr ? "" : std::string{": "} + reason)};
+}
+
+status use_key_pair(SSL_CTX* context, const std::string& certificate, const std::string& key) {
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
+  if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1)
+    return unusable(certificate + " holds no usable certificate");
+  if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(context) != 1)
+    return unusable(key + " is not the unencrypted key of " + certificate);
+  return std::nullopt;
+}
+
+status use_cipher_suites(SSL_CTX* context, const std::vector<std::string>& names) {
+  std::string up_to_tls_1_2;
+  for (const auto& name : names) {
+    // Go also knows these without their hash.
+    const auto standard = name.ends_with("_POLY1305") ? name + "_SHA256" : name;
+    const std::string_view own = OPENSSL_cipher_name(standard.c_str());
+    // OpenSSL may be built without these, and then never chooses them.
+    const auto is_obsolete =
+        name.find("_3DES_") != std::string::npos || name.find("_RC4_") != std::string::npos;
+    if (own == "(NONE)" && !is_obsolete)
+      return failure{errc::bad_config, "--cipher-suites: " + quoted(name) + " is not a known cipher suite"};
+    // As in etcd, the suites of TLS 1.3 cannot be restricted.
+    if (!is_obsolete && !own.starts_with("TLS_"))
+      up_to_tls_1_2.append(own).append(":");
+  }
+  if (!names.empty() && up_to_tls_1_2.empty())
+    SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  else if (!names.empty() && SSL_CTX_set_cipher_list(context, (up_to_tls_1_2 + "!aNULL:!eNULL").c_str()) != 1)
+    return unusable("--cipher-suites cannot be used");
+  return std::nullopt;
+}
+
+std::string peer_principal_of(X509* certificate) {
+  std::string hosts;
+  for (const auto& given : pem::request_of(certificate).hosts) {
+    const std::string wildcard = given.starts_with("*.") ? "*." : "";
+    const auto address = ip_address(given);
+    if (const auto host = address ? address : host_name(given.substr(wildcard.size())))
+      hosts.append(hosts.empty() ? "" : ",").append(wildcard).append(*host);
+  }
+  return std::string{node_prefix} + hosts;
+}
+
+}  // namespace
+
+bool is_peer_for_host(std::string_view principal, const std::string& host) {
+  const auto name = host.substr(0, host.size() - (host.ends_with('.') ? 1 : 0));
+  const auto dot = name.find('.');
+  const auto wildcard = dot == std::string::npos || ip_address(name) ? name : "*" + name.substr(dot);
+  return principal.starts_with(node_prefix) &&
+         std::ranges::any_of(
+             comma_separated(principal.substr(node_prefix.size())),
+             [&](const std::string& one) { return one == any_peer_host || one == name || one == wildcard; });
+}
+
+status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
+  rules_ = *files.etcd;
+  asks_for_certificate_ = rules_.is_for_peers || !files.ca.empty();
+  ERR_clear_error();
+  SSL_CTX_set_min_proto_version(context, rules_.allows_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(context, rules_.allows_tls_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+  // Go trusts every certificate in the file, also an intermediate without its root.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
+  if (files.ca.empty() && rules_.is_for_peers)
+    SSL_CTX_set_default_verify_paths(context);
+  else if (!files.ca.empty() && SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1)
+    return unusable(files.ca + " holds no certificates");
+  auto failed = use_cipher_suites(context, rules_.cipher_suites);
+  if (!failed)
+    failed = use_key_pair(context, files.certificate, files.key);
+  if (!failed && !rules_.dial_certificate.empty()) {
+    for_dialling_.reset(SSL_CTX_new(TLS_method()));
+    failed = for_dialling_ ? use_key_pair(for_dialling_.get(), rules_.dial_certificate, rules_.dial_key)
+                           : unusable("TLS cannot be used");
+  }
+  if (!failed && !files.crl.empty())
+    failed = load_revocations(files.crl);
+  if (failed)
+    return failed;
+  expiries_ = {expiry_of(SSL_CTX_get0_certificate(context), certificate_role::own)};
+  if (auto authority = users_ca_expiry(files.ca)) {
+    authority->role = rules_.is_for_peers ? certificate_role::ca : certificate_role::users_ca;
+    expiries_.push_back(std::move(*authority));
+  }
+  ERR_clear_error();
+  return std::nullopt;
+}
+
+status etcd_certificates::load_revocations(const std::string& path) {
+  revocations_ = pem::read_all<own_list>(path, PEM_read_X509_CRL);
+  if (const pem::own_file file{std::fopen(path.c_str(), "re")}; file && revocations_.empty())
+    if (own_list binary{d2i_X509_CRL_fp(file.get(), nullptr)})
+      revocations_.push_back(std::move(binary));
+  return revocations_.empty() ? status{unusable(path + " contains no certificate revocation list")}
+                              : status{};
+}
+
+void etcd_certificates::prepare(SSL* connection, stream_side side) const {
+  SSL_set_verify(connection,
+                 asks_for_certificate_ ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE,
+                 nullptr);
+  if (side == stream_side::accepted || !for_dialling_)
+    return;
+  STACK_OF(X509)* between = nullptr;
+  SSL_CTX_get0_chain_certs(for_dialling_.get(), &between);
+  SSL_certs_clear(connection);
+  SSL_use_cert_and_key(connection, SSL_CTX_get0_certificate(for_dialling_.get()),
+                       SSL_CTX_get0_privatekey(for_dialling_.get()), between, 1);
+}
+
+std::string etcd_certificates::fault_of(X509* certificate, STACK_OF(X509) * between) const {
+  // As in etcd, a serial number in the list counts whoever has signed the list.
+  for (int i = -1; i < std::max(sk_X509_num(between), 0); ++i)
+    for (const auto& list : revocations_)
+      if (X509_REVOKED* entry = nullptr;
+          X509_CRL_get0_by_serial(list.get(), &entry,
+                                  X509_get0_serialNumber(i < 0 ? certificate : sk_X509_value(between, i))) ==
+          1)
+        return "certificate revoked";
+  const auto name = pem::common_name(X509_get_subject_name(certificate));
+  if (!rules_.allowed_names.empty() && std::ranges::count(rules_.allowed_names, name) == 0)
+    return "its common name " + quoted(name) + " is not allowed";
+  const auto is_for = [certificate](const std::string& host) {
+    return X509_check_ip_asc(certificate, host.c_str(), 0) == 1 ||
+           X509_check_host(certificate, host.data(), host.size(),
+                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                           nullptr) == 1;
+  };
+  return rules_.allowed_hosts.empty() || std::ranges::any_of(rules_.allowed_hosts, is_for)
+             ? ""
+             : "it is not for an allowed host name";
+}
+
+std::string etcd_certificates::identity_of(X509* certificate, const std::string& common_name,
+                                           stream_side side) const {
+  if (rules_.is_for_peers)
+    return side == stream_side::accepted && rules_.accepts_any_host
+               ? std::string{node_prefix}.append(any_peer_host)
+               : peer_principal_of(certificate);
+  // In etcd, the name of the built-in administrator has no privileges.
+  const auto names_user = rules_.names_users && is_user_name(common_name) && common_name != "admin";
+  return names_user ? std::string{user_prefix} + common_name : std::string{unnamed_certificate};
+}
+
+}  // namespace quorate
