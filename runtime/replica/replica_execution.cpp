@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica has a batch executed on another thread. Meanwhile it serves reads from the state before the batch, and
-// keeps all other messages in their order, as a mailbox would.
+// keeps all other messages in their order, as a mailbox would. Only those about clients' commands go first (replica_commands.cpp).
 #include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
 #include "runtime/replica/read_probe.hpp"

@@ -2,6 +2,7 @@
 """A command whose handler does not return holds up only the writes of its own group."""
 import contextlib
 import os
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from urllib.request import urlopen
@@ -65,6 +66,22 @@ class SlowHandler(unittest.TestCase):
         with Cluster(1, tls=False) as cluster:
             start(cluster, EMBEDDED="1")
             self.check_others_go_on(cluster, SHARDED, PLAIN)
+
+    def test_a_node_that_lags_proposes_before_it_has_caught_up(self):
+        with ThreadPoolExecutor(1) as pool, Cluster(tls=False) as cluster:
+            n1, n2, n3 = start(cluster)
+            for name in ("go-", "later-"):
+                for node in (n2, n3):
+                    (cluster.path / (name + node.name)).touch()
+                self.assertEqual(call(n2, PLAIN, "Stall", file=str(cluster.path / name)).status, 200)
+            add(n1, SHARDED, 1)
+            write = pool.submit(add, n1, PLAIN, 10)
+            time.sleep(1)
+            add(n1, SHARDED, 1)
+            release(n1)
+            wait_until("the write at another node", lambda: total(n2, PLAIN) == 17)
+            (cluster.path / "later-n1").touch()
+            write.result()
 
     def test_reads_overtake_the_first_command_after_a_restart(self):
         with Cluster(tls=False) as cluster:
