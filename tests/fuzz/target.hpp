@@ -53,5 +53,7 @@ void frames_bytes(std::string_view bytes);
 void users_bytes(std::string_view bytes);
 void authorization_bytes(std::string_view bytes);
 void certificate_bytes(std::string_view bytes);
+void etcd_database_bytes(std::string_view bytes);
+void etcd_wal_bytes(std::string_view bytes);
 
 }  // namespace quorate::fuzz

@@ -23,6 +23,8 @@ std::span<const target> targets() {
       {"users", &users_bytes},
       {"authorization", &authorization_bytes},
       {"certificate", &certificate_bytes},
+      {"etcd_database", &etcd_database_bytes},
+      {"etcd_wal", &etcd_wal_bytes},
   };
   return all;
 }

@@ -106,6 +106,21 @@ TEST_CASE("blank, confirmed, founded: each step is saved before anybody hears of
   CHECK(d.tick() == "");
 }
 
+TEST_CASE("a founder with another token or imported snapshot does not count, nor does its earlier hello") {
+  for (const auto is_snapshot : {false, true}) {
+    memory_journal journal;
+    fixture d{journal};
+    d.start();
+    d.on(n2, blank(n2, 12));
+    auto other = spec_of(3);
+    *(is_snapshot ? other.mutable_snapshot() : other.mutable_token()) = "other";
+    d.on(n2, blank(n2, 12, other));
+    CHECK(has(d.notes(), is_snapshot ? "different etcd snapshot" : "different --initial-cluster-token"));
+    CHECK_FALSE(has(d.on(n3, blank(n3, 13)), "save"));
+    CHECK(has(d.on(n2, blank(n2, 12)), "save"));
+  }
+}
+
 TEST_CASE("a newer program bootstraps with an older one at the older feature level, and stores it") {
   auto newer = spec_of(2);
   newer.set_level(7);

@@ -18,6 +18,7 @@ public:
     for (std::size_t i = 0; i < bodies.size(); ++i) {
       commands[i].body = bodies[i];
       commands[i].who = who;
+      commands[i].kind = kind;
     }
     scanned = 0;
     batch_state state{this, level};
@@ -57,6 +58,7 @@ public:
   key_value machine;
   std::uint32_t level = 6;
   principal_view who = {};
+  command_kind kind = command_kind::machine;
   mutable std::size_t scanned = 0;  ///< since the last batch began
 
 private:
