@@ -6,6 +6,9 @@
 #
 #   etcd            etcd and etcdctl 3.5, from Debian unstable      (or QUORATE_ETCD_BIN=DIR)
 #   kubernetes      kube-apiserver 1.34, from conda-forge           (or QUORATE_KUBERNETES_BIN=DIR)
+#   etcd-tools      etcdutl, etcd's unit, alerts and dashboard, from Debian unstable; PyYAML
+#   prometheus      from this system's release
+#   kubeadm         kubeadm 1.34, from conda-forge                  (or QUORATE_KUBEADM_BIN=DIR)
 #   storage-tests   Kubernetes' storage tests, from Debian unstable; compiling them takes 4 CPU minutes
 #   patroni         Patroni from Debian unstable, with PostgreSQL and libraries from this system's release
 #   python-etcd3    the library and its tests, from this system's release
@@ -88,14 +91,38 @@ fetch_etcd() {
     say "Debian unstable now has $(head -n 1 "$scratch/log"). For 3.5, set QUORATE_ETCD_BIN to its directory."
 }
 
-fetch_kubernetes() {
-  command -v micromamba >/dev/null ||
-    die "kube-apiserver comes from conda-forge, and micromamba is not installed. Install it, or set" \
-      "QUORATE_KUBERNETES_BIN to a directory that holds kube-apiserver 1.34."
-  MAMBA_ROOT_PREFIX=$scratch/mamba quietly micromamba create --yes --prefix "$scratch/root" \
-    --override-channels --channel conda-forge kubernetes-server=1.34
-  cp "$scratch/root/bin/kube-apiserver" "$staging"
+fetch_etcd_tools() {
+  with_sources=1 use_suite sid
+  unpack "$scratch/root" etcd-server etcd-client
+  find "$scratch/root" -type f \( -name etcdutl -o -name etcd.service \) -exec mv {} "$staging" \;
+  (cd "$scratch" && quietly "${apt[@]}" source --download-only --tar-only etcd)
+  tar -xf "$scratch"/etcd_*.orig.tar.* -C "$scratch" --strip-components=1 --wildcards '*/contrib/mixin'
+  use_suite "$(this_release)"
+  unpack "$scratch/root" jsonnet python3-yaml
+  mv "$scratch/root/usr/lib/python3/dist-packages/yaml" "$staging"
+  quietly "$scratch/root/usr/bin/jsonnet" -J "$scratch/contrib/mixin" -o "$staging/mixin.json" -e \
+    'local m = import "mixin.libsonnet"; {alerts: m.prometheusAlerts, dashboards: m.grafanaDashboards}'
 }
+
+fetch_prometheus() {
+  use_suite "$(this_release)"
+  unpack "$scratch/root" prometheus
+  mv "$scratch/root/usr/bin/prometheus" "$staging"
+}
+
+# from_conda_forge PROGRAM PACKAGE VARIABLE
+from_conda_forge() {
+  command -v micromamba >/dev/null ||
+    die "$1 comes from conda-forge, and micromamba is not installed. Install it, or set" \
+      "$3 to a directory that holds $1 1.34."
+  MAMBA_ROOT_PREFIX=$scratch/mamba quietly micromamba create --yes --prefix "$scratch/root" \
+    --override-channels --channel conda-forge "$2=1.34"
+  cp "$scratch/root/bin/$1" "$staging"
+}
+
+fetch_kubernetes() { from_conda_forge kube-apiserver kubernetes-server QUORATE_KUBERNETES_BIN; }
+
+fetch_kubeadm() { from_conda_forge kubeadm kubernetes-node QUORATE_KUBEADM_BIN; }
 
 fetch_storage_tests() {
   local packages root=$scratch/root go
@@ -138,7 +165,8 @@ name=${1:-}
 case $name in
   etcd) own=${QUORATE_ETCD_BIN:-} ;;
   kubernetes) own=${QUORATE_KUBERNETES_BIN:-} ;;
-  storage-tests | patroni | python-etcd3 | npm-etcd3) own= ;;
+  kubeadm) own=${QUORATE_KUBEADM_BIN:-} ;;
+  etcd-tools | prometheus | storage-tests | patroni | python-etcd3 | npm-etcd3) own= ;;
   --help | -h) exec sed -n '3,/^$/s/^# \?//p' "$0" ;;
   *) die "Unknown name '$name' (see --help)." ;;
 esac

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-# For each suite: its unittest module, and what fetch.sh provides for it.
+# For each suite: its unittest modules, and what fetch.sh provides for it.
 SUITES = {
     "etcdctl": ("etcdctl_test", ["etcd"]),
     "npm-etcd3": ("npm_suite", ["npm-etcd3"]),
@@ -18,11 +18,19 @@ SUITES = {
     "apiserver": ("apiserver_suite", ["kubernetes"]),
     "storage-tests": ("storage_suite", ["storage-tests"]),
     "migration": ("migration_suite", ["etcd", "kubernetes"]),
+    "start": ("etcd_mode_start_test installers_suite", ["etcd", "etcd-tools", "kubeadm", "kubernetes"]),
+    "members": ("etcd_mode_members_test", ["etcd"]),
+    "move-in": ("move_suite.MoveIn", ["etcd", "etcd-tools"]),
+    "move-out": ("move_suite.MoveOut etcd_mode_snapshot_test.NativeRestore",
+                 ["etcd", "etcd-tools", "kubernetes"]),
+    "monitoring": ("etcd_mode_limits_test alerts_suite", ["etcd", "etcd-tools", "prometheus"]),
 }
+OWN_NETWORK = ["unshare", "--map-root-user", "--net", "sh", "-c",
+               'ip link set lo up && QUORATE_OWN_NETWORK=1 exec "$@"', "sh"]
 
 
 def run_suite(name, build, reference):
-    module, programs = SUITES[name]
+    modules, programs = SUITES[name]
     folders = [HERE, HERE.parent / "scenarios", HERE.parent / "bench"]
     environment = os.environ | {"QUORATE_BUILD": str(build), "QUORATE_FULL": "1",
                                 "PYTHONPATH": ":".join(map(str, folders))}
@@ -34,10 +42,14 @@ def run_suite(name, build, reference):
         environment["QUORATE_FETCHED_" + program.upper().replace("-", "_")] = directory
         if program == "etcd":
             environment |= {"QUORATE_ETCD": f"{directory}/etcd", "QUORATE_ETCDCTL": f"{directory}/etcdctl"}
+        if program == "etcd-tools":
+            environment["QUORATE_ETCDUTL"] = f"{directory}/etcdutl"
+            environment["PYTHONPATH"] += f":{directory}"
     if reference:
         environment["QUORATE_REFERENCE"] = "1"
     start = time.monotonic()
-    result = subprocess.run([sys.executable, "-m", "unittest", "--verbose", module], env=environment)
+    command = [sys.executable, "-m", "unittest", "--verbose", *modules.split()]
+    result = subprocess.run(OWN_NETWORK * (name == "start") + command, env=environment)
     return f"{'passed' if result.returncode == 0 else 'FAILED'} in {time.monotonic() - start:.0f} s"
 
 
