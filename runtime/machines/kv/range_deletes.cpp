@@ -25,8 +25,9 @@ batch::refusal batch::delete_whole(const msg::DeleteRange& range, msg::DeleteAns
 }
 
 void batch::delete_found(const msg::DeleteRange& range, found_rows keys, msg::DeleteAnswer& out) {
-  for (auto& [key, row] : keys) {
-    pair before{std::move(row), std::nullopt};
+  for (auto& found : keys) {
+    const auto& key = found.first;
+    pair before{std::move(found.second), std::nullopt};
     before.live = decode_entry(*before.row);
     if (range.prev_kv() &&
         room_.take(key.size() + before.live->value_bytes() + before.live->content_type.size() + 64))
