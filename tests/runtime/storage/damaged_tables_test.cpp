@@ -48,13 +48,13 @@ std::string key_of(std::uint64_t number) {
   return "k" + std::to_string(10'000 + number);
 }
 
-store_batch random_puts(prng& random, row_map& rows, const std::string& suffix = {}) {
+store_batch random_puts(prng& random, row_map& rows) {
   store_batch changes;
   for (auto i = 0; i < 250; ++i) {
     std::string value;
     while (value.size() < 200)
       value += std::to_string(random.next());
-    const auto key = key_of(random.below(key_count)) + suffix;
+    const auto key = key_of(random.below(key_count));
     changes.put(key, rows[key] = value);
   }
   return changes;
@@ -218,18 +218,19 @@ TEST_CASE("damage is reported without a read") {
     CHECK(eventually([&] { return reported.load(); }));
   }
   SUBCASE("by a compaction, which keeps its input") {
+    // Only a file of level 0 is sure to be compacted soon. With the usual sizes, the first one stays there until more follow.
+    sizes = {};
     sizes.scrub.pause = 1h;
-    // The first data block of a full file.
-    const auto damaged =
-        std::ranges::max(files_in(path, ".sst"), {}, [](auto& p) { return fs::file_size(p); });
-    flip(damaged, 800);
-    const auto store = open_store(path, sizes, on_damage);
+    const auto store = open_store(directory / "new", sizes, on_damage);
     prng random{4};
-    std::uint64_t index = 16;
+    std::uint64_t index = 1;
+    REQUIRE(!store->write(random_puts(random, rows), log_index{index++}));
+    REQUIRE(!store->flush_and_wait());
+    const auto damaged = *files_in(directory / "new", ".sst").rbegin();
+    flip(damaged, 8 * fs::file_size(damaged) / 2);
+    CHECK(!reported);
     CHECK(eventually([&] {
-      // New keys between the old ones. Overwrites would merge in the upper levels, and might never reach the last.
-      const auto changes = random_puts(random, rows, "/" + std::to_string(index));
-      if (!store->write(changes, log_index{index++}))
+      if (!store->write(random_puts(random, rows), log_index{index++}))
         static_cast<void>(store->flush_and_wait());
       return reported.load();
     }));
