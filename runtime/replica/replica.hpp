@@ -254,11 +254,21 @@ private:
   // --- execution on another thread (replica_execution.cpp)
   struct running_batch;
   using step = std::function<void(replica&, out&)>;
+  /// Steps about clients' commands go before the others. At a replica that lags, a command would otherwise wait for the
+  /// queued batches twice: to be proposed, and to be executed.
+  enum class step_kind : std::uint8_t { command, delivery, other };
+  template <class Message>
+  [[nodiscard]] static constexpr step_kind kind_of_step() {
+    if (std::is_same_v<Message, submission> || std::is_same_v<Message, client_submission> ||
+        std::is_same_v<Message, withdraw> || std::is_same_v<Message, client_withdrawal>)
+      return step_kind::command;
+    return std::is_same_v<Message, delivered> ? step_kind::delivery : step_kind::other;
+  }
   struct deferred_step {
     step run;
     role_address sender;
     std::size_t bytes = 0;
-    bool is_delivery = false;
+    step_kind what = step_kind::other;
   };
   /// The read that this replica makes after a start, before it answers probes. The feed never uses this token.
   static constexpr token first_read{std::uint64_t{1} << 62};
@@ -274,7 +284,7 @@ private:
   [[nodiscard]] bool defer(node_id from, const Message& msg, out& o, std::size_t bytes = 0) {
     if (running_)
       defer_step([from, msg](replica& self, out& later) { self.on(from, msg, later); }, o, bytes,
-                 std::is_same_v<Message, delivered>);
+                 kind_of_step<Message>());
     return running_ != nullptr;
   }
   /// The same for a message whose sender copes with its loss. It is dropped if too much waits.
@@ -286,7 +296,7 @@ private:
   [[nodiscard]] bool defer_delivery(node_id from, const delivered& msg, out& o);
   /// The same for a timer, except for the parts that need no executor.
   [[nodiscard]] bool defer_timer(timer_tag tag, bool is_tick, out& o);
-  void defer_step(step run, const out& o, std::size_t bytes = 0, bool is_delivery = false);
+  void defer_step(step run, const out& o, std::size_t bytes = 0, step_kind what = step_kind::other);
   [[nodiscard]] bool is_backlog_full() const;
   /// False only while sync's entries are executed after one that has changed the epoch record.
   [[nodiscard]] bool takes_reads() const;
@@ -368,7 +378,7 @@ private:
   std::uint64_t far_behind_;
   std::shared_ptr<executor> executor_;      ///< a running batch may outlive the replica
   std::shared_ptr<running_batch> running_;  ///< null unless a batch runs elsewhere
-  std::deque<deferred_step> deferred_;      ///< in the order of arrival
+  std::deque<deferred_step> deferred_;      ///< commands first, and otherwise in the order of arrival
   std::size_t deferred_bytes_ = 0;
   std::size_t deferred_delivery_bytes_ = 0;
   bool drops_deliveries_ = false;  ///< until the deferred fast-forward

@@ -2,35 +2,9 @@
 // How a replica accepts commands, proposes them and withdraws them.
 #include "runtime/replica/replica.hpp"
 
-#include <algorithm>
 #include <utility>
-#include <variant>
 
 namespace quorate {
-
-namespace {
-
-/// A deferred message about clients' commands.
-struct command_step {
-  node_id from;
-  std::variant<submission, client_submission, withdraw, client_withdrawal> message;
-
-  void operator()(replica& self, replica::out& o) const {
-    std::visit([&](const auto& one) { self.on(from, one, o); }, message);
-  }
-};
-
-/// Moves the last step, a `command_step`, ahead of all steps of other kinds. At a replica that lags, a command would otherwise
-/// wait for the queued batches twice: to be proposed, and to be executed.
-template <class Queue>
-void overtake_batches(Queue& deferred) {
-  auto last = std::move(deferred.back());
-  deferred.pop_back();
-  const auto is_command = [](const auto& one) { return one.run.template target<command_step>() != nullptr; };
-  deferred.insert(std::ranges::partition_point(deferred, is_command), std::move(last));
-}
-
-}  // namespace
 
 std::optional<outcome> replica::refuse(const command& c) const {
   if (newest().level() < 2 && (!c.idempotency.empty() || c.kind == command_kind::access))
@@ -72,12 +46,8 @@ command replica::as_ordered(const command& given) const {
 }
 
 void replica::on(node_id from, const submission& msg, out& o) {
-  if (running_ && is_backlog_full())
+  if (defer_or_drop(from, msg, o))
     return;
-  if (running_) {
-    defer_step(command_step{from, msg}, o, wire_size(msg));
-    return overtake_batches(deferred_);
-  }
   propose fresh;
   outcomes known;
   if (quarantine_.active()) {
@@ -114,12 +84,8 @@ void replica::on(node_id from, const submission& msg, out& o) {
 }
 
 void replica::on(node_id from, const client_submission& msg, out& o) {
-  if (running_ && is_backlog_full())
+  if (defer_or_drop(from, msg, o))
     return;
-  if (running_) {
-    defer_step(command_step{from, msg}, o, wire_size(msg));
-    return overtake_batches(deferred_);
-  }
   propose fresh;
   fresh.commands.reserve(msg.commands.size());
   client_outcomes known;
@@ -156,21 +122,16 @@ void replica::propose_now(propose fresh, out& o) {
 
 void replica::on(node_id from, const withdraw& msg, out& o) {
   // The clients' deadlines have passed, so they do not wait for the batch. The edge ignores the second response.
-  if (running_) {
+  if (running_)
     o.send_now(from, withdrawn{{}, msg.id});
-    if (is_backlog_full())
-      return;
-    defer_step(command_step{from, msg}, o);
-    return overtake_batches(deferred_);
-  }
+  if ((running_ && is_backlog_full()) || defer(from, msg, o))
+    return;
   take_back({from, msg.id, msg.ids}, o);
 }
 
 void replica::on(node_id from, const client_withdrawal& msg, out& o) {
-  if (running_) {
-    defer_step(command_step{from, msg}, o);
-    return overtake_batches(deferred_);
-  }
+  if (defer(from, msg, o))
+    return;
   std::vector<command_id> own;
   for (const auto& id : msg.ids)
     if (waiting_.is_of(id, msg.by))

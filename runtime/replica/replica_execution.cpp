@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica has a batch executed on another thread. Meanwhile it serves reads from the state before the batch, and
-// keeps all other messages in their order, as a mailbox would. Only those about clients' commands go first (replica_commands.cpp).
+// keeps all other messages in their order, as a mailbox would. Only those about clients' commands go first.
 #include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
 #include "runtime/replica/read_probe.hpp"
 #include "runtime/replica/replica.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <exception>
 
@@ -194,7 +195,7 @@ void replica::finish_batch(out& o) {
     const auto first = std::move(deferred_.front());
     deferred_.pop_front();
     deferred_bytes_ -= first.bytes;
-    deferred_delivery_bytes_ -= first.is_delivery ? first.bytes : 0;
+    deferred_delivery_bytes_ -= first.what == step_kind::delivery ? first.bytes : 0;
     o.set_sender(first.sender);
     first.run(*this, o);
   }
@@ -202,12 +203,15 @@ void replica::finish_batch(out& o) {
 
 // --- deferred messages ---------------------------------------------------------------------------
 
-void replica::defer_step(step run, const out& o, std::size_t bytes, bool is_delivery) {
+void replica::defer_step(step run, const out& o, std::size_t bytes, step_kind what) {
   ENSURE(running_, "a step is deferred, and no batch is running");
   bytes += deferred_step_overhead;
   deferred_bytes_ += bytes;
-  deferred_delivery_bytes_ += is_delivery ? bytes : 0;
-  deferred_.push_back({std::move(run), o.sender(), bytes, is_delivery});
+  deferred_delivery_bytes_ += what == step_kind::delivery ? bytes : 0;
+  const auto is_command = [](const deferred_step& one) { return one.what == step_kind::command; };
+  const auto position =
+      what == step_kind::command ? std::ranges::partition_point(deferred_, is_command) : deferred_.end();
+  deferred_.insert(position, {std::move(run), o.sender(), bytes, what});
 }
 
 bool replica::is_backlog_full() const {
