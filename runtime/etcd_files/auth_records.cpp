@@ -4,9 +4,9 @@
 #include "runtime/access/etcd_roles.hpp"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/etcd_files/permissions.hpp"
 #include "runtime/etcd_files/schema.hpp"
 #include "runtime/etcd_files/sha256.hpp"
-#include "runtime/machines/kv/reading.hpp"
 #include "runtime/secrets/bcrypt.hpp"
 
 #include <set>
@@ -22,40 +22,16 @@ access::Role stored_role_of(const records::Role& role, service_id store) {
   access::Role out;
   for (const auto& permission : role.permissions()) {
     auto grant = grant_from_etcd(store, permission.key(), permission.range_end());
-    if (permission.type() == records::Permission::READ || permission.type() == records::Permission::READWRITE)
+    if (permission.permtype() == records::Permission::READ ||
+        permission.permtype() == records::Permission::READWRITE)
       grant.add_verbs(static_cast<std::uint32_t>(access_verb::read));
-    if (permission.type() == records::Permission::WRITE ||
-        permission.type() == records::Permission::READWRITE)
+    if (permission.permtype() == records::Permission::WRITE ||
+        permission.permtype() == records::Permission::READWRITE)
       grant.add_verbs(static_cast<std::uint32_t>(access_verb::write));
     // Older releases of etcd have stored empty ranges, which allow nothing.
     if (!grant.verbs().empty() && (grant.to().empty() || grant.from() < grant.to()))
       *out.add_grants() = std::move(grant);
   }
-  return out;
-}
-
-void add_permission(records::Role& role, bool reads, bool writes, const kvs::key_range& keys) {
-  if (!reads && !writes)
-    return;
-  auto& added = *role.add_permissions();
-  added.set_type(reads && writes ? records::Permission::READWRITE
-                 : reads         ? records::Permission::READ
-                                 : records::Permission::WRITE);
-  if (keys.one_key() && !keys.from.empty())
-    added.set_key(keys.from);
-  else
-    keys.name(added);
-}
-
-records::Role etcd_role_of(const access::Role& role, service_id store) {
-  records::Role out;
-  for (const auto& grant : role.grants())
-    if (grant.keyspace().empty() && (grant.service() == 0 || grant.service() == store + 1U))
-      add_permission(out, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write),
-                     {grant.from(), grant.to()});
-  // etcd searches them.
-  std::stable_sort(out.mutable_permissions()->pointer_begin(), out.mutable_permissions()->pointer_end(),
-                   [](const auto* left, const auto* right) { return left->key() < right->key(); });
   return out;
 }
 
@@ -75,8 +51,9 @@ records::User etcd_user_of(const access::User& user, std::map<std::string, recor
   for (const auto& role : user.roles()) {
     const auto& name = *names.insert(exported_name_of(role)).first;
     if (const auto* built_in = find_built_in(role); built_in != nullptr && !roles.contains(name))
-      add_permission(roles[name], built_in->verbs[static_cast<std::size_t>(access_verb::read)],
-                     built_in->verbs[static_cast<std::size_t>(access_verb::write)], {});
+      append_permission(*roles[name].mutable_permissions(),
+                        built_in->verbs[static_cast<std::size_t>(access_verb::read)],
+                        built_in->verbs[static_cast<std::size_t>(access_verb::write)], {});
   }
   out.mutable_roles()->Assign(names.begin(), names.end());
   return out;
@@ -165,8 +142,10 @@ records::Auth auth_in(const store_view& state, service_id store) {
   std::map<std::string, records::Role> roles;
   state.scan(access_rows::role, store_keys::end_of(access_rows::role),
              [&](std::string_view key, std::string_view row) {
-               roles[exported_name_of(std::string{key.substr(access_rows::role.size())})] =
-                   etcd_role_of(parse_record<access::Role>(buckets::roles, row), store);
+               auto& role = roles[exported_name_of(std::string{key.substr(access_rows::role.size())})];
+               role.Clear();
+               list_permissions(*role.mutable_permissions(), parse_record<access::Role>(buckets::roles, row),
+                                store);
                return true;
              });
   state.scan(access_rows::user, store_keys::end_of(access_rows::user),

@@ -2,8 +2,7 @@
 #include "runtime/edges/etcd/auth_grants.hpp"
 
 #include "runtime/access/etcd_roles.hpp"
-
-#include <algorithm>
+#include "runtime/etcd_files/permissions.hpp"
 
 namespace quorate::etcd {
 
@@ -29,26 +28,12 @@ std::vector<access_need> keys_of_grant(const context& node, const access::Grant&
 }
 
 void add_permission(pb::AuthRoleGetResponse& out, bool reads, bool writes, const kvs::key_range& keys) {
-  if (!reads && !writes)
-    return;
-  auto& permission = *out.add_perm();
-  permission.set_permtype(!writes ? pb::Permission::READ
-                          : reads ? pb::Permission::READWRITE
-                                  : pb::Permission::WRITE);
-  if (keys.one_key() && !keys.from.empty())
-    permission.set_key(keys.from);
-  else
-    keys.name(permission);
+  etcd_files::append_permission(*out.mutable_perm(), reads, writes, keys);
 }
 
 pb::AuthRoleGetResponse permissions_of(const context& node, const access::Role& role) {
   pb::AuthRoleGetResponse out;
-  for (const auto& grant : role.grants())
-    if (grant.keyspace().empty() && (grant.service() == 0 || grant.service() == node.service() + 1U))
-      add_permission(out, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write),
-                     {grant.from(), grant.to()});
-  std::stable_sort(out.mutable_perm()->pointer_begin(), out.mutable_perm()->pointer_end(),
-                   [](const pb::Permission* a, const pb::Permission* b) { return a->key() < b->key(); });
+  etcd_files::list_permissions(*out.mutable_perm(), role, node.service());
   return out;
 }
 
