@@ -105,7 +105,7 @@ cluster_spec spec_of(const flag_values& flags, const settings& resolved, const k
     throw bad_setting{R"(--quorate-config: cluster.machine must be "services" or "key_value")"};
   if (spec.users)
     throw bad_setting{
-        "--quorate-config: remove cluster.access, which would lock everybody out; use etcdctl auth enable"};
+        "--quorate-config: remove cluster.access, which would lock out all clients; use etcdctl auth enable"};
   auto& self = spec.nodes.front();
   if (self.http_port != 0 && !is_loopback(self.http_host) && !resolved.client_tls && !spec.insecure)
     throw bad_setting{

@@ -136,7 +136,7 @@ void etcd_certificates::prepare(SSL* connection, stream_side side) const {
 }
 
 std::string etcd_certificates::fault_of(X509* certificate, STACK_OF(X509) * between) const {
-  // As in etcd, a serial number in the list counts whoever has signed the list.
+  // As in etcd, only the serial number is compared, and the list's issuer is not checked.
   for (int i = -1; i < std::max(sk_X509_num(between), 0); ++i)
     for (const auto& list : revocations_)
       if (X509_REVOKED* entry = nullptr;
