@@ -3,6 +3,7 @@
 
 #include "runtime/storage/checked_iterator.hpp"
 #include "runtime/storage/process_limits.hpp"
+#include "runtime/storage/rocks_environment.hpp"
 #include "runtime/storage/rocks_log.hpp"
 
 #include <rocksdb/listener.h>
@@ -36,6 +37,7 @@ private:
 
 rocksdb::DBOptions rocks_database::small_options() {
   rocksdb::DBOptions options;
+  options.env = rocks_environment();
   // A quarter of them flush, at least one, and the others compact.
   options.max_background_jobs = static_cast<int>(std::clamp(own_limits().cpus / 2, 2U, 8U));
   options.max_open_files = 128;
