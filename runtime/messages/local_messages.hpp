@@ -37,6 +37,9 @@ struct replica_stats {
   std::uint64_t closed = 0;                  ///< all epochs below this one are closed
   std::vector<std::string> changes;          ///< of the cluster, under way here: a sentence each
   std::chrono::seconds stalled_for{};        ///< how long the batch `next` has been executing; 0 below 5 s
+  std::uint64_t backup_ms = 0;               ///< when the last backup was completed, since 1970; 0: never
+  std::uint64_t backup_bytes = 0;
+  std::vector<std::string> new_disks = {};  ///< the members under whose names an empty node is waiting
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 
@@ -179,6 +182,7 @@ struct cluster_wish {
   bool force = false;                             ///< also where too few of the new members answer
   bool drained = false;  ///< of a removal: it only completes a drain, and fails if that was cancelled
   std::string listing_change = {};  ///< a serialized wire::Change; see runtime/members/listings.hpp
+  bool automatic = false;  ///< of a replacement: no operator has asked for it; see cluster.replace_empty
   friend bool operator==(const cluster_wish&, const cluster_wish&) = default;
 };
 

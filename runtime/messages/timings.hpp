@@ -17,6 +17,7 @@ struct node_timings {
   duration flush_every = 5min;       ///< a state with few changes is flushed this often, if that is cheap
   duration barrier_again = 100ms;    ///< a barrier that has not been reached is asked for again
   duration pull_again = 300ms;       ///< a pull that is not answered is asked of another peer
+  duration replace_empty_after{0};   ///< absence after which a member's new disk takes its place; 0: never
 };
 
 /// How much of the log a node keeps for others to catch up from.

@@ -36,6 +36,7 @@ enum class page_right : std::uint8_t {
   observe,  ///< who may see how the cluster is
   admin,    ///< who may change it
   joining,  ///< the same, and nodes that join
+  backup,   ///< administrators, and users who may take backups
 };
 
 /// A request for a page, its query read.
@@ -91,6 +92,8 @@ struct keyspace_change {
   keyspace_admin request;
   /// Makes the response, also to an error. After a success, the node's view of the keyspaces includes the change.
   std::function<http_answer(const client_reply& reply)> answer;
+  /// If set, it is called in place of sending `request`. It calls `done` once, on any thread.
+  std::function<void(duration timeout, std::function<void(const client_reply&)> done)> run = {};
 };
 
 /// Work that takes so long that it is done beside the event loop.
