@@ -35,7 +35,8 @@ spec_text read_extra_keys(const std::string& path, const known_names& known) {
   for (const auto& key : text.keys) {
     const auto leaf = leaf_of(key.path);
     const auto is_of_node = key.path.starts_with("cluster.nodes[");
-    if (key.path == "cluster.tls" ||
+    if (key.path == "cluster.tls" || key.path == "cluster.replace_empty" ||
+        parent_of(key.path) == "cluster.nodes" ||
         (is_of_node && leaf != "name" && leaf != "http" && leaf != "zone" && leaf != "shards"))
       throw bad_setting{spec_failure(path, key.place,
                                      shortened(key.path) +
@@ -46,11 +47,18 @@ spec_text read_extra_keys(const std::string& path, const known_names& known) {
   return std::move(text);
 }
 
+std::string expanded_name(const caf::settings& entry) {
+  auto name = expand_template(caf::get_or(entry, "name", ""));
+  if (const auto* failed = std::get_if<failure>(&name))
+    throw bad_setting{"--quorate-config: cluster.nodes[].name: " + failed->message};
+  return std::get<std::string>(std::move(name));
+}
+
 caf::settings own_entry(const caf::config_value& nodes, const std::string& name) {
   if (const auto* list = caf::get_if<caf::config_value::list>(&nodes))
     for (const auto& one : *list)
       if (const auto* entry = caf::get_if<caf::settings>(&one);
-          entry != nullptr && caf::get_or(*entry, "name", "") == name)
+          entry != nullptr && expanded_name(*entry) == name)
         return *entry;
   return {};
 }

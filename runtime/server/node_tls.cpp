@@ -2,18 +2,26 @@
 #include "runtime/server/node_tls.hpp"
 
 #include "actors/access.hpp"
+#include "runtime/tls/name_encoding.hpp"
+
+#include <unistd.h>
 
 namespace quorate {
 
 tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node) {
   if (spec.tls.ca.empty())
     return std::shared_ptr<tls_context>{};
-  const auto own = [&](std::string path) {
+  const auto with_name = [](std::string path, const std::string& name) {
     constexpr std::string_view placeholder = "{node}";
     for (auto at = path.find(placeholder); at != std::string::npos;
-         at = path.find(placeholder, at + node.size()))
-      path.replace(at, placeholder.size(), node);
+         at = path.find(placeholder, at + name.size()))
+      path.replace(at, placeholder.size(), name);
     return path;
+  };
+  // `quorate cert` escapes names such as "ca.example", whose files could be taken for the CA's.
+  const auto own = [&](const std::string& path) {
+    const auto escaped = with_name(path, file_stem_of(node));
+    return ::access(escaped.c_str(), F_OK) == 0 ? escaped : with_name(path, node);
   };
   tls_files files{own(spec.tls.ca), own(spec.tls.certificate), own(spec.tls.key), own(spec.tls.crl),
                   own(spec.tls.users_ca)};

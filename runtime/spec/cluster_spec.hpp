@@ -72,6 +72,8 @@ struct spec_timeouts {
   duration replace_after{0};  ///< absence after which a standby takes a member's place; 0: never
   duration rules =
       std::chrono::seconds{10};  ///< how old the access rules may be that admit a keyspace request
+  /// How long a member's old disk must be silent before its empty one is accepted; at least `suspect`.
+  duration replace_empty = std::chrono::seconds{30};
 };
 
 struct spec_limits {
@@ -146,6 +148,9 @@ struct cluster_spec {
   std::vector<std::string> warnings = {};  ///< about values that were adjusted when the file was read
   std::vector<keyspace_spec> keyspaces = {};
   spec_etcd etcd = {};
+  /// The pattern of the nodes' names, such as "quorate-{i}"; `nodes` is then in index order. Empty for a list.
+  std::string node_pattern = {};
+  bool replace_empty = false;  ///< the members accept a member's new, empty disk without an operator
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

@@ -40,6 +40,9 @@ caf::config_value node_values(const node_spec& node) {
     set_value(out, "etcd", endpoint(node.etcd_host.empty() ? node.host : node.etcd_host, node.etcd_port));
   set_value(out, "votes", node.votes && !node.standby);
   set_value(out, "standby", node.standby);
+  set_if_given(out, "zone", node.zone);
+  if (node.shards)
+    set_value(out, "shards", *node.shards);
   return caf::config_value{std::move(out)};
 }
 
@@ -68,6 +71,8 @@ caf::settings cluster_values(const cluster_spec& spec) {
   set_value(section("timeouts"), "request", spec.timeouts.request);
   set_value(section("timeouts"), "heartbeat", spec.timeouts.heartbeat);
   set_value(section("timeouts"), "suspect", spec.timeouts.suspect);
+  if (spec.timeouts.replace_empty != spec_timeouts{}.replace_empty)
+    set_value(section("timeouts"), "replace-empty", spec.timeouts.replace_empty);
   set_value(section("etcd"), "progress", spec.etcd.progress);
 
   const auto& limits = spec.limits;
@@ -116,6 +121,7 @@ spec_result check_spec(cluster_spec spec, const known_names& known) {
   spec.balancer_options = std::move(read->balancer_options);
   spec.sync_options = std::move(read->sync_options);
   spec.nodes = std::move(read->nodes);
+  spec.timeouts.replace_empty = read->timeouts.replace_empty;
   spec.limits = read->limits;
   spec.users = read->users;
   spec.warnings.insert(spec.warnings.end(), read->warnings.begin(), read->warnings.end());

@@ -2,6 +2,7 @@
 #include "runtime/spec/spec_reader.hpp"
 
 #include "actors/limits.hpp"
+#include "actors/node_name.hpp"
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/sockets/collector_place.hpp"
@@ -63,9 +64,11 @@ std::string in_range(std::uint64_t least, std::uint64_t most) {
 spec_result spec_reader::run() {
   for (const auto& [name, value] : text_.values)
     flatten(value, name);
-  for (const auto step : {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::read_nodes,
-                          &spec_reader::read_options, &spec_reader::read_timeouts, &spec_reader::read_limits,
-                          &spec_reader::read_tls, &spec_reader::read_access, &spec_reader::read_keyspaces})
+  for (const auto step :
+       {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::expand_node_pattern,
+        &spec_reader::read_nodes, &spec_reader::read_options, &spec_reader::read_timeouts,
+        &spec_reader::read_replacement, &spec_reader::read_limits, &spec_reader::read_tls,
+        &spec_reader::read_access, &spec_reader::read_keyspaces})
     if (auto problem = (this->*step)())
       return std::move(*problem);
   return std::move(spec_);
@@ -87,10 +90,13 @@ const caf::config_value* spec_reader::value_at(const std::string& path) const {
 }
 
 failure spec_reader::fail(const std::string& path, std::string_view what) const {
+  const auto written = !spec_.node_pattern.empty() && path.starts_with("cluster.nodes[")
+                           ? "cluster.nodes." + std::string{leaf_of(path)}
+                           : path;
   // What is missing has no place of its own; where it should be is near enough. An element of a list stands
   // where its first key does.
   text_place place;
-  for (std::string_view near = path; place.line == 0 && !near.empty();
+  for (std::string_view near = written; place.line == 0 && !near.empty();
        near = near.ends_with(']') ? near.substr(0, near.rfind('[')) : parent_of(near)) {
     const auto first = near.ends_with(']') ? std::string{near} + "." : std::string{near};
     for (const auto& key : text_.keys)
@@ -99,7 +105,10 @@ failure spec_reader::fail(const std::string& path, std::string_view what) const 
         break;
       }
   }
-  return spec_failure(source_, place, shortened(path) + ": " + std::string{what});
+  auto message = shortened(written) + ": " + std::string{what};
+  if (const auto found = templates_.find(path); found != templates_.end())
+    message += " (expanded from " + quoted(found->second) + ")";
+  return spec_failure(source_, place, message);
 }
 
 status spec_reader::check_keys() {
@@ -116,9 +125,8 @@ status spec_reader::check_keys() {
       return unknown_key(key.path);
     if (key.has_size && kind != value_kind::size)
       return fail(key.path, "must be " + std::string{described(*kind)} + ", not a size");
-    if (const auto* value = value_at(key.path); value != nullptr && !is_of(*value, *kind))
-      return fail(key.path,
-                  "must be " + std::string{described(*kind)} + ", not " + std::string{described(*value)});
+    if (auto problem = check_value(key.path, *kind))
+      return problem;
   }
   if (value_at("cluster") == nullptr)
     return fail("cluster", "missing");
@@ -225,8 +233,12 @@ status spec_reader::read_node(std::size_t at) {
     return fail(path, "must be " + std::string{described(value_kind::dictionary)} + ", not " +
                           std::string{described(*value)});
   node_spec node;
-  if (auto problem = read_name(path + ".name", node.name))
-    return problem;
+  if (value_at(path + ".name") == nullptr)
+    return fail(path + ".name", "missing");
+  node.name = caf::get<std::string>(*value_at(path + ".name"));
+  if (!is_node_name(node.name))
+    return fail(path + ".name",
+                quoted(node.name) + " is not a valid name: use " + std::string{node_name_rule});
   if (const auto* twin = spec_.find(node.name))
     return fail(path + ".name", quoted(node.name) + " is already the name of cluster.nodes[" +
                                     std::to_string(twin - spec_.nodes.data()) + "]");
@@ -304,7 +316,8 @@ status spec_reader::check_addresses() const {
   const auto take = [&](const std::string& address, std::uint16_t port, const std::string& path) {
     const auto place = endpoint(address, port);
     const auto [first, fresh] = taken.emplace(place, path);
-    return fresh ? status{} : status{fail(path, place + " is already used by " + first->second)};
+    const auto* remedy = spec_.node_pattern.empty() ? "" : "; make the addresses differ with {i} or {name}";
+    return fresh ? status{} : status{fail(path, place + " is already used by " + first->second + remedy)};
   };
   for (std::size_t i = 0; i < spec_.nodes.size(); ++i) {
     const auto& node = spec_.nodes[i];
@@ -399,6 +412,19 @@ status spec_reader::read_timeouts() {
     return fail("cluster.timeouts.suspect",
                 duration_text(out.suspect) + " is less than two heartbeats (cluster.timeouts.heartbeat is " +
                     duration_text(out.heartbeat) + ")");
+  return {};
+}
+
+status spec_reader::read_replacement() {
+  const std::string path = "cluster.timeouts.replace-empty";
+  auto& out = spec_.timeouts;
+  read_flag("cluster.replace_empty", spec_.replace_empty);
+  out.replace_empty = std::max(out.replace_empty, out.suspect);
+  if (auto problem = read_duration(path, 10ms, 24h, out.replace_empty))
+    return problem;
+  if (out.replace_empty < out.suspect)
+    return fail(path, duration_text(out.replace_empty) + " is less than cluster.timeouts.suspect, which is " +
+                          duration_text(out.suspect));
   return {};
 }
 

@@ -3,10 +3,13 @@
 #pragma once
 
 #include "runtime/spec/cluster_spec.hpp"
+#include "runtime/spec/spec_keys.hpp"
+#include "runtime/spec/spec_template.hpp"
 #include "runtime/spec/spec_text.hpp"
 
 #include <caf/config_value.hpp>
 
+#include <deque>
 #include <map>
 
 namespace quorate {
@@ -23,6 +26,14 @@ public:
 private:
   [[nodiscard]] status check_keys();
   [[nodiscard]] status unknown_key(const std::string& path) const;
+  /// Expands the variables in the value of a known key, and checks its type.
+  [[nodiscard]] status check_value(const std::string& path, value_kind kind);
+  /// Makes the expansion of `text` the value of the known key `path`.
+  [[nodiscard]] status expand_value(const std::string& path, const std::string& text,
+                                    const spec_placeholders& placeholders);
+  [[nodiscard]] status read_name_pattern();
+  [[nodiscard]] status expand_node_pattern();
+  void replace_value(const std::string& path, caf::config_value value);
   [[nodiscard]] status read_names();
   [[nodiscard]] status read_name(const std::string& path, std::string& out) const;
   /// One of `names`; `out` holds the default.
@@ -43,6 +54,7 @@ private:
                                        const std::vector<std::string>& names,
                                        std::map<std::string, std::string>& out) const;
   [[nodiscard]] status read_timeouts();
+  [[nodiscard]] status read_replacement();
   [[nodiscard]] status read_limits();
   [[nodiscard]] status read_tls();
   [[nodiscard]] status read_access();
@@ -61,6 +73,8 @@ private:
   const known_names& known_;
   std::string_view source_;
   std::map<std::string, const caf::config_value*> values_;
+  std::deque<caf::config_value> replacements_;    ///< the values that are not in `text_`
+  std::map<std::string, std::string> templates_;  ///< expanded values as they were written, by path
   cluster_spec spec_;
 };
 

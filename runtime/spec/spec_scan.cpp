@@ -3,6 +3,7 @@
 
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
+#include "runtime/spec/spec_template.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -167,8 +168,13 @@ std::optional<text_fault> spec_scan::word() {
     return fault;
   const auto offset = next_;
   while (next_ < text_.size() && !ends_word(text_[next_])) {
-    token_.push_back(text_[next_]);
-    advance();
+    const auto rest = text_.substr(next_);
+    const auto length = rest.starts_with("${") ? braced_length(rest) : 1;
+    if (length == 0)
+      return at("the variable that begins here has no closing brace on its line");
+    token_.append(rest.substr(0, length));
+    while (next_ < offset + token_.size())
+      advance();
   }
   if (in_list() || stack_.back().in_value)
     return value(offset);
@@ -196,7 +202,9 @@ std::optional<text_fault> spec_scan::value(std::size_t offset) {
   const std::int64_t sign = word.starts_with('-') ? -1 : 1;
   const auto magnitude = word.substr(word.starts_with('-') || word.starts_with('+') ? 1 : 0);
   caf::config_value parsed;
-  if (const auto flag = is_letter(word.front()) ? spelling::parse_flag(word) : std::nullopt) {
+  if (word.find("${") != std::string_view::npos) {
+    parsed = token_;
+  } else if (const auto flag = is_letter(word.front()) ? spelling::parse_flag(word) : std::nullopt) {
     parsed = *flag;
   } else if (const auto time = spelling::parse_duration(magnitude)) {
     parsed = caf::timespan{sign * *time};

@@ -17,7 +17,7 @@ struct text_fault {
   std::string what;
 };
 
-/// A duration, size or boolean, which the scan parses itself because CAF knows few of their spellings.
+/// A duration, size, boolean or unquoted variable, which the scan parses because CAF knows few of their spellings.
 struct spec_literal {
   std::size_t offset = 0;  ///< in the text
   std::size_t length = 0;

@@ -6,8 +6,6 @@
 
 namespace quorate {
 
-namespace {
-
 void convert_value(caf::config_value& value, value_kind kind) {
   const auto text = option_text(value);
   if (!text || is_of(value, kind))
@@ -23,6 +21,8 @@ void convert_value(caf::config_value& value, value_kind kind) {
       value = *bytes;
   }
 }
+
+namespace {
 
 class respeller {
 public:

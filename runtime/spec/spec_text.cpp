@@ -2,6 +2,7 @@
 #include "runtime/spec/spec_text.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/encoding/utf16.hpp"
 #include "runtime/spec/spec_scan.hpp"
 
 #include <caf/actor_system_config.hpp>
@@ -24,7 +25,7 @@ std::string unix_text(std::string_view text) {
   out.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i)
     if (text[i] != '\r' || i + 1 == text.size() || text[i + 1] != '\n')
-      out.push_back(text[i]);
+      out.push_back(text[i] == '\r' ? '\n' : text[i]);
   return out;
 }
 
@@ -129,7 +130,10 @@ failure spec_failure(std::string_view source, text_place place, std::string_view
 
 std::variant<spec_text, failure> read_spec_text(std::string_view text, std::string_view source) {
   const auto fail = [&](const text_fault& fault) { return spec_failure(source, fault.place, fault.what); };
-  const auto clean = unix_text(text);
+  const auto decoded = encoding::is_utf16(text) ? encoding::utf16_to_utf8(text) : std::string{text};
+  if (!decoded)
+    return fail({{}, "begins as UTF-16, but has an incomplete character; save it as UTF-8"});
+  const auto clean = unix_text(*decoded);
   spec_scan scan{clean};
   if (const auto fault = scan.run())
     return fail(*fault);

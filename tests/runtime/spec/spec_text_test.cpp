@@ -129,7 +129,7 @@ TEST_CASE("bytes that are no text are refused where they stand") {
   CHECK(told(with("\"demo\"", std::string{"\"de\0mo\"", 7})) ==
         "spec:2:13: byte 0 is not allowed in a config file");
   CHECK(told(with("\"demo\"", "\"de\x1bmo\"")) == "spec:2:13: byte 27 is not allowed in a config file");
-  CHECK(told("\r") == "spec:1:1: byte 13 is not allowed in a config file");
+  CHECK(told("\r\f") == "spec:2:1: byte 12 is not allowed in a config file");
   CHECK(told("\x7f") == "spec:1:1: byte 127 is not allowed in a config file");
   CHECK(told("\xff") == "spec:1:1: stray \"\xff\": a key needs a value on the same line");
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/pages/change_body.hpp"
 
+#include "actors/node_name.hpp"
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
@@ -58,13 +59,6 @@ fault read_expect(const json& value, cluster_wish& out) {
 }
 
 const append_fault unknown{"?", {}};
-
-/// As in a spec: all nodes hear of it.
-bool is_node_name(std::string_view name) {
-  return name.size() <= 32 && std::ranges::all_of(name, [](char c) {
-           return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-         });
-}
 
 bool is_place(std::string_view place) {
   return place.size() <= 262 && std::ranges::all_of(place, [](char c) {
@@ -126,8 +120,8 @@ fault read_node_body(std::string_view body, member& out) {
     return append_fault{"missing_field", "The field \"name\" is missing."};
   if (!in_path.empty() && out.name != in_path)
     return wrong("name", "the same as the name in the path");
-  if (!is_node_name(out.name) && out.name != "-")
-    return wrong("name", "a name of 1 to 32 characters from a-z, 0-9, - and _");
+  if (!is_node_name(out.name))
+    return wrong("name", "a name of " + std::string{node_name_rule});
   if (!is_place(host) || !is_place(out.http))
     return wrong(is_place(host) ? "http" : "host", "a host name or IP address");
   if (host.empty() != (port == 0))
