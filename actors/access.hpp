@@ -50,8 +50,9 @@ enum class access_verb : std::uint8_t {
   write,    ///< the same
   observe,  ///< how the cluster is: /cluster, figures
   admin,    ///< members, protocol, policies, users
+  backup,   ///< snapshots and backups of all data (feature level 6)
 };
-inline constexpr std::size_t access_verbs = 4;
+inline constexpr std::size_t access_verbs = 5;
 
 /// What a command, a query or a stream has to be allowed: a verb on the keys [from, to) of a service. An empty `to` is the end
 /// of all keys.

@@ -11,10 +11,10 @@ namespace quorate {
 namespace {
 
 constexpr std::array built_in{
-    built_in_role{first_admin, {true, true, true, true}},
-    built_in_role{"reader", {true, false, false, false}},
-    built_in_role{"writer", {true, true, false, false}},
-    built_in_role{"observer", {false, false, true, false}},
+    built_in_role{first_admin, {true, true, true, true, true}},
+    built_in_role{"reader", {true, false, false, false, false}},
+    built_in_role{"writer", {true, true, false, false, false}},
+    built_in_role{"observer", {false, false, true, false, false}},
 };
 
 std::string described_keys(const access_need& need) {
@@ -38,6 +38,11 @@ bool has_verb(const access::Grant& grant, access_verb verb) {
   return std::ranges::find(grant.verbs(), static_cast<std::uint32_t>(verb)) != grant.verbs().end();
 }
 
+bool verb_permits(access_verb held, access_verb wanted) {
+  return held == wanted || (held == access_verb::admin && wanted == access_verb::backup) ||
+         (held == access_verb::backup && wanted == access_verb::observe);
+}
+
 bool is_for_keyspace(const access::Grant& grant, std::string_view keyspace) {
   return grant.keyspace() == keyspace || (!keyspace.empty() && grant.keyspace() == any_keyspace);
 }
@@ -52,6 +57,8 @@ std::string described(const access_need& need) {
     return "look at the cluster";
   case access_verb::admin:
     return "administer the cluster";
+  case access_verb::backup:
+    return "take backups";
   case access_verb::read:
   case access_verb::write:
     break;

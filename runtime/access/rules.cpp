@@ -163,6 +163,9 @@ bool access_rules::is_admin(const principal_view& who) const {
 bool access_rules::covers(const access::User& user, const access_need& need) const {
   const auto wanted = static_cast<std::uint32_t>(need.what);
   const auto keys = need.what == access_verb::read || need.what == access_verb::write;
+  const auto permits = [&](std::uint32_t verb) {
+    return verb_permits(static_cast<access_verb>(verb), need.what);
+  };
   // Several grants may cover a range together: each step goes as far as one of them does.
   auto from = need.from;
   for (;;) {
@@ -174,10 +177,12 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
         continue;
       }
       const auto* role = roles_.find(name);
+      if (role == nullptr && name == backup_role && verb_permits(access_verb::backup, need.what))
+        return true;
       if (role == nullptr)
         continue;
       for (const auto& g : role->grants()) {
-        if (!has_verb(g, need.what))
+        if (std::ranges::none_of(g.verbs(), permits))
           continue;
         if (!keys && g.keyspace().empty())
           return true;

@@ -46,6 +46,8 @@ inline constexpr std::uint32_t access_edits_level = 5;
 inline constexpr std::uint32_t free_names_level = 6;
 /// The feature level from which use extends a login token.
 inline constexpr std::uint32_t token_renewal_level = 6;
+/// The feature level from which the verb and the built-in role `backup` can be given.
+inline constexpr std::uint32_t backup_right_level = 6;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -155,7 +157,7 @@ private:
 /// Whether the change creates a user or role whose name needs `free_names_level`.
 [[nodiscard]] bool needs_free_names(const access::Change& change);
 
-/// Whether a node or a keyspace, or below `free_names_level` a user or role, can be called so: 1 to 32 of a-z, 0-9, - and _.
+/// Whether a keyspace, or below `free_names_level` a user or role, can be called so: 1 to 32 of a-z, 0-9, - and _.
 [[nodiscard]] bool is_access_name(std::string_view name);
 
 /// Rules that several threads look at while a replica changes them.

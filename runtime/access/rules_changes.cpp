@@ -19,14 +19,21 @@ access_rules::result wrong(std::string why) {
 }
 
 /// \returns what is wrong with a role, as a sentence
-std::string fault_of(const access::Role& role) {
+std::string fault_of(const access::Role& role, std::uint32_t level) {
+  const auto last_verb =
+      static_cast<std::uint32_t>(level >= backup_right_level ? access_verb::backup : access_verb::admin);
   if (role.grants_size() > limits::grants_max)
     return "A role has at most " + std::to_string(limits::grants_max) + " grants.";
   for (const auto& g : role.grants()) {
-    if (g.verbs().empty() || std::ranges::any_of(g.verbs(), [](auto v) { return v >= access_verbs; }))
+    if (g.verbs().empty() || std::ranges::any_of(g.verbs(), [&](auto v) { return v > last_verb; }))
       return "A grant has verbs: read, write, observe or admin.";
     if (g.service() > 256 || (!g.to().empty() && g.to() <= g.from()))
       return "A grant is for the keys from one to a later one.";
+    if (has_verb(g, access_verb::backup) &&
+        (g.service() != 0 || !g.from().empty() || !g.to().empty() || !g.keyspace().empty()))
+      return "The verb backup applies to all data, so its grant cannot have a keyspace, service, key, prefix "
+             "or "
+             "range.";
   }
   return {};
 }
@@ -46,6 +53,10 @@ std::string rights_of(const access::Role& role) {
   return ", which may " + listed(rights) + (more == 0 ? "" : " and " + std::to_string(more) + " more");
 }
 
+bool has_backup_role(const access::User& user) {
+  return std::ranges::find(user.roles(), backup_role) != user.roles().end();
+}
+
 }  // namespace
 
 /// Of one command: what it makes of the rules, and of the store.
@@ -54,6 +65,7 @@ struct access_rules::editor {
   std::uint64_t place;
   store_batch& writes;
   std::uint32_t level;
+  bool is_from_etcd;      ///< the change was an access::Edit
   std::string told = {};  ///< what has happened, in the past tense, for whoever reads it back
 
   void save_user(const std::string& name, access::User user) const {
@@ -136,6 +148,28 @@ struct access_rules::editor {
     return {errc::last_admin, "The last user with role admin stays."};
   }
 
+  /// `user` is null for a new one.
+  [[nodiscard]] bool can_assign(std::string_view role, const access::User* user) const {
+    if (find_built_in(role) != nullptr || rules.roles_.find(role) != nullptr)
+      return true;
+    // A script for etcd means a role of its own by this name.
+    return role == backup_role && level >= backup_right_level &&
+           (!is_from_etcd || (user != nullptr && has_backup_role(*user)));
+  }
+
+  /// The users of the built-in role would get the grants of a new custom one, and their backups would fail.
+  [[nodiscard]] std::optional<result> refuse_hiding_backup_role(std::string_view name) const {
+    std::optional<result> refusal;
+    if (name == backup_role && level >= backup_right_level && rules.roles_.find(name) == nullptr)
+      rules.users_.for_each([&](const std::string& holder, const access::User& user) {
+        if (!refusal && has_backup_role(user))
+          refusal = wrong("The user " + quoted(holder) +
+                          " has the built-in role backup. Choose another name, or take that role from its "
+                          "users first.");
+      });
+    return refusal;
+  }
+
   result set_user(const access::Change::SetUser& asked) {
     const auto* known = rules.users_.find(asked.name());
     const auto is_new = known == nullptr;
@@ -148,7 +182,7 @@ struct access_rules::editor {
         asked.password().size() > limits::access_text_bytes_max)
       return wrong("A user has at most " + std::to_string(limits::roles_of_user_max) + " roles.");
     for (const auto& role : asked.roles())
-      if (find_built_in(role) == nullptr && rules.roles_.find(role) == nullptr)
+      if (!can_assign(role, known))
         return {errc::no_such_role, "There is no role " + quoted(role) + "."};
     const auto before = is_new ? access::User{} : *known;
     auto next = before;
@@ -208,7 +242,9 @@ struct access_rules::editor {
       return std::move(*refusal);
     if (find_built_in(asked.name()) != nullptr)
       return wrong("The role " + asked.name() + " is always the same.");
-    if (auto fault = fault_of(asked.role()); !fault.empty())
+    if (auto refusal = refuse_hiding_backup_role(asked.name()))
+      return std::move(*refusal);
+    if (auto fault = fault_of(asked.role(), level); !fault.empty())
       return wrong(std::move(fault));
     if (rules.roles_.find(asked.name()) == nullptr && rules.roles_.size() >= limits::roles_max)
       return {errc::too_large,
@@ -371,7 +407,8 @@ access_rules::result access_rules::change(const principal_view& by, std::string_
     return std::move(*wrong);
   access::Change asked;
   asked.ParseFromArray(change.data(), static_cast<int>(change.size()));
-  if (asked.has_edit() && level >= access_edits_level) {
+  const auto is_edit = asked.has_edit();
+  if (is_edit && level >= access_edits_level) {
     access::Change whole;
     if (auto failed = expand_edit(asked.edit(), whole))
       return std::move(*failed);
@@ -379,7 +416,7 @@ access_rules::result access_rules::change(const principal_view& by, std::string_
       return std::move(*failed);
     asked = std::move(whole);
   }
-  editor edits{*this, place, writes, level};
+  editor edits{*this, place, writes, level, is_edit};
   auto out = edits.run(asked);
   if (out.code != errc::ok)
     return out;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/auth/access_control.hpp"
 
+#include "runtime/access/roles.hpp"
 #include "runtime/messages/stored_texts.hpp"
+
+#include <algorithm>
 
 namespace quorate {
 
@@ -32,12 +35,22 @@ std::optional<denial> access_control::apply_rates(const access_rules& rules, con
 }
 
 std::optional<denial> access_control::check_level(const access::Change& change) const {
-  const auto level = setup_.level && needs_free_names(change) ? setup_.level() : 0;
-  if (level == 0 || level >= free_names_level)
-    return std::nullopt;
-  return denial{denial_reason::invalid_change,
-                "A name that is not 1 to 32 characters from a-z, 0-9, - and _ needs feature level " +
-                    std::to_string(free_names_level) + ". Upgrade all nodes, then raise the level."};
+  const auto require = [this](std::uint32_t wanted, const std::string& subject) -> std::optional<denial> {
+    const auto level = setup_.level ? setup_.level() : 0;
+    if (level == 0 || level >= wanted)
+      return std::nullopt;
+    return denial{denial_reason::invalid_change, subject + " needs feature level " + std::to_string(wanted) +
+                                                     ". Upgrade all nodes, then raise the level."};
+  };
+  if (needs_free_names(change))
+    return require(free_names_level, "A name that is not 1 to 32 characters from a-z, 0-9, - and _");
+  if (std::ranges::any_of(change.set_role().role().grants(),
+                          [](const access::Grant& grant) { return has_verb(grant, access_verb::backup); }))
+    return require(backup_right_level, "The verb backup");
+  if (std::ranges::count(change.set_user().roles(), backup_role) > 0)
+    if (const auto current = rules(); current && current->find_role(backup_role) == nullptr)
+      return require(backup_right_level, "The built-in role backup");
+  return std::nullopt;
 }
 
 bool access_control::has_expired(const principal& who) const {

@@ -107,8 +107,9 @@ bool request_guard::admit(required_right right, audit_class audited) {
     return stop(step::catch_up);
   if (right == required_right::admin_or_node && who().name.starts_with(node_prefix))
     return true;
-  const std::array needs{
-      access_need{right == required_right::observe ? access_verb::observe : access_verb::admin}};
+  const std::array needs{access_need{right == required_right::observe  ? access_verb::observe
+                                     : right == required_right::backup ? access_verb::backup
+                                                                       : access_verb::admin}};
   const auto why = rules_->refuse(who(), needs);
   return !why || reject_if_current(denial_reason::forbidden, *why);
 }

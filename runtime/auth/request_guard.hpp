@@ -16,6 +16,7 @@ enum class required_right : std::uint8_t {
   observe,
   admin,
   admin_or_node,  ///< an administrator, or a node that adds itself
+  backup,
 };
 
 /// When an operation that is not rejected appears in the audit log.

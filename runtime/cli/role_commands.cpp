@@ -145,8 +145,9 @@ int run_role_revoke(const invocation& args) {
 
 void add_role_commands(command& root) {
   const auto name = text_value("name", "Name of the role").required();
-  const auto verbs = text_value("--verbs", "Permit these, separated by commas: read, write, observe, admin")
-                         .suggest("read write observe admin");
+  const auto verbs =
+      text_value("--verbs", "Permit these, separated by commas: read, write, observe, backup, admin")
+          .suggest("read write observe backup admin");
   const auto service =
       text_value("--service", "Cover only key_value, append_log, actors or a custom service's ID")
           .suggest("key_value append_log actors");

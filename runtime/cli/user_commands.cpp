@@ -103,7 +103,10 @@ int run_user_list(const invocation& args) {
 }
 
 int run_user_add(const invocation& args) {
-  if (!find_user(args).is_null())
+  const auto existing = find_user(args);
+  if (!existing.is_null() && args.has("--if-absent"))
+    return print_user(args, existing);
+  if (!existing.is_null())
     throw std::runtime_error{"the user " + args.text("name") +
                              " already exists: change it with quorate user set"};
   auto change = user_settings(args);
@@ -243,7 +246,8 @@ void add_user_commands(command& root) {
            [](const invocation& args) { return print_user(args, existing_user(args)); })
       .alias = "get";
   user.add("add", "Create a user", "quorate user add alice --role=writer --ask-password",
-           {name, role, password, flag("--ask-password", "Prompt for a password"), requests, bytes},
+           {name, role, password, flag("--ask-password", "Prompt for a password"), requests, bytes,
+            flag("--if-absent", "Succeed without a change if the user exists")},
            run_user_add);
   user.add("set", "Replace a user's roles or rate limits", "quorate user set alice --requests-per-second=100",
            {name, role, requests, bytes}, run_user_set);

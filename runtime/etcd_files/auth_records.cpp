@@ -49,6 +49,9 @@ records::User etcd_user_of(const access::User& user, std::map<std::string, recor
   out.mutable_options()->set_no_password(user.password().empty());
   std::set<std::string> names;
   for (const auto& role : user.roles()) {
+    // etcd has no equivalent of the built-in role, and may get another role of this name.
+    if (role == backup_role && !roles.contains(role))
+      continue;
     const auto& name = *names.insert(exported_name_of(role)).first;
     if (const auto* built_in = find_built_in(role); built_in != nullptr && !roles.contains(name))
       append_permission(*roles[name].mutable_permissions(),

@@ -18,14 +18,15 @@ ROLES = {
 }
 # The requests of the table use keys under shop/.
 USERS = {"idle": [], "observer": ["observer"], "reader": ["reader"], "writer": ["writer"], "shop": ["shop"],
-         "hr": ["hr"], "tenant": ["tenant"], "operator": ["operate"]}
+         "hr": ["hr"], "tenant": ["tenant"], "operator": ["operate"], "archiver": ["backup"]}
 
 UNAUTHENTICATED = {"anonymous", "invalid token"}
 ADMINS = {"admin", "operator"}
 ACCOUNTS = {"admin", *USERS}
 KNOWN = ACCOUNTS | {"node"}
 ANYBODY = KNOWN | UNAUTHENTICATED | {"unknown", "disabled"}
-OBSERVERS = {"admin", "observer", "node"}
+OBSERVERS = {"admin", "observer", "archiver", "node"}
+BACKUP = ADMINS | {"archiver"}
 WRITE_ALL = {"admin", "writer"}
 READ_ALL = WRITE_ALL | {"reader"}
 WRITE_SHOP = WRITE_ALL | {"shop"}
@@ -38,6 +39,7 @@ EXPECTED = {
     "GET /livez": (ANYBODY,),
     "GET /readyz": (ANYBODY,),
     "GET /healthz": (ANYBODY,),
+    "GET /": (ANYBODY,),
     "GET /console/": (ANYBODY,),
     "GET /console/{name}": (ANYBODY, "/console/node.js"),
     "POST /access/login": (ANYBODY, None, {"user": "visitor", "password": PASSWORD}),
@@ -73,12 +75,16 @@ EXPECTED = {
     "PUT /cluster/members": (ADMINS,),
     "PUT /cluster/protocol": (ADMINS,),
     "PUT /cluster/level": (ADMINS,),
-    "GET /snapshot": (ADMINS,),
+    "GET /snapshot": (BACKUP,),
+    "POST /cuts": (BACKUP, "/cuts?keyspace=missing"),
+    "POST /cuts/{name}/read": (BACKUP, "/cuts/0/read"),
+    "POST /cuts/{name}/renew": (BACKUP, "/cuts/0/renew"),
+    "DELETE /cuts/{name}": (BACKUP, "/cuts/0"),
     "GET /keyspaces": (OBSERVERS,),
     "GET /keyspaces/{keyspace}": (OBSERVERS, DATA),
     "PUT /keyspaces/{keyspace}": (ADMINS, DATA, {"shards": 0}),
     "DELETE /keyspaces/{keyspace}": (ADMINS, "/keyspaces/missing"),
-    "GET /keyspaces/{keyspace}/snapshot": (ADMINS, DATA + "/snapshot?shard=0"),
+    "GET /keyspaces/{keyspace}/snapshot": (BACKUP, DATA + "/snapshot?shard=0"),
     "PUT /keyspaces/{keyspace}/upload": (ADMINS, DATA + "/upload?upload=1", "x"),
     "POST /keyspaces/{keyspace}/restore": (ADMINS, DATA + "/restore?upload=2"),
     "POST /append_log": (WRITE_SHOP, None, {"key": "shop/a", "value": 1}),
@@ -191,14 +197,16 @@ class AccessTest(unittest.TestCase):
             connection.close()
         content = response.read()
         if caller in allowed:
-            self.assertIn(response.status, (200, 400, 404, 409, 410), content)
+            self.assertIn(response.status, (308,) if path == "/" else (200, 400, 404, 409, 410), content)
         else:
             self.assertEqual(response.status, 401 if caller in UNAUTHENTICATED else 403, content)
         if response.status == 401:
             schemes = [challenge.split()[0] for challenge in response.headers.get_all("WWW-Authenticate")]
             self.assertEqual(schemes, ["Basic", "Bearer"])
         self.assertEqual(response.headers.get_all("X-Content-Type-Options"), ["nosniff"])
-        if response.headers["Content-Type"] != "application/json" and not path.startswith("/console/"):
+        if path == "/":
+            self.assertEqual((response.headers["Location"], content), ("console/", b""))
+        elif response.headers["Content-Type"] != "application/json" and not path.startswith("/console/"):
             self.assertIn("sandbox", response.headers["Content-Security-Policy"])
 
     def test_a_stored_value_is_sandboxed_and_the_console_is_not(self):

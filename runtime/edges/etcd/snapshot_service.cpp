@@ -97,7 +97,7 @@ void begin_snapshot(context& node, const grpc_call_ptr& call, bool current) {
 }  // namespace
 
 void serve_snapshot(const rpc& in) {
-  in.node.admit(in.call, {.right = required_right::admin, .audited = audit_class::always},
+  in.node.admit(in.call, {.right = required_right::backup, .audited = audit_class::always},
                 [&node = in.node, call = in.call](const principal&) {
                   // As in etcd, a node without a majority sends its own state. The file records that.
                   node.catch_up(node.options().request_timeout, [&node, call](const client_reply& reply) {

@@ -77,6 +77,8 @@ required_right right_of(page_right right) {
     return required_right::observe;
   case page_right::joining:
     return required_right::admin_or_node;
+  case page_right::backup:
+    return required_right::backup;
   case page_right::admin:
     break;
   }
@@ -86,6 +88,9 @@ required_right right_of(page_right right) {
 audit_class audit_class_of(const http_page& page, std::string_view method) {
   if (page.right == page_right::content)
     return page.kind == page_class::write ? audit_class::write : audit_class::read;
+  // A backup sends one such request per MiB.
+  if (page.right == page_right::backup)
+    return page.kind == page_class::read && method == "POST" ? audit_class::read : audit_class::always;
   const auto reads = method == "GET" || method == "HEAD";
   return page.right == page_right::admin || !reads ? audit_class::always : audit_class::never;
 }

@@ -92,7 +92,9 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
     return false;
   // These handlers may act at once. For the others the audit waits until the request is authorized and its
   // keys are known.
-  return (page.kind != page_class::at_once && page.right != page_right::admin) || guard.begin_audit();
+  return (page.kind != page_class::at_once && page.right != page_right::admin &&
+          page.right != page_right::backup) ||
+         guard.begin_audit();
 }
 
 guarded_routes::resolution guarded_routes::resolve(http_request& request, std::string_view certificate,
@@ -135,6 +137,12 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
   if (guard.next() == request_guard::step::verify_password)
     return {verify_password{guard.pending_password(), guard.entry(), offers_basic(request.fields),
                             page != nullptr && page->right != page_right::anybody},
+            page};
+  // A node with an empty disk does not know the scraper's user. This reveals only what /readyz tells anybody.
+  if (guard.denied().reason == denial_reason::rules_outdated && page != nullptr && page->path == "/metrics" &&
+      backend_.health && !backend_.health().ok)
+    return {http_answer{.body = "# TYPE quorate_ready gauge\nquorate_ready 0\n",
+                        .type = "text/plain; version=0.0.4"},
             page};
   return {answer_of(guard.denied(), offers_basic(request.fields)), page};
 }

@@ -114,6 +114,9 @@ public:
       const auto reply = nodes_[twin].request("alice", to_string(method), target, body, fields);
       return comparable_http(path, reply.header + "\r\n" + reply.body);
     });
+    // Equal responses are not enough here: the twins would also agree that the cut does not exist.
+    if (page.right == page_right::backup && result.find(" 403 ") > result.find('\r'))
+      throw std::logic_error{text + " has admitted a limited user: " + result};
     return result.find(" 200 ") < result.find('\r');
   }
 
@@ -129,6 +132,7 @@ private:
     replace("{message}", random_.one_of(std::array{"Deposit", "GetBalance", "GetBalance", "Count"}));
     replace("{name}", path.starts_with("/leases")   ? std::to_string(random_.lease())
                       : path.starts_with("/actors") ? "bank"
+                      : path.starts_with("/cuts")   ? "1"
                                                     : random_.key(25));
     return target;
   }

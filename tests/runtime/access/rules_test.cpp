@@ -79,6 +79,19 @@ std::string letter(std::uint64_t i) {
 
 }  // namespace
 
+TEST_CASE("below level 6, the verb and the role backup get the results of earlier releases") {
+  state s;
+  access::Change role;
+  role.mutable_set_role()->set_name("saver");
+  role.mutable_set_role()->mutable_role()->add_grants()->add_verbs(
+      static_cast<std::uint32_t>(access_verb::backup));
+  CHECK(s.change(role).body == "A grant has verbs: read, write, observe or admin.");
+  CHECK(s.set_user("job", {"backup"}) == errc::no_such_role);
+  s.level = backup_right_level;
+  CHECK(s.change(role).code == errc::ok);
+  CHECK(s.set_user("job", {"backup"}) == errc::ok);
+}
+
 TEST_CASE("what a user may do is what his roles allow of each key, whatever ranges they come in") {
   prng random{7};
   for (int seed = 0; seed < 1'000; ++seed) {

@@ -27,7 +27,8 @@ using problem = std::optional<http_answer>;
 constexpr std::uint64_t day_seconds = 24 * 3'600;
 constexpr std::uint64_t token_seconds_max = 365 * day_seconds;
 constexpr std::size_t body_bytes_max = 64 * 1024;
-constexpr std::string_view verb_names[] = {"read", "write", "observe", "admin"};
+constexpr std::string_view verb_names[] = {"read", "write", "observe", "admin", "backup"};
+static_assert(std::size(verb_names) == access_verbs);
 
 http_answer must_be(std::string_view field, std::string_view what) {
   return error_answer(http_error::wrong_field,
@@ -103,12 +104,12 @@ std::string name_of_service(std::uint32_t id) {
 
 problem read_verbs(const json& value, access::Grant& out) {
   if (!value.is_array() || value.empty())
-    return must_be("verbs", "a list of read, write, observe and admin");
+    return must_be("verbs", "a list of read, write, observe, backup and admin");
   for (const auto& verb : value) {
     const auto found =
         std::ranges::find(verb_names, verb.is_string() ? verb.get<std::string>() : std::string{});
     if (found == std::end(verb_names))
-      return must_be("verbs", "a list of read, write, observe and admin");
+      return must_be("verbs", "a list of read, write, observe, backup and admin");
     out.add_verbs(static_cast<std::uint32_t>(found - std::begin(verb_names)));
   }
   return std::nullopt;
