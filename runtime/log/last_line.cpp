@@ -29,9 +29,10 @@ namespace quorate {
 namespace {
 
 constexpr int could_not_go_on = 1;
+constexpr int signal_exit_base = 128;
 constexpr int log_waits_max_ms = 500;
 constexpr int line_waits_max_ms = 200;
-constexpr std::size_t name_bytes_max = 64;
+constexpr std::size_t name_bytes_max = 253;
 constexpr std::size_t detail_bytes_max = 1024;
 
 // Only what a signal handler may touch: plain memory and lock-free atomics.
@@ -184,18 +185,23 @@ void exited() {
 }
 
 /// Says so, and lets the signal end the process, so that there is a core file where the system keeps these.
-void crashed(int signal) {
+void crashed(int signal, siginfo_t* info, void*) {
   // Says it once, whatever crashes while it does.
   pid_t nobody = 0;
   if (ending.compare_exchange_strong(nobody, ::gettid()))
     say("terminated by signal: ", ::sigdescr_np(signal), line_form::of_log, true);
+  // The kernel drops a raised signal for process 1 of a container. Only a faulting instruction, which runs
+  // again after this handler, ends that process.
+  const auto recurs = info->si_code > 0 && (signal == SIGSEGV || signal == SIGILL || signal == SIGFPE ||
+                                            (signal == SIGBUS && info->si_code != BUS_MCEERR_AO));
+  if (::getpid() == 1 && !recurs)
+    ::_exit(signal_exit_base + signal);
   ::raise(signal);
 }
 
-void handle(int signal, void (*handler)(int), int flags) noexcept {
+void handle(int signal, void (*handler)(int)) noexcept {
   struct sigaction action = {};
   action.sa_handler = handler;
-  action.sa_flags = flags;
   sigemptyset(&action.sa_mask);
   ::sigaction(signal, &action, nullptr);
 }
@@ -226,20 +232,23 @@ void install_endings() noexcept {
   std::set_terminate(&terminated);
   set_ensure_handler(&broken);
   static_cast<void>(std::atexit(&exited));
-  handle(SIGABRT, &aborted, 0);
-  handle(SIGXCPU, &used_up_time, 0);
+  handle(SIGABRT, &aborted);
+  handle(SIGXCPU, &used_up_time);
   // A sanitizer says more about these.
   if (sanitized)
     return;
   use_signal_stacks();
+  struct sigaction action = {};
+  action.sa_sigaction = &crashed;
+  action.sa_flags = static_cast<int>(SA_SIGINFO | SA_RESETHAND | SA_ONSTACK);
   for (const auto signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGSYS, SIGQUIT})
-    handle(signal, &crashed, static_cast<int>(SA_RESETHAND | SA_ONSTACK));
+    ::sigaction(signal, &action, nullptr);
 }
 
 void end_after(unsigned seconds, const char* line, int exit_code) noexcept {
   late_line = line;
   late_code = exit_code;
-  handle(SIGALRM, &is_late, 0);
+  handle(SIGALRM, &is_late);
   ::alarm(seconds);
 }
 

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/tls/tls_context.hpp"
 
+#include "runtime/sockets/ip_address.hpp"
 #include "runtime/tls/etcd_tls.hpp"
 #include "runtime/tls/tls_material.hpp"
 #include "runtime/tls/tls_stream.hpp"
+
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <sys/stat.h>
 
@@ -57,6 +61,21 @@ std::pair<std::shared_ptr<const tls_material>, std::uint64_t> tls_context::now()
 
 std::string tls_context::identity() const {
   return now().first->identity();
+}
+
+bool tls_context::is_valid_for(std::string host) const {
+  const auto material = now().first;
+  auto* certificate = SSL_CTX_get0_certificate(material->context());
+  if (certificate == nullptr)
+    return false;
+  if (socket_address::of(host, 0))
+    return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
+  if (host.ends_with('.'))
+    host.pop_back();
+  // As strict as Go, in which most etcd clients are written.
+  return X509_check_host(certificate, host.data(), host.size(),
+                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                         nullptr) == 1;
 }
 
 std::chrono::seconds tls_context::left() const {

@@ -61,6 +61,8 @@ public:
 
   /// Who this process is: "node/n1".
   [[nodiscard]] std::string identity() const;
+  /// Whether a client that dials this host name or IP address accepts this process's certificate for it.
+  [[nodiscard]] bool is_valid_for(std::string host) const;
   /// The time until the first certificate in this process's chain expires; 0 or less once it has.
   [[nodiscard]] std::chrono::seconds left() const;
   /// The certificates of that chain, the own one first, followed by the user CA if there is one.
