@@ -31,6 +31,10 @@ int run_actor_call(const invocation& args) {
                      "/actors/" + args.segment("actor") + "/" + args.segment("message") +
                          (args.has("--local") ? "?consistency=local" : ""),
                      read_value(args.text("body"))};
+  // A failed command earlier in a pipeline must not become a message with default fields.
+  if (args.text("body") == "-" && call.body.find_first_not_of(" \t\r\n") == std::string::npos)
+    throw std::invalid_argument{
+        "standard input is empty: pass the message as JSON, or {} for default fields"};
   print_json(args.send(call).body);
   return done;
 }

@@ -88,6 +88,10 @@ class CallTest(unittest.TestCase):
         called = self.cluster.cli("actor", "call", "bank", "Deposit", "-", stdin=deposit)
         self.assertEqual(json.loads(called.stdout)["amount"], 2, called.stderr)
         self.assertGreaterEqual(int(self.cluster.cli("actor", "call", "bank", "Count", "--local").stdout), 1)
+        for empty in (b"", b" \r\n"):
+            refused = self.cluster.cli("actor", "call", "bank", "Count", "-", stdin=empty)
+            self.assertEqual((refused.returncode, refused.stdout), (2, b""))
+            self.assertIn(b"standard input is empty", refused.stderr)
         rejected = self.cluster.cli("actor", "call", "bank", "Deposit", '{"account":"cli","amount":-3}')
         self.assertEqual(rejected.returncode, 1)
         self.assertIn(b"overdrawn", rejected.stderr)
