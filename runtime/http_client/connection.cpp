@@ -29,6 +29,8 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr std::uint32_t header_bytes_max = 64 * 1024;
+/// A body up to this size shares a write with the head. A larger one is not copied.
+constexpr std::size_t joined_body_bytes_max = std::size_t{64} * 1024;
 
 /// Ends a call from any depth; connection::send returns the error.
 struct aborted : std::exception {
@@ -41,20 +43,22 @@ milliseconds time_until(steady_clock::time_point deadline) {
                     milliseconds{std::numeric_limits<int>::max()});
 }
 
-std::string serialized(const request& what, const address& server) {
+std::string serialized_head(const request& what, const address& server) {
   const auto check = [](const std::string& text, std::string_view forbidden, const std::string& part) {
     if (text.find_first_of(forbidden) != std::string::npos || text.find('\0') != std::string::npos)
       throw aborted{error::kind::protocol, "the request's " + part + " contains an invalid character"};
   };
   check(what.method + what.target, " \r\n", "target");
-  auto out = what.method + " " + what.target + " HTTP/1.1\r\nHost: " + server.text() + "\r\n";
+  auto out = what.method + " " + what.target + " HTTP/1.1\r\n";
+  if (!what.fields.contains("host"))
+    out += "Host: " + server.text() + "\r\n";
   for (const auto& [name, value] : what.fields) {
     check(name + value, "\r\n", "header " + name);
     out.append(name).append(": ").append(value).append("\r\n");
   }
   if (!what.body.empty() || (what.method != "GET" && what.method != "HEAD"))
     out += "Content-Length: " + std::to_string(what.body.size()) + "\r\n";
-  return out.append("\r\n").append(what.body);
+  return out.append("\r\n");
 }
 
 /// Collects the head and the decoded body of one response.
@@ -212,7 +216,8 @@ private:
   }
 
   void connect(const address& server, steady_clock::time_point deadline, const limits& within) {
-    const auto found = server.host == "localhost"
+    // RFC 6761 reserves these names for the loopback addresses.
+    const auto found = server.host == "localhost" || server.host.ends_with(".localhost")
                            ? host_addresses{std::vector<std::string>{"127.0.0.1", "::1"}}
                            : system_lookup().find(server.host, time_until(deadline));
     if (const auto* unknown = std::get_if<failure>(&found))
@@ -323,13 +328,16 @@ result connection::send(const request& what, const limits& within, const body_si
   auto open = std::move(channel_);
   auto sent = false;
   try {
-    const auto bytes = serialized(what, server_);
+    const auto is_joined = what.body.size() <= joined_body_bytes_max;
+    const auto bytes = serialized_head(what, server_) + (is_joined ? what.body : "");
     if (!open || !open->reusable()) {
       open = std::make_unique<channel>();
       open->open(*this, within);
     }
     sent = true;
     open->write(bytes, within);
+    if (!is_joined && open->keep_alive)
+      open->write(what.body, within);
     auto out = open->read(what.method == "HEAD", within, sink);
     // Interim responses, such as 103 from a proxy.
     while (out.status / 100 == 1)

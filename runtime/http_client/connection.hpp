@@ -19,7 +19,8 @@ struct request {
   std::string method = "GET";
   std::string target = "/";  ///< path and query, already percent-encoded
   std::string body = {};
-  std::map<std::string, std::string> fields = {};  ///< Host and Content-Length are added
+  std::map<std::string, std::string> fields =
+      {};  ///< Content-Length is added, and Host unless "host" is given
 };
 
 struct response {

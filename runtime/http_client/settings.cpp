@@ -2,6 +2,7 @@
 #include "runtime/http_client/settings.hpp"
 
 #include "runtime/encoding/base64.hpp"
+#include "runtime/encoding/utf16.hpp"
 
 #include <strings.h>
 #include <unistd.h>
@@ -47,48 +48,6 @@ std::string folder_of(const std::string& path) {
   return path.substr(0, path.rfind('/') + 1);
 }
 
-/// Converts text with a UTF-16 byte order mark, as PowerShell writes it. Paths and secrets need no
-/// surrogates.
-std::string from_utf16(const std::string& bytes) {
-  const std::size_t high = bytes.front() == '\xFF' ? 1 : 0;
-  std::string out;
-  for (std::size_t at = 2; at + 1 < bytes.size(); at += 2) {
-    const auto unit = static_cast<unsigned>(static_cast<unsigned char>(bytes[at + high]) << 8U) |
-                      static_cast<unsigned char>(bytes[at + 1 - high]);
-    if (unit >= 0x800)
-      out += {static_cast<char>(0xE0U | unit >> 12U), static_cast<char>(0x80U | (unit >> 6U & 63U))};
-    else if (unit >= 0x80)
-      out += static_cast<char>(0xC0U | unit >> 6U);
-    out += static_cast<char>(unit < 0x80 ? unit : 0x80U | (unit & 63U));
-  }
-  return out;
-}
-
-/// Returns every line of a text file, trimmed. Lines end in LF, CRLF or CR.
-std::vector<std::string> read_lines(const std::string& file) {
-  std::string text(settings_bytes_max + 1, '\0');
-  auto* in = std::fopen(file.c_str(), "rbe");
-  auto error = errno;
-  if (in != nullptr) {
-    text.resize(std::fread(text.data(), 1, text.size(), in));
-    error = std::ferror(in) != 0 ? errno : 0;
-    static_cast<void>(std::fclose(in));
-  }
-  if (error != 0)
-    throw std::invalid_argument{file + " cannot be read: " + std::strerror(error)};
-  if (text.size() > settings_bytes_max)
-    throw std::invalid_argument{file + " is larger than 1 MiB, so it is not a credentials file"};
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
-    text = from_utf16(text);
-  std::vector<std::string> lines;
-  for (std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0; at < text.size();) {
-    const auto end = std::min(text.find_first_of("\r\n", at), text.size());
-    lines.emplace_back(trimmed(std::string_view{text}.substr(at, end - at)));
-    at = end + (text.compare(end, 2, "\r\n") == 0 ? 2 : 1);
-  }
-  return lines;
-}
-
 /// Removes quotes or a trailing comment. Returns nothing if a quote is not closed.
 std::optional<std::string> unquoted(std::string_view text) {
   if (!text.starts_with('"') && !text.starts_with('\''))
@@ -130,6 +89,30 @@ std::string located(const std::string& path, const std::string& config, const st
 
 }  // namespace
 
+std::vector<std::string> read_settings_lines(const std::string& file) {
+  std::string text(settings_bytes_max + 1, '\0');
+  auto* in = std::fopen(file.c_str(), "rbe");
+  auto error = errno;
+  if (in != nullptr) {
+    text.resize(std::fread(text.data(), 1, text.size(), in));
+    error = std::ferror(in) != 0 ? errno : 0;
+    static_cast<void>(std::fclose(in));
+  }
+  if (error != 0)
+    throw std::invalid_argument{file + " cannot be read: " + std::strerror(error)};
+  if (text.size() > settings_bytes_max)
+    throw std::invalid_argument{file + " is larger than 1 MiB, so it is not a credentials file"};
+  if (encoding::is_utf16(text))
+    text = encoding::utf16_to_utf8(text).value_or(text);
+  std::vector<std::string> lines;
+  for (std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0; at < text.size();) {
+    const auto end = std::min(text.find_first_of("\r\n", at), text.size());
+    lines.emplace_back(trimmed(std::string_view{text}.substr(at, end - at)));
+    at = end + (text.compare(end, 2, "\r\n") == 0 ? 2 : 1);
+  }
+  return lines;
+}
+
 std::string credentials::authorization() const {
   if (!token.empty())
     return "Bearer " + token;
@@ -139,7 +122,7 @@ std::string credentials::authorization() const {
 credentials read_curl_config(const std::string& file) {
   credentials out;
   std::size_t number = 0;
-  for (const std::string_view line : read_lines(file)) {
+  for (const std::string_view line : read_settings_lines(file)) {
     const auto source = file + ", line " + std::to_string(++number);
     if (line.starts_with("-----BEGIN"))
       throw std::invalid_argument{file + " is a PEM file, not a curl config file such as certs/curl.conf"};
@@ -179,7 +162,7 @@ credentials read_curl_config(const std::string& file) {
 }
 
 std::string read_token_file(const std::string& file) {
-  for (const auto& line : read_lines(file)) {
+  for (const auto& line : read_settings_lines(file)) {
     if (line.empty() || line.starts_with('#'))
       continue;
     const auto value = unquoted(line).value_or("");

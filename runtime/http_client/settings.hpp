@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace quorate::http_client {
 
@@ -24,6 +25,9 @@ struct credentials {
 /// of curl, and ignores other options. A relative path is looked up in the working directory, as curl does,
 /// and then beside the config file. Throws std::invalid_argument, also if a file that it names is unreadable.
 [[nodiscard]] credentials read_curl_config(const std::string& file);
+
+/// Returns the trimmed lines of a text file of at most 1 MiB, in UTF-8 or UTF-16. Throws std::invalid_argument.
+[[nodiscard]] std::vector<std::string> read_settings_lines(const std::string& file);
 
 /// Returns the first line that is neither blank nor a comment, without white space, quotes or "Bearer ".
 /// Throws std::invalid_argument.
