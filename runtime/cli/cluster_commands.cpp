@@ -2,6 +2,7 @@
 // The subcommands that show and change the members and the settings of a cluster.
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/member_trim.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -294,6 +295,11 @@ void add_cluster_commands(command& root) {
              {name, wait, expect,
               flag("--force", "Proceed even if too few members respond, or its replicas cannot move")},
              run_member_remove);
+  member.add("trim", "Drain and remove the numbered nodes beyond a count, the highest first",
+             "quorate member trim 'quorate-{i}' 3 --wait=1h",
+             {text_value("pattern", "The nodes' name, with {i} for the number").required(),
+              number_value("count", "Keep the nodes whose number is lower").required().between(1), wait},
+             run_member_trim);
   member.add("cancel-removal", "Keep a node whose shard replicas are being moved away",
              "quorate member cancel-removal n4", {name}, run_member_cancel_removal);
   member.add(

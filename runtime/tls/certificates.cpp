@@ -126,7 +126,28 @@ status make_authority(const std::string& path, const std::string& name) {
   return write_both(path, made, key);
 }
 
+certificate_request read_request(const std::string& file) {
+  const auto certificate = read_certificate(file);
+  return certificate ? request_of(certificate.get()) : certificate_request{};
+}
+
+status forget_expired_certificates(const std::string& ca) {
+  auto recorded = read_issued(ca);
+  if (auto* failed = std::get_if<failure>(&recorded))
+    return std::move(*failed);
+  auto& issued = std::get<std::vector<own_certificate>>(recorded);
+  const auto dropped = std::erase_if(issued, [](const own_certificate& one) {
+    return X509_cmp_current_time(X509_get0_notAfter(one.get())) < 0;
+  });
+  return dropped == 0 ? status{} : write_certificates(ca + ".issued", issued);
+}
+
 status renew_certificate(const std::string& ca, const std::string& path) {
+  return renew_with_hosts(ca, path, {});
+}
+
+status renew_with_hosts(const std::string& ca, const std::string& path,
+                        const std::vector<std::string>& more_hosts) {
   const auto old = read_certificate(path + ".pem");
   if (!old)
     return no_certificate(path + ".pem");
@@ -139,7 +160,9 @@ status renew_certificate(const std::string& ca, const std::string& path) {
   const auto fresh = path + ".renewed";
   for (const auto* end : {".pem", ".key"})
     ::unlink((fresh + end).c_str());
-  if (auto failed = issue_certificate(ca, fresh, request_of(old.get())))
+  auto wanted = request_of(old.get());
+  wanted.hosts.insert(wanted.hosts.end(), more_hosts.begin(), more_hosts.end());
+  if (auto failed = issue_certificate(ca, fresh, wanted))
     return failed;
   // A node that runs as somebody else must be able to read the new ones, too.
   for (const auto* end : {".pem", ".key"}) {

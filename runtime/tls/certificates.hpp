@@ -29,6 +29,13 @@ struct certificate_request {
 /// Makes a new key and certificate in place of `path`.pem and .key: for whom it was, and where, for so long again. The old ones are kept as
 /// `path`.pem.old and .key.old.
 [[nodiscard]] status renew_certificate(const std::string& ca, const std::string& path);
+/// The same, and adds `more_hosts` to the certificate.
+[[nodiscard]] status renew_with_hosts(const std::string& ca, const std::string& path,
+                                      const std::vector<std::string>& more_hosts);
+/// Returns the identity and the hosts of the certificate in `file`; both are empty if it has none.
+[[nodiscard]] certificate_request read_request(const std::string& file);
+/// Drops expired certificates from `ca`.issued, since they need no revocation.
+[[nodiscard]] status forget_expired_certificates(const std::string& ca);
 /// Writes the list of revocations of `ca`, crl.pem beside it, with nobody in it; what another authority has there stays.
 [[nodiscard]] status begin_revocations(const std::string& ca);
 /// Nobody accepts this certificate any more who is given `ca`'s list of revocations, crl.pem beside it.

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// quorate cert ensure: issues missing certificates and renews expiring ones, in a directory or in Secrets.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/cli/command.hpp"
+
+namespace quorate::cli {
+
+/// Returns the exit code. A second run changes nothing.
+int run_cert_ensure(const invocation& args);
+
+}  // namespace quorate::cli
