@@ -100,7 +100,8 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
   return entry;
 }
 
-nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page_facts& facts) {
+nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page_facts& facts,
+                                      const status_board::contents& board) {
   const auto& node = observer.node();
   nlohmann::ordered_json entry{
       {"name", node.name()},
@@ -113,10 +114,31 @@ nlohmann::ordered_json observer_entry(const wire::Observer& observer, const page
   if (!node.etcd().empty())
     entry["etcd"] = node.etcd();
   add_draining(entry, node_id{node.id()}, facts);
+  if (const auto peer = board.peers.peers.find(node_id{node.id()}); peer != board.peers.peers.end()) {
+    entry["reachable"] = peer->second.reachable;
+    entry["silent_ms"] = std::chrono::floor<std::chrono::milliseconds>(peer->second.silence).count();
+    entry["room"] = to_string(peer->second.disk);
+  }
   if (const auto& view = facts.shards.view)
     if (const auto known = view->health.find(node_id{node.id()}); known != view->health.end())
       entry["reachable"] = known->second.reachable;
   return entry;
+}
+
+void add_recovery_status(nlohmann::ordered_json& page, const page_facts& facts,
+                         const replica_stats& replica) {
+  if (facts.recovered_index)
+    page["recovered_index"] = *facts.recovered_index;
+  if (!replica.new_disks.empty())
+    page["new_disks"] = replica.new_disks;
+  if (replica.backup_ms == 0)
+    return;
+  const auto now_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                                 std::chrono::milliseconds{1});
+  // The time is from another node's clock, which may be ahead.
+  page["backup"] = {{"saved_ms", replica.backup_ms},
+                    {"age_s", (now_ms - std::min(now_ms, replica.backup_ms)) / 1'000},
+                    {"bytes", replica.backup_bytes}};
 }
 
 std::string members_in(const wire::Epoch& record) {
@@ -124,6 +146,13 @@ std::string members_in(const wire::Epoch& record) {
   for (const auto& m : record.members())
     names.push_back(m.name() + (m.http().empty() ? "" : " (" + m.http() + ")"));
   return listed(names);
+}
+
+/// Whether the node is about to vote, or has not executed its own admission yet.
+bool is_joining(const wire::Epoch& record, node_id node) {
+  return node.value >= record.next_node() || std::ranges::any_of(record.observers(), [&](const auto& one) {
+           return one.node().id() == node.value && one.purpose() == wire::Observer::JOINING;
+         });
 }
 
 }  // namespace
@@ -137,8 +166,10 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["founded"] = board.founded;
   if (!board.founded)
     page["reason"] = board.reason;
+  page["empty"] = facts.empty && !board.founded;
   page["fenced"] = board.fenced;
   page["lineage"] = hexadecimal(facts.lineage);
+  add_recovery_status(page, facts, board.replica);
   page["protocol"] = board.founded ? board.protocol : facts.protocol;
   const auto* record = board.replica.epoch.get();
   page["epoch"] = record == nullptr ? 0 : record->number();
@@ -174,11 +205,11 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     page["level"] = record->level();
     page["observers"] = nlohmann::ordered_json::array();
     for (const auto& o : record->observers())
-      page["observers"].push_back(observer_entry(o, facts));
+      page["observers"].push_back(observer_entry(o, facts, board));
     page["changes"] = board.replica.changes;
     page["member"] = board.replica.member;
     if (!board.replica.member)
-      page["safe_to_stop"] = board.replica.closed >= record->number();
+      page["safe_to_stop"] = board.replica.closed >= record->number() && !is_joining(*record, facts.self);
   }
   if (board.fenced && facts.shards.view)
     for (const auto& [id, node] : nodes_in(*facts.shards.view->record))

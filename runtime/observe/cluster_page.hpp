@@ -6,6 +6,7 @@
 #include "runtime/observe/shard_board.hpp"
 #include "runtime/observe/status_board.hpp"
 
+#include <optional>
 #include <string>
 
 namespace quorate {
@@ -37,6 +38,9 @@ struct page_facts {
   std::string peer_address = {};  ///< this node's, from the config file
   shard_board::contents shards = {};
   std::size_t replicas_set_aside = 0;
+  bool empty = false;  ///< the data directory had no cluster at the start
+  std::optional<std::uint64_t> recovered_index = std::nullopt;  ///< of the last restore or forced recovery
+  std::string version = {};
 };
 
 /// The text of a JSON object.

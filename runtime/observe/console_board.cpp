@@ -35,15 +35,20 @@ void console_board::sample(std::int64_t now_ms, const std::map<std::string, wire
   double p99 = 0;
   double gap = 0;
   double refused = 0;
+  double reads = 0;
+  double etcd_requests = 0;
   for (const auto& [name, f] : nodes) {
     text += (text.back() == '{' ? "" : ",") + json_string(name) + ":" + rounded(f.writes());
     p50 = std::max<double>(p50, f.p50_ms());
     p99 = std::max<double>(p99, f.p99_ms());
     gap = std::max<double>(gap, f.gap_ms());
     refused += f.refused();
+    reads += f.reads();
+    etcd_requests += f.etcd_requests();
   }
   text += R"(},"p50_ms":)" + rounded(p50) + R"(,"p99_ms":)" + rounded(p99) + R"(,"gap_ms":)" + rounded(gap) +
-          R"(,"refused":)" + rounded(refused);
+          R"(,"refused":)" + rounded(refused) + R"(,"reads":)" + rounded(reads) + R"(,"etcd_requests":)" +
+          rounded(etcd_requests);
   const std::lock_guard lock{mutex_};
   samples_.push_back({++seq_, now_ms, std::move(text)});
   trim(samples_, samples_max);

@@ -21,10 +21,14 @@ void show_audit_entry(console_board& console, const audit_entry& entry);
 void show_figures(console_board& console, const std::string& self, const wire::Figures& own,
                   const status_board::contents& board);
 
+/// Adds the node's replicas that are catching up: at most 8, and snapshots first.
+void add_transfers(wire::Figures& own, const sync_stats& of_group_0, const shard_board::contents& shards);
+
 /// Returns the JSON object that the console polls, with the events after sequence number `since`.
-[[nodiscard]] std::string console_state(const console_board& console, std::uint64_t since,
-                                        const page_facts& facts, const status_board::contents& board,
-                                        const std::vector<health_check>& health, const wire::Figures& own,
-                                        const measures_board::sums& measures);
+[[nodiscard]] std::string
+console_state(const console_board& console, std::uint64_t since, const page_facts& facts,
+              const status_board::contents& board, const std::vector<health_check>& health,
+              const wire::Figures& own, const measures_board::sums& measures,
+              const std::vector<std::pair<std::string, double>>& machine_figures = {});
 
 }  // namespace quorate

@@ -18,13 +18,17 @@ std::uint64_t acknowledged_in(const std::map<errc, std::uint64_t>& outcomes) {
 bool figures_sampler::add(const counters& now) {
   const auto acknowledged = acknowledged_in(now.http.commands) + acknowledged_in(now.client_commands);
   const auto last = std::exchange(previous_, totals{now.at, now.http.writes, now.journal_syncs, acknowledged,
-                                                    now.http.refused, now.process.cpu_seconds});
+                                                    now.http.refused, now.process.cpu_seconds, now.reads,
+                                                    now.etcd_requests});
   if (!last)
     return false;
   const auto seconds = std::chrono::duration<double>(now.at - last->at).count();
   const auto rate = [&](double more) { return static_cast<float>(more / seconds); };
   const auto ms = [](duration time) { return std::chrono::duration<float, std::milli>(time).count(); };
   const auto took = now.http.writes.since(last->writes);
+  latest_ = now.gauges;
+  latest_.set_reads(rate(static_cast<double>(now.reads - last->reads)));
+  latest_.set_etcd_requests(rate(static_cast<double>(now.etcd_requests - last->etcd_requests)));
   latest_.set_writes(rate(static_cast<double>(acknowledged - last->acknowledged)));
   latest_.set_p50_ms(ms(took.quantile(0.5)));
   latest_.set_p99_ms(ms(took.quantile(0.99)));

@@ -22,6 +22,9 @@ public:
     time_counts journal_syncs = {};
     process_figures process = {};
     std::optional<std::chrono::seconds> certificate_left = std::nullopt;  ///< empty without TLS
+    std::uint64_t reads = 0;
+    std::uint64_t etcd_requests = 0;
+    wire::Figures gauges = {};  ///< the fields that need no interval, which are passed on unchanged
   };
 
   /// Returns whether `latest` has new figures, which it does from the second call on.
@@ -36,6 +39,8 @@ private:
     std::uint64_t acknowledged = 0;
     std::uint64_t refused = 0;
     double cpu_seconds = 0;
+    std::uint64_t reads = 0;
+    std::uint64_t etcd_requests = 0;
   };
 
   std::optional<totals> previous_;

@@ -24,6 +24,8 @@ constexpr std::array names{
     metric_name{"members", gauge, "", "Number of voting members."},
     metric_name{"observers", gauge, "", "Number of non-voting nodes."},
     metric_name{"epochs_begun_total", counter, "", "Membership or protocol changes that took effect."},
+    metric_name{"backup_last_success_timestamp_seconds", gauge, "",
+                "When the last backup of the whole cluster was completed; 0 if there was none."},
 
     metric_name{"http_requests_total", counter, "page,code",
                 "HTTP responses by endpoint (\"none\" for unknown endpoints) and status code."},

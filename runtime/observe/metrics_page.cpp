@@ -161,6 +161,7 @@ void put_log_and_disk(page_writer& out, const metric_facts& f) {
   out.put("log_first_index", static_cast<double>(replica.log_first));
   for (const auto& [node, next] : replica.others)
     out.put("log_member_applied_index", static_cast<double>(next), {name_of(node, f.board.members)});
+  out.put("backup_last_success_timestamp_seconds", static_cast<double>(replica.backup_ms) / 1'000);
   out.put("sessions", static_cast<double>(replica.sessions));
   out.put("state_divergences_total", static_cast<double>(replica.divergences));
   out.put("machine_errors_total", static_cast<double>(replica.thrown));
@@ -380,6 +381,9 @@ void put_process(page_writer& out, const metric_facts& f) {
   out.put("auth_denied_total", static_cast<double>(f.http.forbidden));
   for (const auto& [level, count] : f.log_lines)
     out.put("log_lines_total", static_cast<double>(count), {level});
+}
+
+void put_resource_usage(page_writer& out, const metric_facts& f) {
   out.put("process_cpu_seconds_total", f.process.cpu_seconds);
   out.put("process_resident_memory_bytes", static_cast<double>(f.process.resident_bytes));
   out.put("process_virtual_memory_bytes", static_cast<double>(f.process.virtual_bytes));
@@ -401,6 +405,18 @@ std::string metrics_page(const metric_facts& facts) {
   put_actor_backlog(out, facts.actors);
   put_measures(out, facts);
   put_process(out, facts);
+  put_resource_usage(out, facts);
+  return out.text();
+}
+
+std::string waiting_metrics_page(const page_facts& node) {
+  metric_facts facts;
+  facts.page = node;
+  facts.version = node.version;
+  facts.process = read_process_figures();
+  page_writer out;
+  put_cluster(out, facts);
+  put_resource_usage(out, facts);
   return out.text();
 }
 

@@ -45,5 +45,7 @@ struct metric_facts {
 
 /// In Prometheus' text format 0.0.4.
 [[nodiscard]] std::string metrics_page(const metric_facts& facts);
+/// The few metrics of a node that is waiting to bootstrap or join.
+[[nodiscard]] std::string waiting_metrics_page(const page_facts& node);
 
 }  // namespace quorate

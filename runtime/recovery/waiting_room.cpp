@@ -2,6 +2,7 @@
 #include "runtime/recovery/waiting_room.hpp"
 
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/observe/metrics_page.hpp"
 
 #include <utility>
 
@@ -29,6 +30,7 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_fac
   backend.admin = this;
   backend.health = [this] { return health_of(board(), facts_.self); };
   backend.cluster = [this] { return cluster_page(facts_, board()); };
+  backend.metrics = [this] { return waiting_metrics_page(facts_); };
   backend.balance = std::bind_front(&waiting_room::set_balancer, this);
   http_ = std::make_unique<http_gateway>(socket.address(), options, std::move(backend));
   failed_ = http_->bind(std::move(socket));
@@ -41,7 +43,8 @@ waiting_room::~waiting_room() {
 }
 
 void waiting_room::reconfigure(reconfiguration_request, std::function<void(reconfiguration_reply)> done) {
-  done({errc::not_founded, "this node has no cluster yet: " + board().reason});
+  // The caller may be waiting too, and quotes this text in its own reason. So it must not quote ours.
+  done({errc::not_founded, "this node has no cluster yet: it is itself waiting to bootstrap or join"});
 }
 
 void waiting_room::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {

@@ -4,6 +4,7 @@
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "runtime/edges/etcd/gateway.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/etcd_metrics.hpp"
@@ -52,6 +53,34 @@ void add_write_figures(http_traffic& all, const etcd_traffic& etcd) {
   all.longest_gap = std::max(all.longest_gap, etcd.longest_gap);
 }
 
+/// Counts the reads of data that were answered, including those that found no key.
+std::uint64_t http_reads_in(const http_traffic& traffic) {
+  std::uint64_t reads = 0;
+  for (const auto& page : http_pages()) {
+    if (page.kind != page_class::read || page.right != page_right::content)
+      continue;
+    if (const auto found = traffic.pages.find(text(page.methods) + " " + std::string{page.path});
+        found != traffic.pages.end())
+      for (const auto& [code, count] : found->second.statuses)
+        reads += code < 400 || code == 404 ? count : 0;
+  }
+  return reads;
+}
+
+void add_etcd_calls(figures_sampler::counters& totals, const etcd_traffic& etcd) {
+  for (const auto& [name, method] : etcd.methods)
+    for (const auto& [code, count] : method.codes) {
+      totals.etcd_requests += count;
+      totals.reads += name == "etcdserverpb.KV/Range" && code == "OK" ? count : 0;
+    }
+}
+
+page_facts with_recovered_index(page_facts facts, const node_storage& storage) {
+  if (const auto saved = storage.bootstrap(); saved && saved->founding().forced() > 0)
+    facts.recovered_index = saved->founding().forced_at();
+  return facts;
+}
+
 node_status status_of_node(const wire::Member& record, bool votes, const status_board::contents& board,
                            node_id self, const cluster_spec& spec) {
   node_status node{node_id{record.id()}, disk_id{record.disk()}, record.name(),
@@ -89,13 +118,15 @@ page_facts static_facts(const cluster_spec& spec, const node_spec& self, const d
   f.sync = spec.sync;
   f.machine = spec.machine;
   f.peer_address = address_of(self);
+  f.version = version;
   return f;
 }
 
 node_monitor::node_monitor(const cluster_spec& spec, page_facts facts, const node_storage& storage,
                            std::shared_ptr<const state_machine> machine, node_logger& log)
-    : spec_(spec), facts_(std::move(facts)), heartbeat_(spec.timeouts.heartbeat), storage_(storage),
-      machine_(std::move(machine)), log_(log), console_(std::make_shared<console_board>(facts_.name)),
+    : spec_(spec), facts_(with_recovered_index(std::move(facts), storage)),
+      heartbeat_(spec.timeouts.heartbeat), storage_(storage), machine_(std::move(machine)), log_(log),
+      console_(std::make_shared<console_board>(facts_.name)),
       measures_([this](std::string_view name, node_id about) { show_event(*console_, name, about); }),
       tracer_({spec.name, facts_.name, spec.observe.traces, account_now,
                [this](node_id node) { return name_of(node, parts_.host->figures().members); },
@@ -271,16 +302,36 @@ std::string node_monitor::actor_status() const {
 
 std::string node_monitor::console(std::uint64_t since) const {
   const auto board = parts_.host->figures();
-  return console_state(*console_, since, facts(), board, readiness(board), sampler_.latest(),
-                       measures_.get());
+  std::vector<std::pair<std::string, double>> machine;
+  if (board.founded)
+    machine = machine_->figures(machine_view{storage_.state->recent_view()});
+  return console_state(*console_, since, facts(), board, readiness(board), sampler_.latest(), measures_.get(),
+                       machine);
+}
+
+wire::Figures node_monitor::gauges(const status_board::contents& board) {
+  if (samples_++ % 10 == 0)
+    data_bytes_ =
+        storage_.journal->disk_bytes() + storage_.state->disk_bytes() + storage_.shards->disk_bytes();
+  const auto room = parts_.disks->figures();
+  wire::Figures out;
+  out.set_version(std::string{version});
+  out.set_uptime_s(
+      static_cast<std::uint64_t>((std::chrono::steady_clock::now() - started_) / std::chrono::seconds{1}));
+  out.set_disk_bytes(room.total);
+  out.set_free_bytes(room.free);
+  out.set_data_bytes(data_bytes_);
+  out.set_applied(board.replica.next);
+  add_transfers(out, board.sync, parts_.host->shard_figures());
+  return out;
 }
 
 void node_monitor::sample(const http_traffic& traffic) {
   log_.refresh_levels();
   parts_.host->set_trace(log_.enabled(severity::trace));
   auto all = traffic;
+  const auto calls = parts_.etcd != nullptr ? parts_.etcd->traffic(true) : etcd_traffic{};
   if (parts_.etcd != nullptr) {
-    const auto calls = parts_.etcd->traffic(true);
     add_write_figures(all, calls);
     for (const auto& [code, count] : calls.commands)
       all.commands[code] += count;
@@ -291,9 +342,14 @@ void node_monitor::sample(const http_traffic& traffic) {
                                 storage_.journal->syncs(), read_process_figures(false)};
   if (parts_.certificates != nullptr)
     now.certificate_left = parts_.certificates->left();
+  const auto board = parts_.host->figures();
+  now.reads = http_reads_in(traffic);
+  add_etcd_calls(now, calls);
+  now.gauges = gauges(board);
+  now.gauges.set_watches(static_cast<std::uint32_t>(traffic.streams + calls.watchers));
   if (sampler_.add(now)) {
     parts_.host->tell_figures(sampler_.latest());
-    show_figures(*console_, facts_.name, sampler_.latest(), parts_.host->figures());
+    show_figures(*console_, facts_.name, sampler_.latest(), board);
   }
   parts_.audit->flush();
 }

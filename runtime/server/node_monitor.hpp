@@ -85,6 +85,8 @@ private:
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
   [[nodiscard]] std::string metrics_with(http_traffic http, bool with_etcd_names = false) const;
   [[nodiscard]] cluster_status status_on(const status_board::contents& board) const;
+  /// The figures for consoles that are not rates.
+  [[nodiscard]] wire::Figures gauges(const status_board::contents& board);
   /// Empty without TLS.
   [[nodiscard]] std::vector<certificate_expiry> expiries() const;
   /// \pre the node has a cluster
@@ -108,6 +110,9 @@ private:
   mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until it is first needed
   mutable std::mutex mutex_;                           ///< guards `sampled_` and reports to `tracer_`
   http_traffic sampled_;
+  const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
+  std::uint64_t samples_ = 0;
+  std::uint64_t data_bytes_ = 0;  ///< measured at every tenth sample
 };
 
 }  // namespace quorate

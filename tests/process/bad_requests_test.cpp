@@ -75,7 +75,7 @@ std::vector<bad_request> bad_requests() {
       {"a parameter twice", get, "/log?from=1&from=2", "", 400, "bad_parameter", "from"},
       {"a key that cannot be decoded", get, "/log?key=%zz", "", 400, "bad_parameter", "key"},
       {"no such page", get, "/logs", "", 404, "not_found", "/logs"},
-      {"the root", get, "/", "", 404, "not_found", "/append_log"},
+      {"a page that browsers guess", get, "/index.html", "", 404, "not_found", "/append_log"},
       {"a page above the root", get, "/../../etc/passwd", "", 404, "not_found", "passwd"},
       {"a read of the appends", get, append, "", 405, "method_not_allowed", "POST"},
       {"a write of the log", post, "/log", good, 405, "method_not_allowed", "GET"},

@@ -40,3 +40,5 @@ class LargeClusterTest(unittest.TestCase):
             next(node for node in holders if node.name == shard["target"][0]).kill()
             router.ok("PUT", "/keyspaces/k/kv/b?timeout_ms=60000", "2")
             self.assertEqual(router.ok("GET", "/keyspaces/k/kv/a").body, b"1")
+            wait_until("the router's figures in its slow heartbeats",
+                       lambda: router.name in voter.ok("GET", "/console/state").json()["nodes"])

@@ -20,6 +20,19 @@ page_result get_metrics(const page_request&, const edge_backend& node) {
   return http_answer{.body = node.metrics(), .type = "text/plain; version=0.0.4"};
 }
 
+page_result get_root(const page_request&, const edge_backend& node) {
+  if (!node.file)
+    return error_answer(
+        http_error::not_found,
+        "Unknown endpoint \"/\": this node serves no console; try /cluster or /openapi.json.");
+  http_answer out;
+  out.status = 308;
+  out.fields.add("Location", "console/");
+  // Otherwise browsers would remember the redirect for whatever uses this port next.
+  out.fields.add("Cache-Control", "no-cache");
+  return out;
+}
+
 page_result get_console_file(const page_request& asked, const edge_backend& node) {
   const auto file = node.file ? node.file(asked.name) : std::nullopt;
   if (!file)
