@@ -25,6 +25,7 @@ set(external_runtime_etcd_mode yaml-cpp)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
+set(external_runtime_backup Boost::headers nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
 set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto)

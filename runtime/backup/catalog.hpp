@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the backups in a target.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/backup/manifest.hpp"
+
+namespace quorate::backups {
+
+enum class backup_state : std::uint8_t {
+  complete,    ///< the manifest is intact, and all its files exist with their sizes
+  incomplete,  ///< it is being written or removed, or that was interrupted
+  damaged
+};
+
+struct catalog_entry {
+  std::string name;
+  std::string folder;  ///< empty if the target is this backup itself
+  std::string location;
+  backup_state state = backup_state::damaged;
+  std::string damage;
+  std::optional<manifest> contents;  ///< not authenticated
+  std::int64_t modified_s = 0;       ///< of its newest file, since 1970
+};
+
+/// "20260131T120000Z-1a2b3c4d". Folders with other names are not part of a catalog.
+[[nodiscard]] std::string new_backup_name(std::uint64_t taken_ms);
+
+/// Whether the target is one backup instead of a place for many. This and the following throw std::runtime_error.
+[[nodiscard]] bool is_single_backup(const target& place);
+
+/// Returns the backups, the oldest first.
+[[nodiscard]] std::vector<catalog_entry> read_catalog(const target& place);
+/// The same without incomplete ones. Throws if none is left.
+[[nodiscard]] std::vector<catalog_entry> finished_backups(const target& place);
+/// Returns the last of these even if it is damaged, since only the operator may settle for older data. Throws if they are of
+/// several clusters.
+[[nodiscard]] catalog_entry newest_backup(const target& place);
+
+/// The names of the backups' clusters by their IDs.
+[[nodiscard]] std::map<std::string, std::string> clusters_in(const std::vector<catalog_entry>& entries);
+
+/// Throws `damaged_backup` unless the manifest's files are among `present`, with their sizes.
+void check_files_present(const manifest& contents, const std::vector<listed_file>& present,
+                         const std::string& location);
+
+}  // namespace quorate::backups

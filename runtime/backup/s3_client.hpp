@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Signs, sends and repeats requests to an S3-compatible store.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/backup/s3_settings.hpp"
+#include "runtime/backup/target.hpp"
+#include "runtime/http_client/connection.hpp"
+
+#include <boost/property_tree/ptree_fwd.hpp>
+
+#include <mutex>
+
+namespace quorate::backups {
+
+struct s3_request {
+  std::string method;
+  std::string key;  ///< empty: the bucket itself
+  std::map<std::string, std::string> query = {};
+  std::string* body = nullptr;  ///< borrowed instead of copied
+  bool is_cleanup = false;      ///< gets one short attempt, even after a cancellation
+};
+
+class s3_error : public std::runtime_error {
+public:
+  s3_error(const std::string& message, unsigned http_status, std::string error_code)
+      : runtime_error(message), status(http_status), code(std::move(error_code)) {}
+
+  unsigned status;   ///< 0 without a response
+  std::string code;  ///< such as "NoSuchKey"
+};
+
+/// Returns an empty tree if `text` is not XML.
+[[nodiscard]] boost::property_tree::ptree parse_xml(const std::string& text);
+
+/// Thread-safe. Source: Amazon S3 API Reference, "Authenticating Requests (AWS Signature Version 4)".
+class s3_client {
+public:
+  s3_client(s3_settings settings, target_options options)
+      : settings_(std::move(settings)), options_(options) {}
+
+  [[nodiscard]] const s3_settings& settings() const { return settings_; }
+  /// Returns a successful response, or throws `s3_error`. A `sink` receives each byte of the body once, even if the
+  /// transfer is resumed.
+  http_client::response send(const s3_request& what, const byte_sink& sink = {}) const;
+
+private:
+  /// `received` counts the bytes that `sink` has been given.
+  [[nodiscard]] http_client::result attempt(const s3_request& what, const byte_sink& sink,
+                                            std::uint64_t& received) const;
+  [[nodiscard]] http_client::connection take_connection() const;
+
+  s3_settings settings_;
+  target_options options_;
+  mutable std::mutex idle_mutex_;
+  mutable std::vector<http_client::connection> idle_;
+};
+
+/// "20260131T120000Z".
+[[nodiscard]] std::string compact_time(std::int64_t unix_seconds);
+
+}  // namespace quorate::backups

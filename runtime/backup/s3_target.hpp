@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Backups under a prefix in a bucket of an S3-compatible store.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/backup/s3_settings.hpp"
+#include "runtime/backup/target.hpp"
+
+namespace quorate::backups {
+
+/// A writer keeps one part in memory: 5 MiB for the first 19 GiB of a file. A file has at most 634 GiB.
+[[nodiscard]] std::unique_ptr<target> open_s3_target(s3_settings settings, target_options options);
+
+}  // namespace quorate::backups
