@@ -35,6 +35,8 @@ Value manifest_field(const json& fields, const std::string& name) {
 }
 
 backup_manifest manifest_of(const json& fields) {
+  if (fields.contains("cluster_id"))
+    throw std::invalid_argument{"it describes a whole cluster; use quorate backup restore --keyspace=NAME"};
   if (const auto format = manifest_field<int>(fields, "format"); format != manifest_format)
     throw std::invalid_argument{"it has format " + std::to_string(format)};
   backup_manifest manifest{manifest_field<std::string>(fields, "keyspace"),
@@ -65,6 +67,8 @@ backup_manifest manifest_of(const json& fields) {
 bool is_shard_file_name(std::string_view name) {
   constexpr std::string_view prefix = "shard-";
   constexpr std::string_view suffix = ".snapshot";
+  if (name.ends_with(backups::partial_suffix))
+    name.remove_suffix(backups::partial_suffix.size());
   if (!name.starts_with(prefix) || !name.ends_with(suffix))
     return false;
   const auto numbers = name.substr(prefix.size(), name.size() - prefix.size() - suffix.size());
@@ -91,6 +95,13 @@ std::string keyspace_id_text(std::uint64_t id) {
   return digits.data();
 }
 
+backup_manifest backup_manifest::of(const backups::cut_description::keyspace& saved) {
+  backup_manifest manifest{saved.name, saved.id, saved.machine, saved.replicas};
+  for (const auto& one : saved.shards)
+    manifest.shards.push_back({backups::shard_file(manifest.shards.size()), one.group, one.index});
+  return manifest;
+}
+
 bool backup_manifest::exists_in(const std::filesystem::path& directory) {
   return std::filesystem::exists(directory / manifest_name);
 }
@@ -110,7 +121,7 @@ backup_manifest backup_manifest::read(const std::filesystem::path& directory) {
   }
 }
 
-void backup_manifest::write(const std::filesystem::path& directory) const {
+std::string backup_manifest::text() const {
   json fields{
       {"format", manifest_format}, {"keyspace", keyspace}, {"machine", machine}, {"replicas", replicas}};
   if (!id.empty())
@@ -120,8 +131,12 @@ void backup_manifest::write(const std::filesystem::path& directory) const {
     fields["groups"].push_back(one.group);
     fields["indices"].push_back(one.index);
   }
+  return fields.dump(2) + "\n";
+}
+
+void backup_manifest::write(const std::filesystem::path& directory) const {
   backup_file file{directory / manifest_name};
-  file.write(fields.dump(2) + "\n");
+  file.write(text());
   file.commit();
 }
 
@@ -151,7 +166,7 @@ bool backup_manifest::is_of(const std::string& name, const std::string& keyspace
 void backup_manifest::remove_files(const std::filesystem::path& directory) const {
   std::error_code ignored;
   for (const auto& one : shards)
-    if (one.file.ends_with(".snapshot"))
+    if (one.file.ends_with(".snapshot") || is_shard_file_name(one.file))
       std::filesystem::remove(directory / one.file, ignored);
 }
 

@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/backup/manifest.hpp"
 #include "runtime/cli/descriptors.hpp"
 
 #include <cstdint>
@@ -29,8 +30,11 @@ struct backup_manifest {
   std::uint32_t replicas = 0;
   std::vector<shard> shards = {};
 
+  /// Lists the files as a backup of the whole cluster names them.
+  [[nodiscard]] static backup_manifest of(const backups::cut_description::keyspace& saved);
   [[nodiscard]] static bool exists_in(const std::filesystem::path& directory);
   [[nodiscard]] static backup_manifest read(const std::filesystem::path& directory);
+  [[nodiscard]] std::string text() const;
   void write(const std::filesystem::path& directory) const;
   /// Makes the new directory `to` a second complete backup, with hard links where possible.
   void copy(const std::filesystem::path& directory, const std::filesystem::path& to) const;

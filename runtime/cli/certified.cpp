@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/certified.hpp"
 
-#include "actors/user_name.hpp"
-#include "actors/wording.hpp"
 #include "runtime/cli/asking.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/cli/certificate_names.hpp"
 #include "runtime/tls/certificates.hpp"
 #include "runtime/tls/name_encoding.hpp"
 
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <set>
-#include <sstream>
 
 namespace quorate::cli {
 
@@ -21,53 +17,6 @@ namespace {
 void must(const status& done) {
   if (done)
     throw std::runtime_error{done->message};
-}
-
-/// Of "n1@a.example,::1".
-std::vector<std::string> hosts_in(const std::string& of) {
-  std::vector<std::string> out;
-  const auto at = of.find('@');
-  if (at == std::string::npos)
-    return out;
-  std::stringstream list{of.substr(at + 1) + ","};
-  for (std::string host; std::getline(list, host, ',');) {
-    const auto brackets = host.starts_with('[') && host.ends_with(']');
-    const auto bare = brackets ? host.substr(1, host.size() - 2) : host;
-    const auto known = ip_address(bare) ? ip_address(bare) : host_name(bare);
-    if (!known)
-      throw std::runtime_error{"\"" + host + "\" in " + of + " is neither an IP address nor a host name"};
-    out.push_back(*known);
-  }
-  return out;
-}
-
-std::string name_in(const std::string& of) {
-  return of.substr(0, of.find('@'));
-}
-
-void check_names(const certificate_options& wanted, bool everything) {
-  std::set<std::string> seen;
-  if (everything)
-    seen = {"ca", "admin"};
-  const auto check = [](const std::string& name) {
-    if (name.empty() || name.size() > 32 ||
-        name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos)
-      throw std::runtime_error{"\"" + name +
-                               "\" is not a valid name: use 1 to 32 characters from a-z, 0-9, - and _"};
-  };
-  check(wanted.cluster);
-  for (const auto& one : wanted.names) {
-    const auto name = wanted.kind == "user" ? one : name_in(one);
-    if (wanted.kind != "user") {
-      check(name);
-      static_cast<void>(hosts_in(one));
-    } else if (!is_user_name(name)) {
-      throw std::runtime_error{
-          quoted(name) + " is not a valid name: use 1 to 255 bytes of UTF-8 without control characters"};
-    }
-    if (!seen.insert(name).second)
-      throw std::runtime_error{"there can be only one certificate for " + name};
-  }
 }
 
 }  // namespace
@@ -81,7 +30,7 @@ void make_certificates(const certificate_options& wanted, bool everything) {
   const std::string ca = place / "ca";
   const auto curl = place / "curl.conf";
   // All that can be wrong is said before anything is there: half of it could not be made again.
-  check_names(wanted, everything);
+  check_certificate_names(wanted, everything);
   std::error_code ignored;
   if (everything && std::filesystem::exists(curl, ignored))
     throw std::runtime_error{curl.string() + " already exists"};
@@ -106,12 +55,12 @@ void make_certificates(const certificate_options& wanted, bool everything) {
       make(wanted.kind, one, {});
       continue;
     }
-    auto hosts = hosts_in(one);
+    auto hosts = certified_hosts(one);
     // Who is on the machine itself reaches the node so.
     for (const std::string own : {"127.0.0.1", "localhost"})
       if (std::ranges::find(hosts, own) == hosts.end())
         hosts.push_back(own);
-    make(wanted.kind, name_in(one), std::move(hosts));
+    make(wanted.kind, certified_name(one), std::move(hosts));
   }
   if (!everything)
     return;

@@ -47,7 +47,7 @@ std::string misplaced_option_text(const std::string& option, const std::string& 
     return text + "; did you mean --shards?";
   if (subcommand.starts_with("lease ") || subcommand == "lock" || subcommand == "elect")
     return text + ": leases and locks exist only outside keyspaces";
-  if (subcommand.starts_with("snapshot "))
+  if (subcommand.starts_with("snapshot ") || subcommand == "backup create")
     return text + "; use quorate keyspace backup";
   return text + ": it selects the data of key and log commands and of actor call";
 }

@@ -116,6 +116,7 @@ void add_cluster_commands(command& root);
 void add_doctor_command(command& root);
 void add_health_command(command& root);
 void add_snapshot_commands(command& root);
+void add_backup_commands(command& root);
 void add_import_command(command& root);
 void add_user_commands(command& root);
 void add_role_commands(command& root);

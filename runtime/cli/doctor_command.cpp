@@ -112,9 +112,36 @@ void await_starting_replicas(const common& settings, std::vector<node_report>& r
   }
 }
 
+/// Returns null if no backup is recorded.
+json last_backup_in(const std::vector<node_report>& reports) {
+  const auto* reference = reference_report(reports);
+  return reference == nullptr ? json{} : reference->view.value("backup", json{});
+}
+
+std::string last_backup_text(const json& backup) {
+  const auto age_s = backup.value("age_s", std::uint64_t{0});
+  const auto age = age_s < 120       ? count_text(age_s, "second")
+                   : age_s < 7'200   ? count_text(age_s / 60, "minute")
+                   : age_s < 172'800 ? count_text(age_s / 3'600, "hour")
+                                     : count_text(age_s / 86'400, "day");
+  return "the last backup is " + age + " old (" +
+         time_text(backup.value("saved_ms", std::int64_t{0}) / 1'000) + ", " +
+         size_text(backup.value("bytes", std::uint64_t{0})) + ")";
+}
+
+void print_last_backup(const std::vector<node_report>& reports) {
+  const auto backup = last_backup_in(reports);
+  if (on_terminal() && reference_report(reports) != nullptr)
+    print(backup.is_object() ? last_backup_text(backup) + "\n"
+                             : "no backup is recorded; quorate backup create takes one\n");
+  else if (backup.is_object())
+    print_record({"info", "backup", "-", last_backup_text(backup), "-"});
+}
+
 void print_findings_as_json(const std::vector<node_report>& reports, const std::vector<finding>& findings,
                             bool healthy) {
   json result{{"healthy", healthy},
+              {"backup", last_backup_in(reports)},
               {"nodes", json::array()},
               {"problems", json::array()},
               {"warnings", json::array()}};
@@ -144,6 +171,7 @@ void print_findings(const std::vector<node_report>& reports, const std::vector<f
     else
       print_record({"info", "placement", "-", placement, "-"});
   }
+  print_last_backup(reports);
   for (const auto& f : findings) {
     const std::string severity = f.is_warning ? "warning" : "problem";
     if (on_terminal())
@@ -189,6 +217,11 @@ int run_doctor(const invocation& args) {
                         "Run quorate doctor again.", true});
   }
   check_own_certificates(settings.who, limits, findings);
+  if (const auto backup = last_backup_in(reports);
+      backup.is_object() &&
+      backup.value("age_s", std::uint64_t{0}) >= args.number("--backup-age-max") / 1'000)
+    findings.push_back(
+        {"backup", "", last_backup_text(backup), "Run quorate backup create, and check its schedule.", true});
   progress.clear();
 
   const auto healthy = std::ranges::all_of(findings, &finding::is_warning);
@@ -199,21 +232,23 @@ int run_doctor(const invocation& args) {
 }  // namespace
 
 void add_doctor_command(command& root) {
-  root.add("doctor", "Check all nodes and print each problem with its remedy; exits with 1 if there is one",
-           "quorate doctor",
-           {number_value("--lag-max", "Report a node that is more than this many batches behind")
-                .by_default("1000"),
-            number_value("--expiry-days", "Report certificates that expire within this many days")
-                .by_default("30")
-                .between(0, 36'500),
-            duration_value("--actor-delay-max",
-                           "Report timers, messages and consumers of actors that are later than this")
-                .by_default("60s")
-                .between(0, 31'536'000'000),
-            duration_value("--stuck-after", "Report a reconfiguration that makes no progress for this long")
-                .by_default("5s")
-                .between(0, 3'600'000)},
-           run_doctor);
+  root.add(
+      "doctor", "Check all nodes and print each problem with its remedy; exits with 1 if there is one",
+      "quorate doctor",
+      {number_value("--lag-max", "Report a node that is more than this many batches behind")
+           .by_default("1000"),
+       number_value("--expiry-days", "Report certificates that expire within this many days")
+           .by_default("30")
+           .between(0, 36'500),
+       duration_value("--actor-delay-max",
+                      "Report timers, messages and consumers of actors that are later than this")
+           .by_default("60s")
+           .between(0, 31'536'000'000),
+       duration_value("--backup-age-max", "Warn if the last backup is older than this").by_default("26h"),
+       duration_value("--stuck-after", "Report a reconfiguration that makes no progress for this long")
+           .by_default("5s")
+           .between(0, 3'600'000)},
+      run_doctor);
 }
 
 }  // namespace quorate::cli

@@ -68,20 +68,7 @@ std::string summary_of(const http_client::response& r) {
 }  // namespace
 
 std::string percent_encoded(const std::string& text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string out;
-  for (const auto c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') ||
-        std::string_view{"-._~"}.find(c) != std::string_view::npos) {
-      out += c;
-    } else {
-      out += '%';
-      out += digits[byte >> 4];
-      out += digits[byte & 15];
-    }
-  }
-  return out;
+  return http_client::percent_encoded(text);
 }
 
 std::string endpoint_text(const http_client::address& node) {
@@ -127,7 +114,7 @@ public:
 
   [[nodiscard]] std::string text(bool retried = true) const {
     auto out = all_permanent() || !retried
-                   ? "the request failed"
+                   ? failed_without_retry
                    : "no node responded within " + std::to_string(owner_.timeout_.count()) + " ms";
     std::map<std::string, std::string> nodes_by_reason;
     for (const auto& [node, reason] : reasons_) {
@@ -194,9 +181,13 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
   }
 }
 
-void endpoints::advance(std::size_t attempts) {
+void endpoints::use_next() {
   open_.reset();
   current_ = (current_ + 1) % nodes_.size();
+}
+
+void endpoints::advance(std::size_t attempts) {
+  use_next();
   pollfd cancel{cancel_descriptor_, POLLIN, 0};
   if (attempts % nodes_.size() == 0 && ::poll(&cancel, 1, pause_between_rounds.count()) > 0)
     throw cancelled{};

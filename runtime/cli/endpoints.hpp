@@ -65,7 +65,10 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// The same, of a write that somebody has been sent: it may have been executed, or may still be.
+/// How its message begins if waiting would not help, as with wrong TLS settings.
+inline constexpr const char* failed_without_retry = "the request failed";
+
+/// Like `unreachable`, of a write that somebody has been sent: it may have been executed, or may still be.
 class unanswered : public unreachable {
 public:
   using unreachable::unreachable;
@@ -110,6 +113,8 @@ public:
 
   /// Makes all calls throw `cancelled` while `descriptor` is readable.
   void cancel_on(int descriptor) { cancel_descriptor_ = descriptor; }
+  /// Closes the connection, so that the next request goes to the next endpoint.
+  void use_next();
   /// The endpoint that gave the last response, in a form that the constructor accepts.
   [[nodiscard]] std::string current() const;
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }

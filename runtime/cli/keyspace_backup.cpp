@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/keyspace_backup.hpp"
 
-#include "runtime/cli/backup_manifest.hpp"
+#include "runtime/backup/directory_target.hpp"
+#include "runtime/cli/cut_download.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/shard_sources.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -56,72 +57,121 @@ bool has_replaced_shard(const backup_manifest& manifest, const backup_manifest& 
   });
 }
 
+/// A backup that is being written. `saved` has the summary of each file.
+struct keyspace_draft {
+  std::filesystem::path directory;
+  keyspace_layout keyspace;
+  std::optional<backup_manifest> previous;
+  std::string suffix = unused_suffix(previous);
+  backup_manifest manifest{keyspace.info.name, keyspace.id, keyspace.info.machine, keyspace.info.replicas};
+  std::vector<json> saved = {};
+
+  [[nodiscard]] std::string file_of(std::size_t shard) const {
+    return "shard-" + std::to_string(shard) + suffix;
+  }
+};
+
+/// Returns false if the cluster is too old for cuts.
+bool save_at_one_moment(const common& settings, keyspace_draft& draft) {
+  const caught_signals signals;
+  const auto place = backups::open_directory_target(draft.directory);
+  const auto save = [&](const cut_download& cut) {
+    const auto& held = cut.description().keyspaces;
+    if (held.size() != 1 || held.front().id != draft.keyspace.id)
+      throw std::runtime_error{"the keyspace has been dropped or restored since this command began"};
+    draft.manifest = backup_manifest::of(held.front());
+    for (std::size_t shard = 0; shard < draft.manifest.shards.size(); ++shard)
+      draft.manifest.shards[shard].file = draft.file_of(shard);
+    draft.saved =
+        cut.download([&](const cut_part& part) { return place->create(draft.file_of(part.shard)); });
+  };
+  try {
+    with_cut({settings, draft.keyspace.info.name, signals.descriptor()}, save);
+    return true;
+  } catch (const cuts_unsupported&) {
+    draft.manifest.shards.clear();
+    return false;
+  }
+}
+
+void save_shard_by_shard(const common& settings, std::vector<node_report> nodes, bool local,
+                         keyspace_draft& draft) {
+  shard_sources sources{settings, draft.keyspace, std::move(nodes), local};
+  for (std::uint32_t shard = 0; shard < draft.keyspace.shards.size(); ++shard) {
+    auto& entry = draft.manifest.shards.emplace_back();
+    entry.file = draft.file_of(shard);
+    try {
+      auto summary = sources.save(shard, draft.directory / entry.file);
+      entry.group = sources.group_of(shard);
+      entry.index = summary.at("index").get<std::uint64_t>();
+      if (draft.previous && local)
+        check_not_older(draft.manifest, *draft.previous);
+      draft.saved.push_back(std::move(summary));
+    } catch (const std::runtime_error& e) {
+      // After a disaster the other shards are worth saving, but not in place of a complete backup.
+      if (!local || draft.previous || dynamic_cast<const cancelled*>(&e) != nullptr)
+        throw;
+      print_note(std::string{e.what()} + "; the backup lacks this shard");
+      entry = {};
+    }
+  }
+}
+
+void replace_previous_backup(const keyspace_draft& draft, bool is_locked) {
+  const auto& previous = draft.previous;
+  if (previous && has_replaced_shard(draft.manifest, *previous)) {
+    const auto kept = (draft.directory / ("earlier" + draft.suffix)).replace_extension();
+    previous->copy(draft.directory, kept);
+    print_note("shards have been replaced since the previous backup, so it is kept in " + kept.string());
+  }
+  draft.manifest.write(draft.directory);
+  if (previous)
+    previous->remove_files(draft.directory);
+  // Without a manifest, the files that were here may be all that is left of a backup.
+  if (previous && is_locked)
+    draft.manifest.remove_unlisted_files(draft.directory);
+}
+
 int run_keyspace_backup(const invocation& args) {
   const std::filesystem::path directory = args.text("directory");
   if (directory.empty())
     throw std::invalid_argument{"the directory name must not be empty"};
   const auto local = args.has("--local");
   const auto path = keyspace_path(args.text("name"));
-  // A node that has just learned of the keyspace lists its replicas only afterwards, so the survey comes second.
-  const auto described = local ? json{} : parse_object(args.send({"GET", path}).body);
-  auto nodes = survey_cluster(args.settings());
-  if (std::ranges::none_of(nodes, &node_report::responded))
+  const auto settings = args.settings();
+  const auto nodes = local ? survey_cluster(settings) : std::vector<node_report>{};
+  if (local && std::ranges::none_of(nodes, &node_report::responded))
     args.send({"GET", path + "?consistency=local"});  // throws the cause
-  const auto keyspace = local ? newest_layout(nodes, args.text("name")) : keyspace_layout::parse(described);
+  const auto keyspace = local ? newest_layout(nodes, args.text("name"))
+                              : keyspace_layout::parse(parse_object(args.send({"GET", path}).body));
   std::error_code not_created;
   std::filesystem::create_directories(directory, not_created);
   if (not_created)
     throw std::runtime_error{"the directory " + directory.string() +
                              " cannot be created: " + not_created.message() + "; name another one"};
   const backup_lock lock{directory, true};
-  const auto previous = replaceable_backup(directory, keyspace);
-
-  backup_manifest manifest{keyspace.info.name, keyspace.id, keyspace.info.machine, keyspace.info.replicas};
-  const auto suffix = unused_suffix(previous);
-  shard_sources sources{args.settings(), keyspace, std::move(nodes), local};
-  auto saved = json::array();
-  table rows{{"SHARD", "NODE", "INDEX", "BYTES", "FILE"}};
-  for (std::uint32_t shard = 0; shard < keyspace.shards.size(); ++shard) {
-    auto& entry = manifest.shards.emplace_back();
-    entry.file = "shard-" + std::to_string(shard) + suffix;
-    try {
-      auto summary = sources.save(shard, directory / entry.file);
-      entry.group = sources.group_of(shard);
-      entry.index = summary.at("index").get<std::uint64_t>();
-      if (previous && local)
-        check_not_older(manifest, *previous);
-      summary["file"] = entry.file;
-      rows.push_back({std::to_string(shard), text_of(summary, "node"), text_of(summary, "index"),
-                      text_of(summary, "bytes"), entry.file});
-      saved.push_back(std::move(summary));
-    } catch (const std::runtime_error& e) {
-      // After a disaster the other shards are worth saving, but not in place of a complete backup.
-      if (!local || previous || dynamic_cast<const cancelled*>(&e) != nullptr) {
-        manifest.remove_files(directory);
-        throw std::runtime_error{"no backup was saved: " + std::string{e.what()} +
-                                 (previous ? "; the previous backup is intact" : "") +
-                                 "; if a shard has no majority, --local with a new directory saves those "
-                                 "that have a replica left"};
-      }
-      print_note(std::string{e.what()} + "; the backup lacks this shard");
-      entry = {};
-    }
+  keyspace_draft draft{directory, keyspace, replaceable_backup(directory, keyspace)};
+  try {
+    if (local || !save_at_one_moment(settings, draft))
+      save_shard_by_shard(settings, local ? nodes : survey_cluster(settings), local, draft);
+  } catch (const std::runtime_error& e) {
+    draft.manifest.remove_files(directory);
+    throw std::runtime_error{"no backup was saved: " + std::string{e.what()} +
+                             (draft.previous ? "; the previous backup is intact" : "") +
+                             "; if a shard has no majority, --local with a new directory saves those "
+                             "that have a replica left"};
   }
-  if (saved.empty())
+  if (draft.saved.empty())
     throw std::runtime_error{"no backup was saved: no shard has a replica on a node that responds"};
-  if (previous && has_replaced_shard(manifest, *previous)) {
-    const auto kept = (directory / ("earlier" + suffix)).replace_extension();
-    previous->copy(directory, kept);
-    print_note("shards have been replaced since the previous backup, so it is kept in " + kept.string());
+  replace_previous_backup(draft, lock.is_held());
+  table rows{{"SHARD", "NODE", "INDEX", "BYTES", "FILE"}};
+  for (auto& one : draft.saved) {
+    one["file"] = draft.file_of(one.at("shard").get<std::size_t>());
+    rows.push_back({text_of(one, "shard"), text_of(one, "node"), text_of(one, "index"), text_of(one, "bytes"),
+                    text_of(one, "file")});
   }
-  manifest.write(directory);
-  if (previous)
-    previous->remove_files(directory);
-  // Without a manifest, the files that were here may be all that is left of a backup.
-  if (previous && lock.is_held())
-    manifest.remove_unlisted_files(directory);
-  print_listing(args.as_json(), json{{"keyspace", keyspace.info.name}, {"shards", saved}}.dump(), rows);
-  return saved.size() == manifest.shards.size() ? done : failed;
+  print_listing(args.as_json(), json{{"keyspace", keyspace.info.name}, {"shards", draft.saved}}.dump(), rows);
+  return draft.saved.size() == draft.manifest.shards.size() ? done : failed;
 }
 
 }  // namespace

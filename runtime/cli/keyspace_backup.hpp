@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/cli/backup_file.hpp"
+#include "runtime/cli/backup_manifest.hpp"
 #include "runtime/cli/command.hpp"
 
 namespace quorate::cli {
@@ -10,6 +11,10 @@ namespace quorate::cli {
 /// Adds those of `add_keyspace_restore_commands` too.
 void add_keyspace_backup_commands(command& keyspace);
 void add_keyspace_restore_commands(command& keyspace);
+
+/// Does what `keyspace restore` does, with the files in `directory`. Returns the exit code.
+[[nodiscard]] int restore_keyspace(const invocation& args, const backup_manifest& backup,
+                                   const std::filesystem::path& directory);
 
 /// Downloads and verifies the snapshot at `target`, and returns its summary. Throws std::runtime_error.
 [[nodiscard]] nlohmann::json download_snapshot(endpoints& from, const std::string& target, backup_file& file);

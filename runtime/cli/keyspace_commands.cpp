@@ -3,6 +3,7 @@
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
 #include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/keyspace_poll.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -10,33 +11,12 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <thread>
 
 namespace quorate::cli {
 
 namespace {
 
 using nlohmann::json;
-
-/// Paces a loop that polls the cluster, and ends it after --wait.
-class keyspace_poll {
-public:
-  explicit keyspace_poll(const invocation& args) : wait_(args.number("--wait")) {}
-
-  /// Shows `status` and pauses. Throws `unanswered` with `status` and `remedy` if the time is up.
-  void pause(const std::string& status, const std::string& remedy) {
-    const auto elapsed = std::chrono::steady_clock::now() - began_;
-    if (elapsed >= wait_)
-      throw unanswered{status + "; " + remedy};
-    progress_.show(status + " (" + std::to_string(elapsed / std::chrono::seconds{1}) + " s)");
-    std::this_thread::sleep_for(std::chrono::milliseconds{200});
-  }
-
-private:
-  std::chrono::milliseconds wait_;
-  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  progress_line progress_;
-};
 
 /// Returns the shard that best explains why the keyspace is not finished, or null.
 const shard_info* slowest_shard(const keyspace_info& keyspace) {

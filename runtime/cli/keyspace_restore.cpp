@@ -3,13 +3,13 @@
 #include "actors/wording.hpp"
 #include "runtime/cli/backup_manifest.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
+#include "runtime/cli/scratch_directory.hpp"
 #include "runtime/cli/shard_replacer.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <numeric>
 
 namespace quorate::cli {
@@ -107,12 +107,10 @@ std::string loss_by_restore(const shard_replacer& cluster, const shard_sources& 
   return silent.empty() ? "" : lead + "they may still be on " + listed(silent) + ", which cannot be reached";
 }
 
-int run_keyspace_restore(const invocation& args) {
-  const std::filesystem::path directory = args.text("directory");
-  // Without a manifest, its error is the clearer one.
-  const auto lock =
-      backup_manifest::exists_in(directory) ? std::optional{backup_lock{directory, false}} : std::nullopt;
-  const auto backup = backup_manifest::read(directory);
+}  // namespace
+
+int restore_keyspace(const invocation& args, const backup_manifest& backup,
+                     const std::filesystem::path& directory) {
   shard_replacer cluster{args};
   auto shards = shards_to_restore(args, cluster, backup);
   const auto lacking =
@@ -148,29 +146,17 @@ int run_keyspace_restore(const invocation& args) {
   return failed;
 }
 
+namespace {
+
+int run_keyspace_restore(const invocation& args) {
+  const std::filesystem::path directory = args.text("directory");
+  // Without a manifest, its error is the clearer one.
+  const auto lock =
+      backup_manifest::exists_in(directory) ? std::optional{backup_lock{directory, false}} : std::nullopt;
+  return restore_keyspace(args, backup_manifest::read(directory), directory);
+}
+
 // --- recover -------------------------------------------------------------------------------------
-
-/// A private directory under TMPDIR that is removed with its content.
-class scratch_directory {
-public:
-  scratch_directory() {
-    const char* parent = std::getenv("TMPDIR");
-    path_ = std::string{parent != nullptr && *parent != '\0' ? parent : "/tmp"} + "/quorate-recover-XXXXXX";
-    if (::mkdtemp(path_.data()) == nullptr)
-      throw_system_error(path_ + " cannot be created (set TMPDIR)");
-  }
-  ~scratch_directory() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  scratch_directory(const scratch_directory&) = delete;
-  scratch_directory& operator=(const scratch_directory&) = delete;
-
-  [[nodiscard]] const std::string& path() const { return path_; }
-
-private:
-  std::string path_;
-};
 
 std::string loss_by_recovery(const shard_replacer& cluster, const shard_sources& sources,
                              std::uint32_t shard) {

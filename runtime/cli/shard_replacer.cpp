@@ -24,8 +24,9 @@ constexpr std::uint64_t verified_bytes_per_ms = 5'000;
 constexpr std::chrono::milliseconds piped_answer_within{2'000};
 
 std::vector<node_report> serving_nodes(std::vector<node_report> nodes) {
-  std::erase_if(
-      nodes, [](const node_report& node) { return !node.responded() || node.view.value("fenced", false); });
+  std::erase_if(nodes, [](const node_report& node) {
+    return !node.responded() || !node.view.value("founded", true) || node.view.value("fenced", false);
+  });
   return nodes;
 }
 
@@ -40,9 +41,8 @@ endpoints serving_endpoints(common settings, const std::vector<node_report>& ser
   return settings.cluster();
 }
 
-/// Returns the file's size.
-std::uint64_t upload_file(endpoints to, const std::string& target, const std::filesystem::path& path,
-                          const std::string& node) {
+void upload_file(endpoints& to, const std::string& target, const std::filesystem::path& path,
+                 const std::string& node) {
   std::ifstream in{path, std::ios::binary};
   progress_line progress;
   std::uint64_t offset = 0;
@@ -54,7 +54,6 @@ std::uint64_t upload_file(endpoints to, const std::string& target, const std::fi
     ask(to, {"PUT", target + at, std::move(piece), {}, true, repetition::harmless});
     progress.show(path.filename().string() + ": " + size_text(offset) + " sent to " + node);
   }
-  return offset;
 }
 
 }  // namespace
@@ -68,7 +67,7 @@ shard_replacer::shard_replacer(const invocation& args)
   if (response.status != 200)
     throw refused{response};
   if (serving_.empty())
-    throw std::runtime_error{"no node of --endpoints serves; name a node of the recovered cluster too"};
+    throw unreachable{"no node of --endpoints serves; name a node of the recovered cluster too"};
   keyspace_ = keyspace_layout::parse(parse_object(response.body));
 }
 
@@ -100,10 +99,11 @@ void shard_replacer::replace_at(const node_report& node, std::uint32_t shard,
                                 const std::filesystem::path& file, std::uint32_t replicas) const {
   auto settings = args_.settings();
   const auto id = std::to_string(random_upload_id());
+  settings.timeout_ms += file.empty() ? 0 : std::filesystem::file_size(file) / verified_bytes_per_ms;
+  // Behind a load balancer, only the same connection reaches the node that has the upload.
+  auto patient = endpoint_of(settings, node);
   if (!file.empty())
-    settings.timeout_ms +=
-        upload_file(endpoint_of(settings, node), path_ + "/upload?upload=" + id, file, node.name()) /
-        verified_bytes_per_ms;
+    upload_file(patient, path_ + "/upload?upload=" + id, file, node.name());
   // Older nodes reject the parameter.
   const auto knows_ids = std::ranges::any_of(list_of(node.keyspace_listing, "keyspaces"),
                                              [](const json& one) { return one.contains("id"); });
@@ -111,17 +111,21 @@ void shard_replacer::replace_at(const node_report& node, std::uint32_t shard,
                                  {"replicas", std::to_string(replicas)},
                                  {"into", keyspace_ && knows_ids ? keyspace_->id : ""},
                                  {"empty", file.empty() ? std::to_string(shard) : ""}});
-  auto patient = endpoint_of(settings, node);
   ask(patient, {"POST", path_ + "/restore" + query, {}, {}, true, repetition::harmless});
 }
 
+void shard_replacer::apply_replicas_option() {
+  const auto replicas = static_cast<std::uint32_t>(args_.number("--replicas"));
+  if (replicas != 0 && keyspace_ && std::exchange(keyspace_->info.replicas, replicas) != replicas)
+    ask(cluster_, resumable_change(args_, {"PUT", path_, json{{"replicas", replicas}}.dump()}));
+}
+
 void shard_replacer::replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas) {
-  if (args_.has("--replicas")) {
+  apply_replicas_option();
+  if (args_.has("--replicas"))
     replicas = static_cast<std::uint32_t>(args_.number("--replicas"));
-    if (keyspace_ && std::exchange(keyspace_->info.replicas, replicas) != replicas)
-      ask(cluster_, resumable_change(args_, {"PUT", path_, json{{"replicas", replicas}}.dump()}));
-  }
-  std::string why = "no node responds";
+  const auto lead = "shard " + std::to_string(shard) + " was not restored";
+  std::string why;
   // Each shard starts at another node.
   for (std::size_t tried = 0; tried < serving_.size(); ++tried) {
     const auto& node = serving_[(shard + tried) % serving_.size()];
@@ -133,14 +137,14 @@ void shard_replacer::replace(std::uint32_t shard, const std::filesystem::path& f
     } catch (const refused& e) {
       if (e.error == "precondition_failed")
         return print_note("shard " + std::to_string(shard) + " has a majority by now, and was left as it is");
-      why = node.name() + ": " + e.what();
+      why += "; " + node.name() + ": " + e.what();
       if (e.error == "forbidden" || e.error == "keyspace_exists" || e.error == "wrong_field")
-        break;
+        throw std::runtime_error{lead + why};
     } catch (const unreachable& e) {
-      why = node.name() + ": " + e.what();
+      why += "; " + node.name() + ": " + e.what();
     }
   }
-  throw std::runtime_error{"shard " + std::to_string(shard) + " was not restored: " + why};
+  throw unreachable{lead + (why.empty() ? ": no node responds" : why)};
 }
 
 void shard_replacer::finish(bool complete) {

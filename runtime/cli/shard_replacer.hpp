@@ -26,8 +26,11 @@ public:
 
   /// Prints the losses, and unless there are none or --yes is given, requires the keyspace's name on standard input.
   void confirm(const std::vector<std::string>& losses) const;
+  /// Gives an existing keyspace the number of --replicas, if that is given.
+  void apply_replicas_option();
   /// Makes the snapshot in `file` the shard's state, or with an empty path makes the shard empty. A shard that serves by now is
   /// left alone. `replicas` is for a new keyspace. --replicas overrides it, and also changes an existing keyspace.
+  /// Throws `unreachable` if a later attempt may succeed.
   void replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas);
   /// Waits as --wait says if the keyspace is `complete`, and prints the replaced shards.
   void finish(bool complete);

@@ -107,19 +107,22 @@ std::vector<shard_sources::source> shard_sources::of(std::uint32_t shard) const 
 }
 
 json shard_sources::save(std::uint32_t shard, const std::string& path) {
-  std::string why = "no node with a replica responds";
   // The shard may be moving.
   for (auto surveys = 1;; ++surveys) {
+    std::string why = of(shard).empty() ? ": no node with a replica responds" : " cannot be read";
     for (const auto& one : of(shard))
       try {
         return download(*one.node, shard, path);
       } catch (const cancelled&) {
         throw;
       } catch (const std::runtime_error& e) {
-        why = one.node->name() + ": " + e.what();
+        why += "; " + one.node->name() + ": " + e.what();
       }
+    for (const auto& node : nodes_)
+      if (!node.responded())
+        why += "; " + node.name() + ": " + node.error;
     if (surveys == shard_surveys_max)
-      throw std::runtime_error{"shard " + std::to_string(shard) + ": " + why};
+      throw std::runtime_error{"shard " + std::to_string(shard) + why};
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
     nodes_ = survey_cluster(settings_);
   }

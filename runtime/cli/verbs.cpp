@@ -10,6 +10,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <csignal>
+
 namespace quorate::cli {
 
 namespace {
@@ -48,10 +50,11 @@ command all_commands() {
        text_value("--keyspace", "Use the keys, log or actors of this keyspace"),
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        flag("--json", "Print JSON, one document per line")}};
-  for (const auto add : {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands,
-                         add_keyspace_commands, add_cluster_commands, add_doctor_command, add_health_command,
-                         add_snapshot_commands, add_import_command, add_user_commands, add_role_commands,
-                         add_cert_commands, add_dev_command, add_bench_command, add_completion_command})
+  for (const auto add :
+       {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands, add_keyspace_commands,
+        add_cluster_commands, add_doctor_command, add_health_command, add_snapshot_commands,
+        add_backup_commands, add_import_command, add_user_commands, add_role_commands, add_cert_commands,
+        add_dev_command, add_bench_command, add_completion_command})
     add(root);
   root.add("version", "Print the version", "quorate version", {}, run_version);
   return root;
@@ -64,6 +67,13 @@ void occupy_standard_descriptors() {
       return;
 }
 
+/// The kernel drops the default actions of signals for process 1 of a container.
+void end_on_signals_as_process_one() {
+  if (::getpid() == 1)
+    for (const auto signal : {SIGHUP, SIGINT, SIGQUIT, SIGTERM})
+      static_cast<void>(std::signal(signal, [](int number) { ::_exit(128 + number); }));
+}
+
 int report(const std::exception& error, int code) {
   print_note(error.what());
   return code;
@@ -73,6 +83,7 @@ int report(const std::exception& error, int code) {
 
 int run(int argc, char** argv) {
   occupy_standard_descriptors();
+  end_on_signals_as_process_one();
   try {
     const auto root = all_commands();
     const auto args = parse_command_line(root, version_text(), {argv + std::min(argc, 1), argv + argc});

@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// quorate backup: the subcommands for backups of the whole cluster.
+#include "runtime/backup/backup_writer.hpp"
+#include "runtime/backup/retention.hpp"
+#include "runtime/cli/backup_restore.hpp"
+#include "runtime/cli/cut_download.hpp"
+#include "runtime/cli/keyspace_backup.hpp"
+#include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <array>
+
+namespace quorate::cli {
+
+namespace {
+
+using backups::catalog_entry;
+using nlohmann::json;
+
+std::optional<backups::backup_key> chosen_backup_key(const invocation& args) {
+  // An unset shell variable must not turn encryption off.
+  if (args.has("--key-file") && args.text("--key-file").empty())
+    throw std::invalid_argument{"--key-file must not be empty"};
+  return backups::backup_key::read(args.text("--key-file"));
+}
+
+json backup_summary(const catalog_entry& entry) {
+  constexpr std::array states{"complete", "incomplete", "damaged"};
+  json out{{"name", entry.name},
+           {"location", entry.location},
+           {"state", states.at(static_cast<std::size_t>(entry.state))}};
+  if (!entry.damage.empty())
+    out["error"] = entry.damage;
+  if (!entry.contents)
+    return out;
+  const auto& cut = entry.contents->cut;
+  out.update({{"cluster", cut.cluster},
+              {"cluster_id", entry.contents->cluster_id},
+              {"taken", time_text(static_cast<std::int64_t>(cut.taken_ms / 1'000))},
+              {"index", cut.index.value_or(0)},
+              {"bytes", entry.contents->bytes()},
+              {"keyspaces", json::array()}});
+  for (const auto& keyspace : cut.keyspaces)
+    out["keyspaces"].push_back(keyspace.name);
+  if (!entry.contents->key_id.empty())
+    out["key_id"] = entry.contents->key_id;
+  return out;
+}
+
+void print_backups(bool as_json, const std::string& field, const std::vector<catalog_entry>& entries) {
+  auto list = json::array();
+  table rows{{"NAME", "STATE", "TAKEN", "CLUSTER", "ID", "BYTES", "KEY", "KEYSPACES"}};
+  for (const auto& entry : entries) {
+    const auto& one = list.emplace_back(backup_summary(entry));
+    rows.push_back(
+        {entry.name, text_of(one, "state"), text_of(one, "taken"), text_of(one, "cluster"),
+         text_of(one, "cluster_id"),
+         entry.contents && on_terminal() ? size_text(entry.contents->bytes()) : text_of(one, "bytes"),
+         text_of(one, "key_id"), joined(one, "keyspaces")});
+    std::ranges::replace(rows.back(), std::string{}, std::string{"-"});
+  }
+  if (as_json)
+    print_object({{field, list}});
+  else
+    print_table(rows);
+}
+
+void note_damaged_backups(const std::vector<catalog_entry>& entries) {
+  for (const auto& entry : entries)
+    if (!entry.damage.empty())
+      print_note(entry.damage);
+}
+
+void require_place_for_many(const backups::target& place) {
+  if (backups::is_single_backup(place))
+    throw std::runtime_error{
+        place.location("") +
+        " has a manifest.json, so it is one backup; name the directory or prefix that holds the backups"};
+}
+
+catalog_entry write_backup(const cut_download& cut, backups::backup_writer& writer, bool is_encrypted) {
+  writer.mark_running();
+  const auto summaries = cut.download([&](const cut_part& part) { return writer.create(part.path()); },
+                                      [&] { writer.mark_running(); });
+  if (!is_encrypted)
+    for (const auto& keyspace : cut.description().keyspaces) {
+      const auto file = writer.create(backups::keyspace_folder(keyspace.name) + backups::manifest_file);
+      file->write(backup_manifest::of(keyspace).text());
+      file->commit();
+    }
+  return writer.commit(summaries.at(0).at("cluster_id").get<std::string>());
+}
+
+void discard_failed_backup(const std::string& target, const std::string& folder) {
+  try {
+    backups::remove_backup(*backups::open_target(target, {.is_hurried = true}), folder);
+  } catch (const std::runtime_error&) {
+    print_note("files may be left in " + folder + "; quorate backup prune removes them after an hour");
+  }
+}
+
+/// Returns the number of backups that were removed.
+std::size_t prune_after_create(const backups::target& place, const catalog_entry& created,
+                               std::uint64_t keep) {
+  try {
+    auto entries = backups::read_catalog(place);
+    const auto expired =
+        backups::expired_backups(place, entries, {keep, created.contents->cluster_id, created.name});
+    if (const auto own = std::ranges::find(entries, created.name, &catalog_entry::name);
+        own != entries.end() && !own->damage.empty())
+      throw backups::damaged_backup{own->damage};
+    note_damaged_backups(entries);
+    for (const auto& entry : expired)
+      backups::remove_backup(place, entry.folder);
+    return expired.size();
+  } catch (const std::runtime_error& e) {
+    throw std::runtime_error{created.location + " was written, but pruning has failed: " + e.what()};
+  }
+}
+
+int run_backup_create(const invocation& args) {
+  const auto key = chosen_backup_key(args);
+  const auto settings = args.settings();
+  const caught_signals signals;
+  const auto place = backups::open_target(args.text("target"), {signals.descriptor()});
+  catalog_entry created;
+  std::uint64_t paused_ms = 0;
+  const auto save = [&](cut_download& cut) {
+    backups::backup_writer writer{*place, cut.description(), key};
+    try {
+      created = write_backup(cut, writer, key.has_value());
+    } catch (const std::exception&) {
+      discard_failed_backup(args.text("target"), writer.folder());
+      throw;
+    }
+    paused_ms = cut.paused_ms();
+    cut.record_backup(created.contents->bytes());
+  };
+  try {
+    require_place_for_many(*place);
+    cut_request wanted{settings, "", signals.descriptor(), std::chrono::milliseconds{args.number("--wait")}};
+    // Each upload also holds a part in memory.
+    if (backups::is_s3_url(args.text("target")))
+      wanted.readers = 3;
+    with_cut(wanted, save);
+  } catch (const std::runtime_error& e) {
+    throw std::runtime_error{std::string{"no backup was saved: "} + e.what()};
+  }
+  auto summary = backup_summary(created);
+  summary["paused_ms"] = paused_ms;
+  if (args.has("--keep"))
+    summary["pruned"] = prune_after_create(*place, created, args.number("--keep"));
+  print_fields(args.as_json(), summary);
+  return done;
+}
+
+/// A mistyped or unmounted directory must not look like an empty one.
+std::unique_ptr<backups::target> existing_backup_target(const invocation& args) {
+  const auto text = args.text("target");
+  auto place = backups::open_target(text);
+  if (!backups::is_s3_url(text) && !std::filesystem::is_directory(text))
+    throw refusal(404, "there is no directory " + text + "; name the target of quorate backup create");
+  return place;
+}
+
+int run_backup_list(const invocation& args) {
+  const auto entries = backups::read_catalog(*existing_backup_target(args));
+  note_damaged_backups(entries);
+  print_backups(args.as_json(), "backups", entries);
+  return done;
+}
+
+int run_backup_verify(const invocation& args) {
+  const auto key = chosen_backup_key(args);
+  const auto place = existing_backup_target(args);
+  auto code = done;
+  for (const auto& entry :
+       args.has("--all") ? backups::finished_backups(*place) : std::vector{backups::newest_backup(*place)}) {
+    auto result = backup_summary(entry);
+    result.erase("state");
+    try {
+      verify_backup({*place, entry, key});
+    } catch (const std::runtime_error& e) {
+      result["error"] = e.what();
+    }
+    const auto is_valid = !result.contains("error");
+    result["valid"] = is_valid;
+    if (!is_valid) {
+      print_note(text_of(result, "error"));
+      code = failed;
+    }
+    args.as_json() ? print_object(result) : print_record({entry.name, is_valid ? "ok" : "failed"});
+    flush_output();
+  }
+  return code;
+}
+
+std::string cluster_to_prune(const invocation& args, const std::vector<catalog_entry>& entries) {
+  std::vector<std::string> all;
+  std::vector<std::string> chosen;
+  for (const auto& [id, name] : backups::clusters_in(entries)) {
+    all.push_back(id + " (" + name + ")");
+    if (!args.has("--cluster") || args.text("--cluster") == id || args.text("--cluster") == name)
+      chosen.push_back(id);
+  }
+  if (!all.empty() && chosen.size() != 1)
+    throw std::runtime_error{"nothing was removed: " + args.text("target") + " holds backups of " +
+                             comma_separated(all) + "; choose one with --cluster=ID"};
+  return chosen.empty() ? "" : chosen.front();
+}
+
+int run_backup_prune(const invocation& args) {
+  const auto place = existing_backup_target(args);
+  require_place_for_many(*place);
+  auto entries = backups::read_catalog(*place);
+  const auto expired =
+      backups::expired_backups(*place, entries, {args.number("--keep"), cluster_to_prune(args, entries)});
+  note_damaged_backups(entries);
+  if (!args.has("--dry-run"))
+    for (const auto& entry : expired)
+      backups::remove_backup(*place, entry.folder);
+  print_backups(args.as_json(), args.has("--dry-run") ? "would_remove" : "removed", expired);
+  return done;
+}
+
+int run_backup_restore(const invocation& args) {
+  for (const std::string option : {"--as", "--other-keyspace"})
+    if (args.has(option) && !args.has("--keyspace"))
+      throw std::invalid_argument{option + " needs --keyspace"};
+  const auto key = chosen_backup_key(args);
+  return (args.has("--keyspace") ? restore_one_keyspace
+                                 : restore_all_keyspaces)(args, *existing_backup_target(args), key);
+}
+
+int run_backup_key(const invocation& args) {
+  const auto path = args.text("file");
+  if (args.has("--show") && path.empty())
+    throw std::invalid_argument{"the file name must not be empty"};
+  const auto key = args.has("--show") ? *backups::backup_key::read(path) : backups::backup_key::generate();
+  if (!args.has("--show")) {
+    if (path == "-") {
+      print(key.text());
+      return done;
+    }
+    if (std::filesystem::exists(path))
+      throw std::runtime_error{path + " exists, and backups may need it; name a new file"};
+    backup_file file{path};
+    file.write(key.text());
+    file.commit();
+    print_note("keep a copy of " + path +
+               " apart from the cluster and its backups: they cannot be restored without it");
+  }
+  print_fields(args.as_json(), {{"file", path}, {"key_id", key.id()}});
+  return done;
+}
+
+}  // namespace
+
+void add_backup_commands(command& root) {
+  const auto target = text_value("target", "Directory, or s3://BUCKET/PREFIX").required();
+  const auto source =
+      text_value("target", "Directory or s3://BUCKET/PREFIX; add /NAME for a certain backup").required();
+  const auto key = text_value("--key-file", "File with the encryption key");
+  const auto keep =
+      number_value("--keep", "Keep this many of the cluster's newest backups, and remove the older ones")
+          .between(1);
+  const auto wait = [](std::string_view help) {
+    return duration_value("--wait", help).between(0, 31'536'000'000);
+  };
+
+  auto& backup = root.add("backup", "Back up and restore the whole cluster, with all keyspaces",
+                          "quorate backup create backups");
+  backup.add("create", "Add a backup of all data at one moment to the target",
+             "quorate backup create s3://bucket/shop --key-file=backup.key --keep=7",
+             {target, key, keep, wait("Wait this long for all shards to be available").by_default("1m")},
+             run_backup_create);
+  backup.add("list", "List the backups, the oldest first", "quorate backup list backups", {target},
+             run_backup_list);
+  backup.add("verify", "Read and check all files of the newest backup", "quorate backup verify backups",
+             {source, key, flag("--all", "Verify every backup in the target")}, run_backup_verify);
+  backup.add("prune", "Remove old backups, and what interrupted ones have left",
+             "quorate backup prune backups --keep=7",
+             {target, keep.required(),
+              text_value("--cluster", "Name or ID of the cluster, if the target has backups of several"),
+              flag("--dry-run", "Only list what would be removed")},
+             run_backup_prune);
+  backup.add("restore", "Restore the keyspaces of a cluster that was started from a backup",
+             "quorate backup restore backups",
+             {source, key, text_value("--keyspace", "Restore only this keyspace, into any cluster"),
+              text_value("--as", "Give that keyspace this name"),
+              flag("--other-keyspace", "Allow its data in the unavailable shards of another keyspace"),
+              number_value("--replicas", "Replicas of each shard (default: the keyspace's)").between(1, 9),
+              flag("--yes", "Discard the writes of surviving replicas that have no majority"),
+              wait("Wait this long for nodes and until the shards serve; then exit with 4. 0: do not wait")
+                  .by_default("10m")},
+             run_backup_restore);
+  backup.add("key", "Create an encryption key", "quorate backup key backup.key",
+             {text_value("file", "New file, or - for standard output").required(),
+              flag("--show", "Only print the ID of an existing key")},
+             run_backup_key);
+}
+
+}  // namespace quorate::cli

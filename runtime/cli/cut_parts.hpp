@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The snapshots that make up a cut, and their verification.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/backup/backup_reader.hpp"
+
+#include <nlohmann/json_fwd.hpp>
+
+namespace quorate::cli {
+
+struct cut_part {
+  std::uint64_t cut = 0;
+  backups::cut_description::position position;
+  std::string keyspace = {};  ///< empty for group 0
+  std::uint32_t shard = 0;
+
+  /// Within a backup of the whole cluster.
+  [[nodiscard]] std::string path() const;
+  /// Whether the summarized snapshot is this part.
+  [[nodiscard]] bool matches(const nlohmann::json& summary) const;
+};
+
+/// Group 0 comes first, if the cut has it.
+[[nodiscard]] std::vector<cut_part> parts_of_cut(const backups::cut_description& cut);
+
+/// Reads every file and every row. Throws std::runtime_error that names the first file that is wrong.
+void verify_backup(const backups::backup_reader& backup);
+
+}  // namespace quorate::cli
