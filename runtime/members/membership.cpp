@@ -223,6 +223,7 @@ void membership::on(timer_tag, out& o) {
   to_tell_.clear();
   tell(o);
   mind_absent(o);
+  offer_replacements(o);
 }
 
 wire::Heartbeat membership::own_heartbeat(time_point now) {
@@ -269,7 +270,10 @@ void membership::send_heartbeats(out& o) {
 }
 
 void membership::send_slow_heartbeats(out& o) {
-  const auto figures = is_member(setup_.self) ? claims_[setup_.self].figures : nullptr;
+  const auto figures = claims_[setup_.self].figures;
+  // There may be a thousand non-voting nodes, so they send figures only to members, in every fourth heartbeat.
+  const auto round = number_ / static_cast<std::uint64_t>(slow_.interval() / setup_.heartbeat_every);
+  const auto figures_due = (round + setup_.self.value) % 4 == 0;
   for (const auto& [node, meter] : meters_) {
     if (!is_slow(node))
       continue;
@@ -279,7 +283,7 @@ void membership::send_slow_heartbeats(out& o) {
     auto msg = own_heartbeat(o.now());
     slow_.mark(msg);
     reports_.add_to(msg, std::span{&node, 1});
-    if (figures)
+    if (figures && (is_member(setup_.self) || (figures_due && is_member(node))))
       *msg.mutable_figures() = *figures;
     if (traces)
       add_traced(to_tell_, msg);
@@ -360,6 +364,34 @@ bool membership::is_absent(node_id node, time_point now) const {
   return majority{setup_.members.size()}.reached(without);
 }
 
+bool membership::acts_for_all() const {
+  return std::ranges::none_of(
+      setup_.members, [&](const member& other) { return other.id < setup_.self && in_sight(other.id); });
+}
+
+/// Tells the replica which members a majority has not heard for long. It knows whether a new disk is waiting.
+void membership::offer_replacements(out& o) {
+  constexpr duration offered_every = std::chrono::milliseconds{500};
+  const auto before = std::exchange(replaceable_at_, {});
+  if (setup_.replace_empty_after <= duration{0} || !majority_ || !is_member(setup_.self))
+    return;
+  for (const auto& m : setup_.members) {
+    if (m.id == setup_.self || !is_absent(m.id, o.now()))
+      continue;
+    auto& due = replaceable_at_[m.id] =
+        before.contains(m.id) ? before.at(m.id) : o.now() + setup_.replace_empty_after;
+    if (o.now() < due || !acts_for_all())
+      continue;
+    due = o.now() + offered_every;
+    change_request request;
+    request.what.what = cluster_wish::kind::replace;
+    request.what.node.name = m.name;
+    request.what.expect = setup_.newest.number;
+    request.what.automatic = true;
+    o.send_now(setup_.self, change_requests{{std::move(request)}});  // it saves nothing
+  }
+}
+
 /// Has a standby take the place of a member that was away for too long. Any change that begins meanwhile makes it void.
 void membership::mind_absent(out& o) {
   if (setup_.replace_after <= duration{0} || !majority_ || !is_member(setup_.self))
@@ -374,14 +406,11 @@ void membership::mind_absent(out& o) {
     auto& since = absent_since_.try_emplace(m.id, o.now()).first->second;
     if (o.now() - since < setup_.replace_after)
       continue;
-    // The first one in sight acts for all.
-    const auto is_first = std::ranges::none_of(
-        setup_.members, [&](const member& other) { return other.id < setup_.self && in_sight(other.id); });
     const auto standby = std::ranges::find_if(setup_.newest.observers, [&](const member& other) {
       return other.purpose == observer_purpose::standby && in_sight(other.id);
     });
     since = o.now();
-    if (!is_first)
+    if (!acts_for_all())
       continue;
     if (standby == setup_.newest.observers.end()) {
       o.note(severity::warning,

@@ -41,6 +41,7 @@ struct membership_setup {
   bool reports_health = false;  ///< the node has a reconciler, which gets `health_changed`
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();  ///< gets the round trips
   disk_room room = {};                                                              ///< at the start
+  duration replace_empty_after{0};                                                  ///< see node_timings
 };
 
 /// Sends heartbeats to the other members, tells node and balancer whom it hears, and the edge what need not be tried. A
@@ -119,6 +120,9 @@ private:
   [[nodiscard]] std::vector<node_id> heard_by(node_id node) const;
   [[nodiscard]] std::string why_unreachable(node_id node, time_point now) const;
   void mind_absent(out& o);
+  void offer_replacements(out& o);
+  /// Whether this is the member with the lowest ID in sight, which acts for all.
+  [[nodiscard]] bool acts_for_all() const;
   [[nodiscard]] bool is_absent(node_id node, time_point now) const;
   [[nodiscard]] bool is_member(node_id node) const;
   /// Whether others speak to this node at all: not to one that has left.
@@ -143,9 +147,10 @@ private:
   admission told_;                        ///< the edge
   std::uint64_t number_ = 0;
   time_point figures_told_{};
-  std::vector<traced_batch> to_tell_;           ///< with the next heartbeat
-  std::vector<traced_batch> heard_;             ///< from others, for the node
-  std::map<node_id, time_point> absent_since_;  ///< members that a majority does not hear
+  std::vector<traced_batch> to_tell_;             ///< with the next heartbeat
+  std::vector<traced_batch> heard_;               ///< from others, for the node
+  std::map<node_id, time_point> absent_since_;    ///< members that a majority does not hear
+  std::map<node_id, time_point> replaceable_at_;  ///< for the same members: when a new disk may be accepted
   std::set<node_id> shard_peers_;
   health_changed reported_;
 };

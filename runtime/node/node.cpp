@@ -87,7 +87,7 @@ void node::on(const founded& message) {
   run(std::make_unique<role_host<membership>>(membership_setup{
       group_->members(), setup_.self, setup_.timings.heartbeat_every, setup_.timings.suspect_after,
       setup_.clients.requests_max, setup_.boot, setup_.timings.replace_after, group_->view(),
-      setup_.shard_host != nullptr, setup_.account, setup_.room}));
+      setup_.shard_host != nullptr, setup_.account, setup_.room, setup_.timings.replace_empty_after}));
   // Founding answers those who come later.
   adopt(role_kind::founding);
 }

@@ -103,7 +103,7 @@ void change_desk::ask(const change_request& request, time_point now) {
     met(request.what.node, now);
   // Asked again: it goes on where it stands.
   for (auto& w : wishes_)
-    if (w.replied && w.asked.what == request.what) {
+    if (w.replied && w.asked.what == request.what && !request.what.automatic) {
       w.asked = request;
       w.deadline = now + request.timeout;
       w.replied = false;
@@ -134,6 +134,7 @@ void change_desk::met(const member& blank, time_point now) {
 
 void change_desk::changed(const wire::Epoch& before, const wire::Epoch& after) {
   planner_.epoch_changed(before, after);
+  refusals_.clear();
 }
 
 void change_desk::answered(node_id from, const wire::Applied& msg) {
@@ -175,6 +176,11 @@ void change_desk::reply_stage(wish& w, const wire::Epoch& record, steps& out) {
 }
 
 void change_desk::keep_result(const wish& w, steps& out) {
+  if (const auto& name = w.asked.what.node.name;
+      w.asked.what.automatic && w.failed &&
+      std::exchange(refusals_[name], w.failed->message) != w.failed->message)
+    out.warnings.push_back("the new disk of " + name +
+                           " is not accepted automatically: " + w.failed->message);
   if (w.id.empty())
     return;
   const auto result = w.failed.value_or(failure{});
@@ -196,9 +202,11 @@ std::optional<change_status> change_desk::look_up(std::string_view id) const {
 
 std::vector<std::string> change_desk::under_way() const {
   std::vector<std::string> out;
+  // An automatic replacement is offered again and again, and counts only once it has passed its checks.
   for (const auto& w : wishes_)
-    out.push_back(request_text(w.asked.what) + ": " + std::string{to_string(w.at)} +
-                  (w.detail.empty() ? "" : ", " + w.detail));
+    if (!w.asked.what.automatic || w.proposal || w.at != stage::admitting)
+      out.push_back(request_text(w.asked.what) + ": " + std::string{to_string(w.at)} +
+                    (w.detail.empty() ? "" : ", " + w.detail));
   return out;
 }
 
@@ -252,6 +260,7 @@ void change_desk::adopt_left_behind(const surroundings& around) {
   for (auto& one : joining_) {
     const auto id = one.first;
     auto& node = one.second;
+    node.admitted_at = node.admitted_at.value_or(around.now);
     const auto is_meant = [&](const wish& w) {
       return w.asked.what.node.name == node.name ||
              std::ranges::find(w.asked.what.names, node.name) != w.asked.what.names.end();
@@ -357,6 +366,25 @@ bool change_desk::holder_is_gone(wish& w, const plan& p, const surroundings& aro
   return answers && !*answers;
 }
 
+bool change_desk::may_begin_unasked(const wish& w, const surroundings& around) const {
+  const auto& name = w.asked.what.node.name;
+  // One that waits for shards must not hold up the replacement of another member, which those shards may need.
+  const auto competes = [&](const wish& other) {
+    return &other != &w && other.known && other.asked.what.what == cluster_wish::kind::replace &&
+           (other.at == stage::waiting ? other.asked.what.node.name == name
+                                       : other.at == stage::admitting || other.at == stage::proposed);
+  };
+  const auto is_live_successor = [&](const auto& node) {
+    const auto heard = around.peers.heard_at(node_id{node.first});
+    return member_named(around.record, node.second.name) != nullptr &&
+           around.now - heard.value_or(node.second.admitted_at.value_or(around.now)) <=
+               reconfiguration_planner::present_for;
+  };
+  return std::ranges::count(new_disks(around.record, around.now), name) > 0 &&
+         around.closed >= epoch_id{around.record.number()} && std::ranges::none_of(wishes_, competes) &&
+         std::ranges::none_of(joining_, is_live_successor);
+}
+
 bool change_desk::complete(wish& w, const surroundings& around, steps& out) {
   if (around.closed < epoch_id{around.record.number()}) {
     enter(w, stage::sealed, around.now);
@@ -399,6 +427,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   const auto& record = around.record;
   const epoch_id current{record.number()};
   const auto is_new = !std::exchange(w.known, true);
+  if (is_new && w.asked.what.automatic && !may_begin_unasked(w, around))
+    return true;
   if (is_new)
     w.from = current;
   w.begun = w.begun || (w.result && w.result->code == errc::ok);
@@ -434,7 +464,11 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     return false;
   }
   if (const auto* why = std::get_if<failure>(&decided)) {
-    reply(w, why->code, why->message, out);
+    const auto refusal =
+        why->code == errc::name_in_use ? refusals_.find(w.asked.what.node.name) : refusals_.end();
+    reply(w, why->code,
+          refusal == refusals_.end() ? why->message : "it is not replaced automatically: " + refusal->second,
+          out);
     return true;
   }
   const auto& p = std::get<plan>(decided);
@@ -491,6 +525,9 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     w.doubted.reset();
     return false;
   }
+  if (w.asked.what.automatic && p.newcomer && !w.proposal)
+    out.warnings.push_back("replacing the silent disk of " + p.newcomer->name +
+                           " with its new one (cluster.replace_empty)");
   w.seated = w.seated || !p.newcomer;
   if (p.dismissed)
     planner_.dismissing(w.asked.what.node.name);

@@ -83,6 +83,9 @@ public:
   [[nodiscard]] steps turn(const surroundings& around);
 
   [[nodiscard]] bool idle() const { return wishes_.empty() && !outdated_ && joining_.empty(); }
+  [[nodiscard]] std::vector<std::string> new_disks(const wire::Epoch& record, time_point now) const {
+    return planner_.new_disks(record, now);
+  }
   /// A sentence for each change under way.
   [[nodiscard]] std::vector<std::string> under_way() const;
   /// The change that was accepted under this ID, if it is running or among the latest results.
@@ -128,6 +131,8 @@ private:
   void propose(wish& w, wire::Change change, const surroundings& around, steps& out);
   [[nodiscard]] command order(sequence number, const wire::Change& change, principal who) const;
   void renew_seat(bool votes, time_point now, steps& out);
+  /// Whether an automatic replacement may begin: its disk is waiting, and no other member is being replaced.
+  [[nodiscard]] bool may_begin_unasked(const wish& w, const surroundings& around) const;
   void adopt_left_behind(const surroundings& around);
   void enter(wish& w, stage next, time_point now, std::string detail = {});
   void reply(wish& w, errc code, const std::string& text, steps& out) const;
@@ -148,12 +153,14 @@ private:
     std::string name;
     std::optional<time_point> ready_at{};  ///< since when it could be one
     unsigned tries = 0;
+    std::optional<time_point> admitted_at{};  ///< when this node first saw it in the record
   };
   std::map<std::uint32_t, joiner> joining_;
   std::uint64_t proposals_ = 0;
   std::uint64_t questions_ = 0;
   std::uint64_t accepted_ = 0;
-  std::deque<change_status> results_;  ///< oldest first
+  std::deque<change_status> results_;            ///< oldest first
+  std::map<std::string, std::string> refusals_;  ///< by member: why its automatic replacement has last failed
 };
 
 [[nodiscard]] std::string_view to_string(change_desk::stage stage);

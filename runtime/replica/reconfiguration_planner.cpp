@@ -62,6 +62,16 @@ const member* reconfiguration_planner::find_blank(const std::string& name, time_
   return found == blanks_.end() || now - found->second.heard_at > present_for ? nullptr : &found->second.node;
 }
 
+std::vector<std::string> reconfiguration_planner::new_disks(const wire::Epoch& record, time_point now) const {
+  std::vector<std::string> names;
+  for (const auto& m : record.members())
+    if (const auto* blank = find_blank(m.name(), now);
+        blank != nullptr && find_disk(record, blank->disk) == nullptr &&
+        std::ranges::count(record.former(), blank->disk.value, &wire::Member::disk) == 0)
+      names.push_back(m.name());
+  return names;
+}
+
 void reconfiguration_planner::epoch_changed(const wire::Epoch& before, const wire::Epoch& after) {
   for (const auto& m : before.members()) {
     const auto* successor = member_named(after, m.name());

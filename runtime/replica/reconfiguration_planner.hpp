@@ -55,6 +55,8 @@ public:
 
   [[nodiscard]] decision plan(const cluster_wish& request, const wire::Epoch& record, time_point now) const;
 
+  /// The members under whose names a disk is waiting that the cluster has never had.
+  [[nodiscard]] std::vector<std::string> new_disks(const wire::Epoch& record, time_point now) const;
   /// The error for replacing a member whose successor has not appeared.
   [[nodiscard]] static failure no_new_disk(const std::string& name);
 

@@ -93,6 +93,7 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.timings.heartbeat_every = spec.timeouts.heartbeat;
   n.timings.suspect_after = spec.timeouts.suspect;
   n.timings.replace_after = spec.timeouts.replace_after;
+  n.timings.replace_empty_after = spec.replace_empty ? spec.timeouts.replace_empty : duration{0};
   n.clients.requests_max = spec.limits.requests_in_flight;
   n.log.entries_max = spec.limits.log_entries;
   n.log.bytes_max = spec.limits.log_bytes;
