@@ -21,6 +21,7 @@ enum class command_kind : std::uint8_t {
       3,  ///< for the state machine, from a role of a node; of no session: it may be executed twice; from level 2 on
   access = 4,     ///< an access::Change: users, roles and tokens; from level 2 on
   shard_map = 5,  ///< a shards::Command, in group 0; from level 5 on
+  cut = 6,        ///< a cuts::Command, from a node; it may be executed twice; from level 6 on
 };
 
 /// The session in the ids of commands that belong to none: of nodes' own roles.

@@ -27,6 +27,8 @@ constexpr std::string_view word_of(command_kind kind) {
     return "users ";
   case command_kind::shard_map:
     return "map ";
+  case command_kind::cut:
+    return "cut ";
   }
   return "unknown ";
 }

@@ -68,7 +68,8 @@ struct client_request {
   bool about_keyspaces = false;
   /// Of a write: a role of this node sends it, as command_kind::node. Never set for a client's request.
   bool from_node = false;
-  bool is_large = false;  ///< of a write to group 0 in etcd mode; see limits::large_command_bytes_max
+  bool is_large = false;   ///< of a write to group 0 in etcd mode; see limits::large_command_bytes_max
+  bool about_cut = false;  ///< of a write with `from_node`: `body` is a cuts::Command
 };
 
 /// All requests that one turn of the gateway's event loop has.

@@ -85,6 +85,9 @@ void edge::flush(client_replies& replies, node_id self, out& o) const {
 }
 
 std::pair<errc, payload> edge::judge(const client_request& r) {
+  // The writes that a cut has paused must not crowd out its release, and a full disk must not prevent a backup.
+  if (r.about_cut && !may_.majority_lost)
+    return {errc::ok, {}};
   const auto write = r.kind == request_kind::write;
   // Each kind has room of its own: readers who do not fetch their answers must not stop those who write.
   const auto reads = reads_.size();
@@ -138,6 +141,7 @@ void edge::on(node_id, const client_requests& msg, out& o) {
       w.what.who = r.who;
       w.what.kind = r.about_keyspaces ? command_kind::shard_map
                     : r.about_users   ? command_kind::access
+                    : r.about_cut     ? command_kind::cut
                     : r.from_node     ? command_kind::node
                                       : command_kind::machine;
       w.line = r.line;

@@ -14,8 +14,16 @@ void edge::verify() const {
   ENSURE(unanswered_ == 0 || armed_, who() + "owes answers, and no timer will wake it");
   writes_.verify(who());
   reads_.verify(who());
-  ENSURE(writes_.size() <= limits_.requests_max && reads_.size() <= limits_.requests_max &&
-             writes_.bytes() <= limits_.bytes_max,
+  auto limited = writes_.size();
+  auto limited_bytes = writes_.bytes();
+  writes_.each([&](const pending_write& w) {
+    if (w.what.kind != command_kind::cut)
+      return;
+    --limited;
+    limited_bytes -= w.what.body.size();
+  });
+  ENSURE(limited <= limits_.requests_max && reads_.size() <= limits_.requests_max &&
+             limited_bytes <= limits_.bytes_max,
          who() + "has let in more than its limits allow");
   ENSURE(!quarantine_ || reads_.empty(), who() + "is in quarantine, and lets somebody wait for a read");
   ENSURE(withdrawing_.empty() || withdrawing_.rbegin()->first.value <= questions_,

@@ -95,6 +95,13 @@ public:
   [[nodiscard]] const session& numbered() const { return numbered_; }
   [[nodiscard]] std::size_t size() const { return queue_.size() + numbered_.size(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Calls `f` for each write, queued or numbered.
+  template <class F>
+  void each(F f) const {
+    for (const auto& w : queue_)
+      f(w);
+    numbered_.each(f);
+  }
 
   /// What does not hold ends the process. `whose` begins the message.
   void verify(const std::string& whose) const;

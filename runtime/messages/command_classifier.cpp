@@ -6,7 +6,7 @@
 namespace quorate {
 
 status command_classifier::check(const client_request& request) {
-  if (request.about_users || request.about_keyspaces)
+  if (request.about_users || request.about_keyspaces || request.about_cut)
     return std::nullopt;
   return fault_of({{}, 0, command_kind::machine, request.key, request.body.view()});
 }

@@ -3,7 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
-#include "runtime/state/store_keys.hpp"
+#include "runtime/state/snapshot_rows.hpp"
 
 #include <array>
 
@@ -15,49 +15,41 @@ constexpr std::string_view magic = "quorate snapshot 1\n";
 constexpr std::size_t piece_bytes = 256 * 1024;
 constexpr std::uint32_t frame_bytes_max = 64u << 20;  // a row may be large
 
-void put_frame(std::string& out, const std::string& content, std::uint32_t& sum) {
+void put_frame(std::string& out, std::string_view content, std::uint32_t& sum) {
   sum = crc32c(content, sum);
   put_little(out, static_cast<std::uint32_t>(content.size()));
   put_little(out, sum);
   out += content;
 }
 
-bool belongs_to_clients(std::string_view key) {
-  return key.starts_with(store_keys::session) || key.starts_with(store_keys::outcome);
+}  // namespace
+
+std::uint32_t put_snapshot_head(std::string& out, const wire::SnapshotHead& head) {
+  std::uint32_t sum = 0;
+  out += magic;
+  put_frame(out, head.SerializeAsString(), sum);
+  return sum;
 }
 
-}  // namespace
+void put_snapshot_rows(std::string& out, std::string_view rows, bool are_last, std::uint32_t& sum) {
+  if (!rows.empty())
+    put_frame(out, rows, sum);
+  if (are_last)
+    put_frame(out, {}, sum);
+}
 
 std::function<bool(std::string&)> write_snapshot(std::shared_ptr<const store_view> state,
                                                  const wire::SnapshotHead& head) {
   return [state = std::move(state), head, from = std::string{}, sum = std::uint32_t{0},
           begun = false](std::string& out) mutable {
     if (!std::exchange(begun, true)) {
-      out += magic;
-      put_frame(out, head.SerializeAsString(), sum);
+      sum = put_snapshot_head(out, head);
       return true;
     }
     wire::SnapshotRows rows;
-    std::size_t bytes = 0;
-    auto more = false;
-    state->scan(from, {}, [&](std::string_view key, std::string_view value) {
-      if (bytes >= piece_bytes) {
-        from = key;
-        more = true;
-        return false;
-      }
-      if (!belongs_to_clients(key)) {
-        rows.add_keys(std::string{key});
-        rows.add_values(std::string{value});
-        bytes += key.size() + value.size();
-      }
-      return true;
-    });
-    if (rows.keys_size() > 0)
-      put_frame(out, rows.SerializeAsString(), sum);
-    if (!more)
-      put_frame(out, {}, sum);
-    return more;
+    from = read_snapshot_rows(*state, from, piece_bytes, rows);
+    put_snapshot_rows(out, rows.SerializeAsString(), from.empty(), sum);
+    return !from.empty();
   };
 }
 

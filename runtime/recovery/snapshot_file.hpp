@@ -26,6 +26,11 @@ namespace quorate {
 [[nodiscard]] std::function<bool(std::string&)> write_snapshot(std::shared_ptr<const store_view> state,
                                                                const wire::SnapshotHead& head);
 
+/// Appends the beginning of such a file, and returns its running checksum.
+[[nodiscard]] std::uint32_t put_snapshot_head(std::string& out, const wire::SnapshotHead& head);
+/// Appends a serialized wire::SnapshotRows, and with `are_last` the file's end.
+void put_snapshot_rows(std::string& out, std::string_view rows, bool are_last, std::uint32_t& sum);
+
 /// Reads such a file.
 class snapshot_file {
 public:

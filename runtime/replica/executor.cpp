@@ -11,6 +11,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/shards/cut_state.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_keys.hpp"
@@ -85,6 +86,8 @@ status executor::load() {
   }
   if (const auto saved = store_.get(store_keys::epoch); saved && !record_.ParseFromString(*saved))
     return failure{errc::corrupt, "the epoch record in the store cannot be read"};
+  if (!cut_.ParseFromString(store_.get(store_keys::cut).value_or("")))
+    return failure{errc::corrupt, "the record of the last cut in the store cannot be read"};
   ++record_version_;
   if (auto failed = begin_numbers())
     return failed;
@@ -267,8 +270,11 @@ struct executor::open_batch {
 };
 
 std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at, bool awaited) {
-  const auto commands = decode_commands(body);
+  auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
+  if (cut_.phase() == cuts::State::HELD)
+    std::erase_if(*commands, [](const command_view& c) { return cuts::is_paused(c.kind); });
+  cut_commands_.clear();
   const auto index = point_.next;
   const auto record_version_before = record_version_;
   const execution_scope scope{execution_scope::kind::command, machine_.name(), {group_, index, shard_name_}};
@@ -291,6 +297,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     if (const auto& who = (*commands)[i].who; who.direct && !who.name.empty())
       batch.results[i].only_for = who.name;
   sessions_.save(index, writes);
+  save_cut(batch);
   if (index == log_index{0} || record_version_ != record_version_before)
     enable_common_features(machine_, record_, batch.below, writes);
 
@@ -317,6 +324,8 @@ void executor::take_command(open_batch& batch, std::size_t position) {
     result = open_session(c, batch.index, position);
   else if (c.kind == command_kind::change_cluster)
     result = change_cluster(c, batch.index, batch.writes);
+  else if (c.kind == command_kind::cut)
+    result = take_cut_command(c, batch.index);
   else if (c.kind == command_kind::node && record_.ended())
     result = keyspace_dropped(c.id);
   else if (c.kind == command_kind::node)
@@ -338,6 +347,24 @@ outcome executor::open_session(const command_view& c, log_index index, std::size
   std::string id;
   put_little(id, sessions_.open(index, position, record_.sessions_from(), sessions::owner_of(c.who)).value);
   return {c.id, errc::ok, payload{std::move(id)}};
+}
+
+outcome executor::take_cut_command(const command_view& c, log_index index) {
+  cuts::Command step;
+  if (record_.level() < cuts::level || !step.ParseFromString(std::string{c.body}))
+    return {c.id, errc::invalid_command, {}};
+  cut_.set_group(group_.value);
+  cuts::execute(cut_, cut_commands_.emplace_back(std::move(step)), index);
+  return {c.id, errc::ok, payload{cut_.SerializeAsString()}};
+}
+
+void executor::save_cut(open_batch& batch) {
+  if (cut_commands_.empty())
+    return;
+  // The rest of the batch may have changed the map, and belongs to the view.
+  if (cuts::is_held_from(cut_, batch.index.next()))
+    cut_.set_layout(cuts::layout_of(*shards_));
+  batch.writes.put(std::string{store_keys::cut}, cut_.SerializeAsString());
 }
 
 void executor::take_session_command(open_batch& batch, std::size_t position) {

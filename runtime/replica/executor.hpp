@@ -10,6 +10,7 @@
 #include "runtime/replica/idempotency.hpp"
 #include "runtime/replica/recent_rows.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/shards/cuts.pb.h"
 #include "runtime/shards/shard_map.hpp"
 
 #include <memory>
@@ -73,6 +74,10 @@ public:
   [[nodiscard]] shared_rules access() const { return access_; }
   /// Never null. Another object after every change, and after `load` and `force`.
   [[nodiscard]] shared_map shards() const { return shards_; }
+  /// While it is HELD, `apply` skips writes: they change nothing, and have no entry among the outcomes.
+  [[nodiscard]] const cuts::State& cut() const { return cut_; }
+  /// The commands about cuts in the last batch.
+  [[nodiscard]] const std::vector<cuts::Command>& cut_commands() const { return cut_commands_; }
   /// Whether a session is only for the principal that opened it.
   [[nodiscard]] bool checks_owners() const { return is_shard_ || access_->judged(); }
   /// Commands since the start at which the machine threw; see `state_machine`.
@@ -84,6 +89,8 @@ private:
   // The steps of `apply`. `position` is the command's place in the batch.
   void take_command(open_batch& batch, std::size_t position);
   [[nodiscard]] outcome open_session(const command_view& c, log_index index, std::size_t position);
+  [[nodiscard]] outcome take_cut_command(const command_view& c, log_index index);
+  void save_cut(open_batch& batch);
   void take_session_command(open_batch& batch, std::size_t position);
   /// These two return nothing if the outcome is known only after the machine has run.
   [[nodiscard]] std::optional<outcome> take_access_command(open_batch& batch, std::size_t position);
@@ -121,6 +128,8 @@ private:
   batch_digest digest_;
   applied_point point_;
   std::uint64_t thrown_ = 0;
+  cuts::State cut_;
+  std::vector<cuts::Command> cut_commands_;
 };
 
 }  // namespace quorate

@@ -8,6 +8,7 @@
 #include "actors/machine_extensions.hpp"
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/replica/cut_query.hpp"
 #include "runtime/replica/reader_meter.hpp"
 #include "runtime/shards/shard_map.hpp"
 #include "runtime/shards/shard_position.hpp"
@@ -77,6 +78,16 @@ query_result run_within_budget(const state_machine& machine, const query& q, con
   return {q.id, made.code, leased_payload(std::move(made.body), std::move(*lease))};
 }
 
+query_result read_cut_page(const cuts::page_query& page, token id, const store_view& view,
+                           const std::shared_ptr<answer_budget>& memory) {
+  auto lease = answer_lease::take(memory, limits::answer_bytes_expected);
+  if (!lease)
+    return {id, errc::overloaded, no_memory};
+  auto bytes = page.run(view);
+  lease->resize(bytes.capacity());
+  return {id, errc::ok, leased_payload(std::move(bytes), std::move(*lease))};
+}
+
 std::any take_cache(std::deque<std::any>& spares) {
   if (spares.empty())
     return {};
@@ -96,6 +107,7 @@ void keep_cache(std::deque<std::any>& spares, std::any cache) {
 struct reader::long_query {
   node_id from;
   query asked;
+  std::optional<cuts::page_query> cut_page;
   execution_scope::position at;
   bool runs_user_code = false;
   std::uint64_t state_number = 0;
@@ -114,7 +126,9 @@ struct reader::long_query {
       scope.emplace(execution_scope::kind::query, machine.name(), at);
     try {
       const machine_view rows{*view};
-      result = run_within_budget(machine, asked, cached_view{rows, &cache}, memory, runs_user_code);
+      result = cut_page
+                   ? read_cut_page(*cut_page, asked.id, *view, memory)
+                   : run_within_budget(machine, asked, cached_view{rows, &cache}, memory, runs_user_code);
     } catch (...) {
       thrown = std::current_exception();
     }
@@ -148,6 +162,10 @@ void reader::on(node_id from, const read_job& msg, out& o) {
       results.list.push_back({q.id, errc::no_such_keyspace, read_after_drop});
     else if (is_shard_ && asks_for_position(q))
       results.list.push_back({q.id, errc::ok, position_of(msg.at)});
+    else if (const auto page = cuts::page_query::of(q, is_shard_); page && offload_)
+      offload(from, q, msg, std::nullopt, o);
+    else if (page)
+      results.list.push_back(read_cut_page(*page, q.id, *msg.view, memory_));
     else if (!rules)
       results.list.push_back({q.id, errc::corrupt, unreadable});
     else
@@ -218,12 +236,14 @@ void reader::offload(node_id from, const query& q, const read_job& job, std::opt
   const auto& added = long_queries_[q.id] = std::make_shared<long_query>();
   added->from = from;
   added->asked = q;
+  added->cut_page = cuts::page_query::of(q, is_shard_);
   added->at = {o.sender().group, job.at};
   added->runs_user_code = user_type.has_value();
   added->state_number = state_number_;
   added->notice_at = o.now() + query_notice::first_after;
   added->view = job.view;
-  added->cache = user_type ? take_cache(user_caches_) : std::exchange(cache_, take_cache(spare_caches_));
+  if (!added->cut_page)
+    added->cache = user_type ? take_cache(user_caches_) : std::exchange(cache_, take_cache(spare_caches_));
   send_notices_at(added->notice_at, o);
 
   const auto wait_max = std::min<duration>(q.deadline - o.now(), thread_wait_max);

@@ -215,6 +215,7 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   log_server_.applied(index, entry);
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
   replay_.applied(idle_executor(), o);
+  update_cut_views(o);
   tell_rules();
   divergence_.applied(next(), point().state_hash);
   if (hashes_.due(next(), o.now()))
@@ -241,7 +242,7 @@ void replica::answer_from_sessions(out& o) {
   const auto& sessions = idle_executor().open_sessions();
   answer(waiting_.take_known([&](const command& c) -> std::optional<outcome> {
     // A node's command leaves no outcome in a session. Its sender repeats it.
-    if (c.kind == command_kind::node)
+    if (c.kind == command_kind::node || c.kind == command_kind::cut)
       return outcome{c.id, errc::unknown_outcome, {}};
     const auto others = idle_executor().checks_owners() && sessions.is_others(c.id.session, c.who);
     if (const auto* done = others ? nullptr : sessions.find(c.id))
@@ -270,6 +271,8 @@ void replica::on(timer_tag tag, out& o) {
       keep_awake(shard_sleep::work::local, o);
     return;
   }
+  if (tag == cut_views_alarm)
+    return expire_cut_views(o);
   if (tag == effects_timer)
     return serve_effects(o);
   if (tag == effects_alarm)
@@ -307,6 +310,7 @@ void replica::on(timer_tag tag, out& o) {
   if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
+  serve_hold(o);
   ask_for_clocks(o);
   serve_effects(o);
   sleep_when_idle(o);
@@ -456,6 +460,9 @@ void replica::publish_stats(out& o, std::chrono::seconds stalled_for) {
   figures.member = is_member();
   figures.closed = epochs_.closed_below().value;
   figures.changes = desk_.under_way();
+  figures.new_disks = desk_.new_disks(newest(), o.now());
+  figures.backup_ms = cut_.saved().ms();
+  figures.backup_bytes = cut_.saved().bytes();
   o.send_now(setup_.self, std::move(figures));
   if (!shard_)
     o.send_now(setup_.self, replica_load{waiting_.size(), quarantine_.active()});

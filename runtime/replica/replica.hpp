@@ -20,6 +20,7 @@
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/change_desk.hpp"
+#include "runtime/replica/cut_views.hpp"
 #include "runtime/replica/divergence_detector.hpp"
 #include "runtime/replica/epoch_lifecycle.hpp"
 #include "runtime/replica/epoch_roster.hpp"
@@ -175,6 +176,7 @@ private:
   static constexpr timer_tag wake_up_alarm{40};
   static constexpr timer_tag effects_timer{41};
   static constexpr timer_tag effects_alarm{42};
+  static constexpr timer_tag cut_views_alarm{43};
 
   struct question {
     node_id from;
@@ -184,7 +186,7 @@ private:
     std::vector<command_id> unstamped = {};  ///< of `ids`: withdrawn before the proposer got them
   };
   /// To who has asked: these could be taken back.
-  static void tell_taken(const question& asked, std::vector<command_id> taken, out& o);
+  void tell_taken(const question& asked, std::vector<command_id> taken, out& o) const;
   void take_back(question asked, out& o);
 
   // --- epochs
@@ -250,6 +252,15 @@ private:
   void watch_timers(out& o);
   /// Returns the state for queries, with the time that they see.
   [[nodiscard]] std::shared_ptr<const store_view> view_for_queries(const out& o);
+
+  // --- consistent cuts (replica_cuts.cpp)
+  /// Takes, renews and frees views as the batch that has just been executed demands.
+  void update_cut_views(out& o);
+  void expire_cut_views(out& o);
+  /// Ends a hold that lasts too long, and proposes the waiting commands again once it has ended.
+  void serve_hold(out& o);
+  /// Passes the query to the reader with the view of its cut. Returns false if it is not about one.
+  [[nodiscard]] bool read_cut(const query& q, out& o);
 
   // --- execution on another thread (replica_execution.cpp)
   struct running_batch;
@@ -441,6 +452,12 @@ private:
   std::uint64_t shard_changes_ = 0;          ///< proposed since the start
   std::shared_ptr<effects_driver> effects_;  ///< null unless the machine runs actors
   std::vector<command> unstamped_;           ///< in the order of arrival; see `stamp`
+  cuts::views cut_views_;
+  cuts::State cut_;             ///< the executor's, as `serve_hold` has last seen it
+  time_point hold_ends_at_{};   ///< when this replica proposes to end the hold
+  unsigned hold_expiries_ = 0;  ///< how often it has
+  /// Commands that were proposed again after a hold. The withdrawal of one copy says nothing about the other.
+  std::set<command_id> proposed_twice_;
 };
 
 }  // namespace quorate

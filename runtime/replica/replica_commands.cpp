@@ -2,6 +2,8 @@
 // How a replica accepts commands, proposes them and withdraws them.
 #include "runtime/replica/replica.hpp"
 
+#include "runtime/shards/cut_state.hpp"
+
 #include <utility>
 
 namespace quorate {
@@ -13,6 +15,8 @@ std::optional<outcome> replica::refuse(const command& c) const {
         payload{level_required(c.kind == command_kind::access ? "Access control" : "An idempotency key", 2)}};
   if (c.kind == command_kind::shard_map && newest().level() < shards_level)
     return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
+  if (c.kind == command_kind::cut && newest().level() < cuts::level)
+    return outcome{c.id, errc::not_spoken, payload{level_required("A consistent backup", cuts::level)}};
   // Another machine might take an actor's message for a command of its own. In etcd mode, nodes send the key-value store
   // its quota and compactions.
   if (c.kind == command_kind::node && !has_effects() && (shard_ || setup_.seat.etcd_member.empty()))
@@ -166,8 +170,9 @@ void replica::take_back(question asked, out& o) {
   tell_taken(asked, std::move(taken), o);
 }
 
-void replica::tell_taken(const question& asked, std::vector<command_id> taken, out& o) {
+void replica::tell_taken(const question& asked, std::vector<command_id> taken, out& o) const {
   taken.insert(taken.end(), asked.unstamped.begin(), asked.unstamped.end());
+  std::erase_if(taken, [this](const command_id& id) { return proposed_twice_.contains(id); });
   if (asked.id != token{}) {
     o.send_now(asked.from, withdrawn{std::move(taken), asked.id});
     return;

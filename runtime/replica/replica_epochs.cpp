@@ -55,6 +55,7 @@ void replica::mind_seal(out& o) {
         turn_away(o);
     }
   }
+  serve_hold(o);
   release_reads(o);
   tell_news(o);
   announce_cluster(o);

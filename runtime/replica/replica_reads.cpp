@@ -145,7 +145,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
   std::erase_if(list, [&](const query& q) {
     const auto asked = points_.extract(q.id);
     if (!asked)
-      return q.id == first_read || answer_feed_read(q.id, o);
+      return q.id == first_read || answer_feed_read(q.id, o) || read_cut(q, o);
     auto& [node, msg] = asked.mapped();
     msg.set_answer(true);
     msg.set_next(next().value);

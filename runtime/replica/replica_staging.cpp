@@ -169,6 +169,7 @@ std::string replica::why_state_stays(log_index at, time_point now) const {
 
 /// One write does it, so a crash leaves the old state or a placeholder. The journal, which has the votes, is not touched.
 void replica::drop_state(out& o) {
+  cut_views_.clear();
   quarantine_.state_dropped(next());
   room_wanted_at_ = o.now();
   release_clients(o);

@@ -322,6 +322,7 @@ void replica::compare_states(out& o) {
 }
 
 void replica::enter_quarantine(log_index diverged, out& o) {
+  cut_views_.clear();
   quarantine_.enter(diverged, divergence_.agreed(), o);
   release_clients(o);
 }

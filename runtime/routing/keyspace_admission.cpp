@@ -138,7 +138,7 @@ routing_policy::verdict keyspace_admission::admit_command(const command_view& co
 routing_policy::verdict keyspace_admission::admit_query(const principal_view& who, std::string_view request,
                                                         const target& to, time_point now) {
   if (request == position_query && !to.scope.key)
-    return authorize(who, std::vector{access_need{access_verb::admin}}, now);
+    return authorize(who, std::vector{access_need{access_verb::backup}}, now);
   const auto* machine = machine_named(to.keyspace.machine);
   if (machine == nullptr)
     return admit_blindly(who, to.keyspace, now);

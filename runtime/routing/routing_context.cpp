@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/routing_context.hpp"
 
+#include "actors/ensure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
@@ -59,6 +60,10 @@ payload why_refused(errc code, const shard_selector& shard) {
 }
 
 bool routing_context::has_room_for(const client_request& request) const {
+  // A cut has one small command for each group, and needs them all at once.
+  if (request.about_cut)
+    return true;
+  ENSURE(node_writes <= writes && node_bytes <= bytes, "router: the node has more requests than there are");
   const auto own_writes = request.from_node ? node_writes : writes - node_writes;
   const auto own_bytes = request.from_node ? node_bytes : bytes - node_bytes;
   return (request.kind == request_kind::write ? own_writes < setup.writes_max : reads < setup.reads_max) &&
@@ -69,7 +74,7 @@ void routing_context::count(const routed_request& r) {
   ++(r.request.kind == request_kind::write ? writes : reads);
   bytes += r.request.body.size();
   if (r.request.from_node) {
-    ++node_writes;
+    node_writes += r.request.kind == request_kind::write ? 1 : 0;
     node_bytes += r.request.body.size();
   }
 }
@@ -78,7 +83,7 @@ void routing_context::uncount(const routed_request& r) {
   --(r.request.kind == request_kind::write ? writes : reads);
   bytes -= r.request.body.size();
   if (r.request.from_node) {
-    --node_writes;
+    node_writes -= r.request.kind == request_kind::write ? 1 : 0;
     node_bytes -= r.request.body.size();
   }
 }

@@ -198,8 +198,9 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
   auto* waiting = status.serving ? &replicas_.at(calls.group).commands : nullptr;
   const auto take = [&](const command_call& call) {
     const auto& c = call.what;
+    const auto is_cut = c.kind == command_kind::cut;
     if (c.kind != command_kind::machine && c.kind != command_kind::open_session &&
-        (c.kind != command_kind::node || from.external))
+        ((c.kind != command_kind::node && !is_cut) || from.external))
       return errc::invalid_command;
     // No replica could read a batch with such a command.
     if (!fits_in_batch(c.key, c.body, c.idempotency))
@@ -218,7 +219,7 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
       place->second.expires = std::max(place->second.expires, expires);
       return errc::ok;
     }
-    if (commands_ >= setup_.commands_max || bytes_ + c.size() > setup_.bytes_max)
+    if (!is_cut && (commands_ >= setup_.commands_max || bytes_ + c.size() > setup_.bytes_max))
       return errc::overloaded;
     waiting->emplace_hint(place, c.id, waiting_command{from, c.who.name, expires, c.size()});
     ++commands_;

@@ -93,7 +93,9 @@ void shard_writes::send(entry& e, node_id node, time_point now) {
   wake(e.attempts.send(context_, node, now));
   auto& calls = context_.calls.entry(node, holders_.route().group, request.key.size() + e.what.body.size());
   calls.timeout = std::max(calls.timeout, e.routed.deadline - now);
-  const auto kind = request.from_node ? command_kind::node : command_kind::machine;
+  const auto kind = request.about_cut   ? command_kind::cut
+                    : request.from_node ? command_kind::node
+                                        : command_kind::machine;
   calls.commands.push_back(
       {{e.what.id, window_.done_below(), kind, request.key, e.what.body, request.idempotency, request.who},
        request.frees_space});

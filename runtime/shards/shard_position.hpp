@@ -6,7 +6,7 @@
 
 namespace quorate {
 
-/// As the body of a read of a whole shard, it needs `admin` and returns the number of batches that the
+/// As the body of a read of a whole shard, it needs `backup` and returns the number of batches that the
 /// replica has applied (8 bytes, little-endian). After a linearizable one, a state at that position has every
 /// acknowledged write.
 inline constexpr std::string_view position_query = "\xff\x01quorate.position";

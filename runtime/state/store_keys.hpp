@@ -9,6 +9,7 @@ namespace quorate::store_keys {
 
 inline constexpr std::string_view machine = "m";      ///< everything of the state machine
 inline constexpr std::string_view applied = "a";      ///< where the replica stands
+inline constexpr std::string_view cut = "c";          ///< a cuts::State
 inline constexpr std::string_view epoch = "e";        ///< the record of the newest epoch
 inline constexpr std::string_view outcome = "o";      ///< + index: outcomes of the commands of one batch
 inline constexpr std::string_view placeholder = "p";  ///< only in a placeholder, see state_restore.hpp

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/shards/cut_coordinator.hpp"
+
+#include "actors/ensure.hpp"
+#include "actors/wording.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate::cuts {
+
+namespace {
+
+std::string name_of_group(const shard_row& row) {
+  return row ? "shard " + std::to_string(row->shard()) + " of the keyspace " +
+                   quorate::quoted(row->keyspace())
+             : "the data outside keyspaces";
+}
+
+status check_can_be_cut(const shard_row& row) {
+  if (row->dropping() || row->upload() != 0)
+    return failure{errc::keyspace_exists,
+                   name_of_group(row) + " is being dropped or restored; retry when that has finished"};
+  if (row->lost())
+    return failure{errc::no_quorum,
+                   name_of_group(row) + " has no data; restore, recover or drop the keyspace first"};
+  return std::nullopt;
+}
+
+}  // namespace
+
+client_request request_for(const shard_row& row, const Command& command) {
+  client_request request;
+  request.body = payload{command.SerializeAsString()};
+  request.from_node = request.about_cut = request.frees_space = true;
+  if (row)
+    request.shards = {row->keyspace(), shard_selector::scope::shard, row->shard()};
+  return request;
+}
+
+coordinator::coordinator(const shard_map& map, std::string_view keyspace, std::chrono::milliseconds hold_max)
+    : layout_(layout_of(map)), hold_max_(hold_max) {
+  if (keyspace.empty())
+    parts_.push_back({nullptr});
+  for (const auto& [name, entry] : map.keyspaces())
+    if (keyspace.empty() || name == keyspace)
+      for (const auto& row : entry.shards) {
+        if (!failed_)
+          failed_ = check_can_be_cut(row);
+        parts_.push_back({row});
+      }
+  if (parts_.empty())
+    failed_ = failure{errc::no_such_keyspace, "there is no keyspace " + quorate::quoted(keyspace)};
+  if (!failed_)
+    begin_round(Command::PROBE);
+}
+
+std::vector<client_request> coordinator::take_requests() {
+  return std::exchange(unsent_, {});
+}
+
+void coordinator::begin_round(Command::Step step) {
+  ENSURE(unsent_.empty(), "a round of a cut is answered before it was sent");
+  ENSURE(awaited_ == 0 || step == Command::ABANDON, "a cut goes on before all groups have responded");
+  step_ = step;
+  round_from_ = requests_;
+  Command command;
+  command.set_step(step);
+  command.set_id(id_);
+  command.set_hold_ms(static_cast<std::uint32_t>(hold_max_.count()));
+  awaited_ = step == Command::BEGIN ? 1 : parts_.size();
+  for (std::size_t i = 0; i < awaited_; ++i)
+    unsent_.emplace_back(request_for(step == Command::BEGIN ? nullptr : parts_[i].row, command)).id =
+        token{requests_++};
+}
+
+void coordinator::fail(failure why) {
+  failed_ = std::move(why);
+  if (step_ == Command::HOLD || step_ == Command::SEAL)
+    begin_round(Command::ABANDON);
+}
+
+status coordinator::check(const part& group, const State& now) const {
+  const failure changed{errc::epoch_changed, "a keyspace was created, dropped or restored meanwhile"};
+  if (now.group() != (group.row ? group.row->group() : 0))
+    return changed;
+  if (step_ == Command::PROBE)
+    return std::nullopt;
+  if (now.id() != id_)
+    return failure{errc::epoch_changed, "another backup began at the same time"};
+  if (now.phase() != (step_ == Command::HOLD ? State::HELD : State::SEALED))
+    return failure{errc::epoch_changed,
+                   name_of_group(group.row) +
+                       " resumed its writes before all others had paused; look for a slow node"};
+  return step_ == Command::SEAL && !group.row && now.layout() != layout_ ? status{changed} : std::nullopt;
+}
+
+void coordinator::on(const client_reply& reply) {
+  if (finished() || reply.id.value < round_from_)
+    return;
+  ENSURE(reply.id.value < requests_ && awaited_ > 0, "a cut gets a reply that it has not asked for");
+  auto& group = parts_[reply.id.value - round_from_];
+  State now;
+  if (reply.code != errc::ok || !now.ParseFromString(std::string{reply.body.view()})) {
+    const auto passes = reply.code == errc::unknown_outcome || reply.code == errc::no_such_keyspace;
+    return fail({passes ? errc::epoch_changed : errc::no_quorum,
+                 name_of_group(step_ == Command::BEGIN ? nullptr : group.row) + " is unavailable: " +
+                     std::string{reply.body.empty() ? to_string(reply.code) : reply.body.view()}});
+  }
+  if (step_ == Command::BEGIN) {
+    id_ = now.issued();
+  } else {
+    if (auto wrong = check(group, now))
+      return fail(std::move(*wrong));
+    id_ = std::max(id_, now.id());
+    group.state = std::move(now);
+  }
+  if (--awaited_ == 0 && step_ != Command::SEAL)
+    begin_round(static_cast<Command::Step>(step_ + 1));
+}
+
+}  // namespace quorate::cuts
