@@ -12,6 +12,7 @@
 
 namespace quorate {
 
+class cut_backend;
 class shard_backups;
 
 /// A change of a node's log level.
@@ -44,6 +45,8 @@ public:
   }
   /// Returns null if the node has no shards. The result lives as long as this object.
   [[nodiscard]] virtual shard_backups* backups() { return nullptr; }
+  /// Likewise.
+  [[nodiscard]] virtual cut_backend* consistent_cuts() { return nullptr; }
 
   [[nodiscard]] virtual status set_balancer(balancers::chosen_policy policy) = 0;
   [[nodiscard]] virtual status set_log(const log_request& request) = 0;

@@ -55,32 +55,43 @@ void describe_state(const std::shared_ptr<const store_view>& now, std::string_vi
 
 }  // namespace
 
-std::function<bool(std::string&)> begin_backup(const node_storage& storage, std::string_view machine,
-                                               wire::SnapshotHead& head) {
+std::vector<std::string> keys_of_snapshot_head() {
+  const std::string machine{store_keys::machine};
+  const std::string revision{kvs::head_key};
+  return {std::string{store_keys::applied}, std::string{store_keys::epoch}, machine + revision,
+          machine + static_cast<char>(key_value_service) + revision};
+}
+
+bool describe_backup(const node_storage& storage, std::string_view machine,
+                     const std::shared_ptr<const store_view>& now, wire::SnapshotHead& head) {
   const auto saved = storage.bootstrap();
-  const auto now = storage.state->view();
   const auto applied = now->get(store_keys::applied);
   const auto point = applied ? decode_applied_point(*applied) : std::nullopt;
   const auto record = now->get(store_keys::epoch);
   if (!saved || saved->phase() != wire::Hello::FOUNDED || !point || !record ||
       !head.mutable_epoch()->ParseFromString(*record))
-    return {};
+    return false;
   *head.mutable_founding() = saved->founding();
   head.set_next(point->next.value);
   describe_state(now, machine, storage, head);
-  return write_snapshot(now, head);
+  return true;
 }
 
-std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage, const shards::Shard& row,
-                                                     std::shared_ptr<const store_view> state,
-                                                     wire::SnapshotHead& head) {
+std::function<bool(std::string&)> begin_backup(const node_storage& storage, std::string_view machine,
+                                               wire::SnapshotHead& head) {
+  const auto now = storage.state->view();
+  return describe_backup(storage, machine, now, head) ? write_snapshot(now, head) : nullptr;
+}
+
+bool describe_shard_backup(const node_storage& storage, const shards::Shard& row,
+                           const std::shared_ptr<const store_view>& state, wire::SnapshotHead& head) {
   // A shard that has executed nothing has neither row.
   const auto applied = state->get(store_keys::applied);
   const auto point = applied ? decode_applied_point(*applied) : applied_point{};
   const auto record = state->get(store_keys::epoch).value_or(row.first().SerializeAsString());
   if (!point || state->get(store_keys::placeholder) || point->next.value < row.first().start() ||
       !head.mutable_epoch()->ParseFromString(record))
-    return {};
+    return false;
   head.mutable_founding()->set_cluster(storage.disk->cluster());
   head.mutable_founding()->set_machine(row.machine());
   head.set_keyspace(row.keyspace());
@@ -89,6 +100,14 @@ std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage
   head.set_group(row.group());
   head.set_next(point->next.value);
   describe_state(state, row.machine(), storage, head);
+  return true;
+}
+
+std::function<bool(std::string&)> begin_shard_backup(const node_storage& storage, const shards::Shard& row,
+                                                     std::shared_ptr<const store_view> state,
+                                                     wire::SnapshotHead& head) {
+  if (!describe_shard_backup(storage, row, state, head))
+    return {};
   return head.next() == 0 ? write_empty_snapshot(head) : write_snapshot(std::move(state), head);
 }
 

@@ -21,6 +21,15 @@ begin_backup(const node_storage& storage, std::string_view machine, wire::Snapsh
                                                                    std::shared_ptr<const store_view> state,
                                                                    wire::SnapshotHead& head);
 
+/// The only rows that the next two functions read.
+[[nodiscard]] std::vector<std::string> keys_of_snapshot_head();
+/// These two only set `head`, and return false where those above return null.
+[[nodiscard]] bool describe_backup(const node_storage& storage, std::string_view machine,
+                                   const std::shared_ptr<const store_view>& now, wire::SnapshotHead& head);
+[[nodiscard]] bool describe_shard_backup(const node_storage& storage, const shards::Shard& row,
+                                         const std::shared_ptr<const store_view>& state,
+                                         wire::SnapshotHead& head);
+
 /// Returns a generator of the snapshot of a shard that has executed nothing. \pre head.next() == 0
 [[nodiscard]] std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead& head);
 

@@ -26,6 +26,11 @@ std::vector<std::string> log_areas() {
 
 }  // namespace
 
+node_admin::node_admin(parts given)
+    : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve),
+      cuts_({given.storage, given.spec.machine, [this] { return parts_.host.shard_view(); },
+             std::bind_front(&node_admin::submit, this)}) {}
+
 void node_admin::reconfigure(reconfiguration_request request,
                              std::function<void(reconfiguration_reply)> done) {
   if (auto fence = parts_.history.fence(); !fence.empty())
@@ -53,6 +58,14 @@ token node_admin::expect_reply(reply_handler done) {
   const auto id = request_token(edge, ++last_number_);
   pending_.emplace(id, std::move(done));
   return id;
+}
+
+void node_admin::submit(std::vector<client_request> requests, const reply_handler& done) {
+  for (auto& request : requests)
+    request.id = expect_reply([id = request.id, done](const client_reply& reply) {
+      done({id, reply.code, reply.body});
+    });
+  parts_.host.submit(std::move(requests));
 }
 
 void node_admin::change(reconfiguration_request request, reconfiguration_handler done) {

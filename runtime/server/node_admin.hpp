@@ -6,6 +6,7 @@
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/node_cuts.hpp"
 #include "runtime/server/node_shard_backups.hpp"
 
 #include <map>
@@ -28,8 +29,7 @@ public:
     node_logger& log;
   };
 
-  explicit node_admin(parts given)
-      : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve) {}
+  explicit node_admin(parts given);
 
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
@@ -37,6 +37,7 @@ public:
   [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead& head) const override;
   [[nodiscard]] std::function<bool(std::string&)> etcd_backup(wire::SnapshotHead& head) const override;
   [[nodiscard]] shard_backups* backups() override { return &backups_; }
+  [[nodiscard]] cut_backend* consistent_cuts() override { return &cuts_; }
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] status set_log(const log_request& request) override;
   [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
@@ -50,10 +51,13 @@ private:
 
   /// Returns the token whose reply goes to `done`.
   [[nodiscard]] token expect_reply(reply_handler done);
+  /// See node_cuts::parts.
+  void submit(std::vector<client_request> requests, const reply_handler& done);
   void change(reconfiguration_request request, reconfiguration_handler done);
 
   parts parts_;
   node_shard_backups backups_;
+  node_cuts cuts_;
   const std::shared_ptr<void> etcd_backup_ticket_ =
       std::make_shared<char>();  ///< each running one has a copy
   std::mutex mutex_;

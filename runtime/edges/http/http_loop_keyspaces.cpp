@@ -54,12 +54,15 @@ void http_loop::administer(std::shared_ptr<http_connection> from, std::uint64_t 
       respond(reply);
   };
   const auto send = [this, change = call.keyspace](const client_request& admitted) {
+    const auto done = [this, id = admitted.id](const client_reply& reply) {
+      answer({{id, reply.code, reply.body}});
+    };
+    if (change->run)
+      return change->run(admitted.timeout, done);
     auto request = change->request;
     request.who = admitted.who;
     request.timeout = admitted.timeout;
-    backend_.admin->administer(std::move(request), [this, id = admitted.id](const client_reply& reply) {
-      answer({{id, reply.code, reply.body}});
-    });
+    backend_.admin->administer(std::move(request), done);
   };
   channel_.submit(std::move(call.request), std::make_unique<reply_callback>(on_reply, std::move(source)),
                   {.audited = call.audited, .send = send});

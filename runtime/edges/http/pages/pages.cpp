@@ -28,6 +28,9 @@ constexpr std::array<std::string_view, 4> query_parameters{"service", "consisten
 constexpr std::array<std::string_view, 4> change_parameters{"expect", "force", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> welcome_parameters{"disk"};
 constexpr std::array<std::string_view, 3> snapshot_parameters{"consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> cut_parameters{"keyspace", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> cut_page_parameters{"keyspace", "shard", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> cut_end_parameters{"saved", "timeout_ms", "wait"};
 
 constexpr std::array<std::string_view, 5> put_parameters{"ttl_ms", "lease", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> get_parameters{"revision", "consistency", "timeout_ms", "wait"};
@@ -80,6 +83,7 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/readyz", at_once, ready_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/healthz", at_once, ready_parameters, get_ready, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/metrics", at_once, {}, get_metrics, nullptr, nullptr, nullptr, page_right::observe},
+    {{get}, "/", at_once, {}, get_root, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/console/", at_once, {}, get_console_file, nullptr, nullptr, nullptr, page_right::anybody},
     {{get}, "/console/{name}", at_once, {}, get_console_file, nullptr, nullptr, nullptr, page_right::anybody},
     {{get},
@@ -193,7 +197,35 @@ constexpr auto table = std::to_array<http_page>({
      bytes_answer,
      nullptr,
      nullptr,
-     page_right::admin},
+     page_right::backup},
+    {{post}, "/cuts", write, cut_parameters, post_cut, access_done, nullptr, nullptr, page_right::backup},
+    {{post},
+     "/cuts/{name}/read",
+     read,
+     cut_page_parameters,
+     read_cut,
+     bytes_answer,
+     nullptr,
+     nullptr,
+     page_right::backup},
+    {{post},
+     "/cuts/{name}/renew",
+     write,
+     access_parameters,
+     renew_cut,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::backup},
+    {{del},
+     "/cuts/{name}",
+     write,
+     cut_end_parameters,
+     delete_cut,
+     access_done,
+     nullptr,
+     nullptr,
+     page_right::backup},
     {{put}, "/kv/{name}", write, put_parameters, put_key, put_key_answer},
     {{get}, "/kv/{name}", read, get_parameters, get_key, get_key_answer},
     {{del}, "/kv/{name}", write, append_parameters, delete_key, delete_key_answer},
@@ -400,7 +432,7 @@ constexpr auto table = std::to_array<http_page>({
      bytes_answer,
      nullptr,
      nullptr,
-     page_right::admin},
+     page_right::backup},
     {{put},
      "/keyspaces/{keyspace}/upload",
      write,

@@ -134,7 +134,12 @@ handler get_changes;
 answerer changes_answer;
 /// To what needs no more words.
 answerer access_done;
+handler get_root;
 handler get_snapshot;
+handler post_cut;
+handler read_cut;
+handler renew_cut;
+handler delete_cut;
 handler get_keyspaces;
 handler get_keyspace;
 handler put_keyspace;
