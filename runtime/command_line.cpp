@@ -10,8 +10,10 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 
+#include <charconv>
 #include <map>
 #include <optional>
+#include <sstream>
 #include <vector>
 
 namespace quorate {
@@ -43,6 +45,10 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       standby true: replicate without voting until promoted to replace an unreachable member
       zone    failure domain; a shard's replicas are spread over zones; defaults to the name
       shards  false: route keyspace requests, but hold no shard replicas
+    or a pattern in braces, whose strings may contain {i} (the index, from 0) and {name}:
+      name*, host*, port*, http*, etcd, listen, zone   as above
+      count*  number of nodes
+      voters  how many of the first nodes vote; default 3, or count if that is lower
   cluster.keyspaces                   list of sharded state machines, created once there are enough nodes:
       name*     keyspace name
       shards    number of shards; default 12
@@ -50,6 +56,8 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       machine   state machine; default "key_value"
       protocol  consensus protocol; defaults to the cluster's
   cluster.replace_after               minimum downtime before a standby replaces a member; default never
+  cluster.replace_empty               true: accept a member's new, empty disk automatically
+  cluster.timeouts.replace-empty      silence of the old disk before that; default 30s
   cluster.timeouts.request            timeout for requests that do not set one; default 5s
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms
   cluster.timeouts.suspect            silence after which a node is considered unreachable; default 1s
@@ -80,6 +88,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.observe.traces              "http://…": URL of a trace collector
   cluster.observe.shutdown-delay      how long /readyz reports the shutdown before the node stops
   cluster.audit.writes, .reads        true: also record these in audit.log in the data directory
+Values may contain ${VARIABLE} or ${VARIABLE:-default}, except file names and plug-in options.
 
 Exit codes:
   0  clean shutdown
@@ -111,10 +120,17 @@ void declare_options(CLI::App& app) {
          "this node and cluster; required");
   option("--join", "HOST:PORT",
          "Join a cluster through a member's HTTP address or URL instead of bootstrapping\n"
-         "one; takes effect if the data directory is new");
-  option("--restore", "FILE",
-         "Start a single-node cluster from a snapshot saved with GET /snapshot\n"
-         "or etcdctl; the data directory must be new");
+         "one; takes effect if the data directory is new; separate several with commas");
+  option("--restore", "SOURCE",
+         "Start a single-node cluster from a snapshot file, also of etcdctl, or from a\n"
+         "target of quorate backup; the data directory must be new");
+  option("--restore-if-empty", "SOURCE",
+         "Restore only if all configured nodes are empty, and join otherwise; may stay\n"
+         "on every node's command line");
+  option("--backup-key-file", "FILE", "Decrypt the backup with the key in FILE");
+  option("--force-new-epoch-once", "NODE:EPOCH",
+         "Like --force-new-epoch, without confirmation, if this node is NODE and its\n"
+         "data directory is in EPOCH; then run as usual");
   flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
   flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
                             "member; asks for confirmation; use with --data-dir only");
@@ -187,6 +203,44 @@ std::variant<std::map<std::string, std::string>, failure> values_of(CLI::App& ap
   return values;
 }
 
+status read_members_to_join(const std::string& list, options& out) {
+  constexpr std::size_t members_max = 32;
+  std::istringstream entries{list};
+  std::size_t count = 0;
+  for (std::string entry; std::getline(entries >> std::ws, entry, ',');)
+    try {
+      entry.erase(entry.find_last_not_of(" \t\r\n") + 1);
+      out.join.append(count++ == 0 ? "" : ",").append(http_client::parse_address(entry).text());
+    } catch (const std::invalid_argument&) {
+      return wrong("--join: " + quorate::quoted(entry) + " is not a valid HOST:PORT");
+    }
+  if (count == 0 || count > members_max)
+    return wrong("--join takes 1 to " + std::to_string(members_max) + " addresses");
+  return std::nullopt;
+}
+
+/// Reads the options that say where the node's cluster comes from.
+status read_origin(std::map<std::string, std::string>& values, options& out) {
+  std::vector<std::string> given;
+  for (const auto* name : {"--restore", "--restore-if-empty", "--join"})
+    if (values.contains(name))
+      given.emplace_back(name);
+  if (given.size() > 1)
+    return wrong(given[0] + " and " + given[1] + " cannot be used together");
+  out.restore = values["--restore"];
+  out.restore_if_empty = values["--restore-if-empty"];
+  out.backup_key_file = values["--backup-key-file"];
+  if (const auto& text = values["--force-new-epoch-once"]; !text.empty()) {
+    const auto colon = std::min(text.find(':'), text.size() - 1);
+    const auto* end = text.data() + text.size();
+    const auto read = std::from_chars(text.data() + colon + 1, end, out.forced_epoch);
+    if (colon == 0 || read.ec != std::errc{} || read.ptr != end)
+      return wrong("--force-new-epoch-once: " + quorate::quoted(text) + " is not NODE:EPOCH, such as n1:4");
+    out.forced_node = text.substr(0, colon);
+  }
+  return values.contains("--join") ? read_members_to_join(values["--join"], out) : std::nullopt;
+}
+
 }  // namespace
 
 std::variant<options, help_text, failure> parse_command_line(std::span<const char* const> arguments) {
@@ -220,17 +274,9 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
   out.config_file = values["--config-file"];
   out.node = values["--node"];
   out.data_dir = values["--data-dir"];
-  out.restore = values["--restore"];
+  if (auto problem = read_origin(values, out))
+    return *std::move(problem);
   out.core_dumps = values.contains("--core-dumps");
-  if (!out.restore.empty() && values.contains("--join"))
-    return wrong("--restore and --join cannot be used together");
-  if (const auto found = values.find("--join"); found != values.end()) {
-    try {
-      out.join = http_client::parse_address(found->second).text();
-    } catch (const std::invalid_argument&) {
-      return wrong("--join: " + quorate::quoted(found->second) + " is not a valid HOST:PORT");
-    }
-  }
   out.log.file = values["--log-file"];
   if (const auto found = values.find("--log-format"); found != values.end()) {
     if (found->second != "text" && found->second != "json")

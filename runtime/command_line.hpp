@@ -36,7 +36,12 @@ struct options {
   std::string join = {};     ///< "host:port" of a member's client edge; empty: not asked for
   log_level level = log_level::info;
   log_target log = {};
-  bool core_dumps = false;  ///< also where they would hold keys
+  bool core_dumps = false;            ///< also where they would hold keys
+  std::string restore_if_empty = {};  ///< like `restore`, if all configured nodes are empty
+  std::string backup_key_file = {};
+  /// This node continues the cluster alone if its data directory is in this epoch. Empty: no node does.
+  std::string forced_node = {};
+  std::uint64_t forced_epoch = 0;
 };
 
 /// Asked for: to be printed on stdout, and nothing else to be done.

@@ -163,6 +163,32 @@ std::optional<int> run_once(const running_node_setup& setup) {
   return std::nullopt;
 }
 
+/// Carries out --force-new-epoch-once. The recovery raises the epoch, so later starts skip it.
+status force_named_epoch(const options& opts, const cluster_spec& spec) {
+  const std::string option = "--force-new-epoch-once: ";
+  if (!opts.forced_node.empty() && spec.find(opts.forced_node) == nullptr)
+    return failure{errc::bad_config,
+                   option + "the config file has no node " + quorate::quoted(opts.forced_node)};
+  if (opts.forced_node != opts.node)
+    return std::nullopt;
+  const auto found = summarize_data(opts.data_dir);
+  const auto* data = std::get_if<data_summary>(&found);
+  // The start reports a directory that is unusable, and an empty one must be able to join.
+  const auto obstacle = data == nullptr           ? std::get<failure>(found).message
+                        : data->node != opts.node ? "the data directory belongs to " + data->node
+                        : data->epoch != opts.forced_epoch
+                            ? "the data directory is in epoch " + std::to_string(data->epoch)
+                            : data->obstacle;
+  if (data == nullptr || !obstacle.empty()) {
+    log(severity::warning, "node", option + "ignored: " + obstacle);
+    return std::nullopt;
+  }
+  log(severity::warning, "node",
+      option + "the cluster continues from this data directory alone; writes beyond index " +
+          std::to_string(data->index) + " are lost");
+  return force_confirmed_epoch(opts.data_dir, spec.name);
+}
+
 int run(const options& opts, const cluster_spec& spec,
         const std::shared_ptr<const etcd_mode::settings>& etcd) {
   prepare_self_restart();
@@ -173,6 +199,8 @@ int run(const options& opts, const cluster_spec& spec,
     log(severity::warning, "node", warning);
   // An unprivileged node may run on another user's data, for example through the group of a volume.
   static_cast<void>(create_files_as_owner_of(opts.data_dir));
+  if (const auto failed = force_named_epoch(opts, spec))
+    return fail(*failed);
   // A process that has restarted itself has found damage, and still has --restore on its command line.
   const auto restarted = self_restarts() > 0;
   running_node_setup setup{.spec = spec,
@@ -183,7 +211,9 @@ int run(const options& opts, const cluster_spec& spec,
                            .restore_if_empty = restarted,
                            .verify_state = restarted,
                            .files_max = raise_file_limit(),
-                           .etcd = etcd};
+                           .etcd = etcd,
+                           .restore_if_all_empty = opts.restore_if_empty,
+                           .backup_key_file = opts.backup_key_file};
   for (;;) {
     if (const auto code = run_once(setup))
       return *code;

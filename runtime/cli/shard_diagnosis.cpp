@@ -166,7 +166,8 @@ private:
                "or run quorate keyspace create " +
                keyspace_ + " --replicas=N.";
     else if (why.find("forced recovery") != std::string::npos)
-      remedy = "Repeat a quorate keyspace restore that was interrupted. Otherwise start the surviving nodes "
+      remedy = "If the nodes were restored from a backup, run quorate backup restore TARGET. "
+               "Repeat a quorate keyspace restore that was interrupted. Otherwise start the surviving nodes "
                "on their old data directories with --join. For the shards that stay "
                "unavailable, run quorate keyspace recover " +
                keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";

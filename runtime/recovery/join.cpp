@@ -12,6 +12,8 @@
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
+#include <sstream>
+
 namespace quorate {
 
 namespace {
@@ -42,20 +44,32 @@ status complete_return(const node_storage& storage, const join_setup& setup, con
 
 }  // namespace
 
+member_to_ask members_to_ask(const join_setup& setup, node_logger& log) {
+  member_to_ask host;
+  std::istringstream list{setup.member};
+  std::getline(list, host.at, ',');
+  for (std::string at; std::getline(list, at, ',');)
+    host.others.push_back(at);
+  host.cluster = setup.spec.name;
+  if (setup.tls && setup.spec.tls.clients)
+    host.streams = setup.tls->streams([&log, at = setup.member](const std::string&, const std::string& why) {
+      log.write(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
+    });
+  return host;
+}
+
+stream_factory streams_while_waiting(const join_setup& setup) {
+  if (!setup.tls || !setup.spec.tls.clients)
+    return plain_streams;
+  return setup.tls->streams_for_anybody([](const std::string&, const std::string&) {});
+}
+
 status join(const node_storage& storage, const join_setup& setup, node_logger& log) {
   const auto& at = setup.member;
   const auto& spec = setup.spec;
   const auto& self = setup.self;
-  const auto& tls = setup.tls;
   const auto& disk = storage.disk;
-  member_to_ask host{at};
-  stream_factory for_waiting_clients = plain_streams;
-  if (tls && spec.tls.clients) {
-    for_waiting_clients = tls->streams_for_anybody([](const std::string&, const std::string&) {});
-    host.streams = tls->streams([&log, at](const std::string&, const std::string& why) {
-      log.write(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
-    });
-  }
+  auto host = members_to_ask(setup, log);
   const auto saved = storage.bootstrap();
   if (!saved || saved->phase() == wire::Hello::CONFIRMED)
     return std::nullopt;  // the rows are unreadable, which is reported later, or a bootstrap is under way
@@ -65,16 +79,24 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
     return storage.journal->commit({founding::saved_as(welcome)}, true);
   };
   const auto founded = saved->phase() == wire::Hello::FOUNDED;
-  const auto need = founded ? ask_join_need(storage, host) : join_need::none;
+  const auto need = founded ? join_need_of(storage, choose_member(host)) : join_need::none;
   if ((need == join_need::unknown || need == join_need::awaits_level) && setup.ask_later)
     setup.ask_later(host);
+  // Otherwise two processes of one name would replace each other in turn.
+  if (setup.discovered && need == join_need::replaced)
+    log.write(severity::warning, "node",
+              host.at + " knows another disk as " + self.name +
+                  ", so this one does not ask to join; if it was replaced, stop it or empty its directory");
+  if (setup.discovered && (need == join_need::replaced || need == join_need::unknown))
+    return std::nullopt;
   if (need == join_need::awaits_level)
     return stay_in_earlier_history(level_required("a return", shard_claims_level), log);
   if (need == join_need::barred_old_copy)
     return stay_in_earlier_history("its data directory is an old copy", log);
   if (need == join_need::after_recovery) {
     own.id = founding::number_in(*saved, self.name);
-  } else if (founded && need != join_need::after_removal) {
+    host.others.clear();  // they may still be in the earlier history
+  } else if (founded && need != join_need::after_removal && need != join_need::replaced) {
     if (const auto record = storage.epoch(); !record || find_disk(*record, disk->disk()) != nullptr) {
       // The node starts whatever the response is, since it may be the first one up. But all members that it knows may have left.
       const auto now = need == join_need::unknown ? std::nullopt : fetch_welcome(host, disk->disk());
@@ -88,7 +110,7 @@ status join(const node_storage& storage, const join_setup& setup, node_logger& l
   }
   log.write(severity::info, "node", "contacting " + at + " to join its cluster");
   const auto joined = [&] {
-    waiting_room waits{setup.http_port.share(), setup.facts, for_waiting_clients};
+    waiting_room waits{setup.http_port.share(), setup.facts, streams_while_waiting(setup)};
     if (const auto& failed = waits.failed())
       log.write(severity::warning, "gateway", failed->message);
     return join_cluster(host, spec.name, own, setup.wait, [&](const std::string& why) {

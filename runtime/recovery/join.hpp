@@ -11,7 +11,7 @@
 namespace quorate {
 
 struct join_setup {
-  std::string member;  ///< "host:port" of a member's HTTP port
+  std::string member;  ///< "host:port" of a member's HTTP port, or several with commas between them
   const cluster_spec& spec;
   const node_spec& self;
   std::shared_ptr<tls_context> tls;  ///< null without TLS
@@ -23,7 +23,13 @@ struct join_setup {
   std::function<status()> replay = {};
   /// Called if the node starts without knowing whether it has to join; see `join_watch`. Optional.
   std::function<void(member_to_ask)> ask_later = {};
+  bool discovered = false;  ///< `member` comes from the config file, and not from --join
 };
+
+/// How the nodes in `setup.member` are reached.
+[[nodiscard]] member_to_ask members_to_ask(const join_setup& setup, node_logger& log);
+/// For the clients that connect while the node waits.
+[[nodiscard]] stream_factory streams_while_waiting(const join_setup& setup);
 
 /// Obtains a node ID from the cluster and saves it. A node that already has one only refreshes its list of members, unless the
 /// cluster has removed it or was recovered without it (node_return.hpp).

@@ -5,11 +5,15 @@
 #include "runtime/encoding/hex.hpp"
 #include "runtime/http_client/connection.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/replica/forced_start.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <charconv>
+#include <future>
+#include <map>
 #include <utility>
 
 namespace quorate {
@@ -87,6 +91,43 @@ std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member) {
   return disk == disk_id{} ? std::nullopt : fetch_welcome(member, disk);
 }
 
+std::optional<wire::Hello> choose_member(member_to_ask& member) {
+  auto all = member.others;
+  all.push_back(member.at);
+  std::vector<std::future<std::optional<wire::Hello>>> responses;
+  responses.reserve(all.size());
+  for (const auto& at : all)
+    responses.push_back(std::async(std::launch::async, fetch_own_welcome, member_to_ask{at, member.streams}));
+  std::optional<wire::Hello> newest;
+  std::size_t chosen = 0;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    auto one = responses[i].get();
+    if (!one || (!member.cluster.empty() && one->founding().cluster() != member.cluster))
+      continue;
+    if (!newest || is_later_history(one->founding(), newest->founding()) ||
+        (!is_later_history(newest->founding(), one->founding()) &&
+         one->epoch().number() > newest->epoch().number())) {
+      newest = std::move(one);
+      chosen = i;
+    }
+  }
+  std::rotate(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(chosen), all.end());
+  member.at = all.front();
+  member.others.assign(all.begin() + 1, all.end());
+  return newest;
+}
+
+node_probe probe_node(const member_to_ask& member, const std::string& name) {
+  const auto found = ask(member, {"GET", "/cluster"});
+  if (found.status != 200)
+    return {.why = found.status == 0 ? found.error : found.text("message")};
+  if (found.text("name") != member.cluster || found.text("node") != name)
+    return {.why = "that is the node " + quorate::quoted(found.text("node")) + " of the cluster " +
+                   quorate::quoted(found.text("name"))};
+  return {found.body.value("empty", json{}) == true ? node_probe::finding::empty
+                                                    : node_probe::finding::has_cluster};
+}
+
 void ask_again(const member_to_ask& member, const quorate::member& self) {
   static_cast<void>(ask(member, {"POST", "/cluster/nodes?timeout_ms=1", wish_of(self)}));
 }
@@ -96,26 +137,29 @@ std::variant<wire::Hello, failure> join_cluster(const member_to_ask& member, con
                                                 const std::function<bool(duration)>& wait,
                                                 const std::function<void(const std::string&)>& tell) {
   const auto wish = wish_of(self);
-  const auto& at = member.at;
-  std::string told;
+  auto chosen = member;
+  const auto& at = chosen.at;
+  std::map<std::string, std::string> told;
   do {
+    if (!chosen.others.empty())
+      static_cast<void>(choose_member(chosen));
     // Before it is asked for anything: a wish would stay there.
-    if (const auto name = ask(member, {"GET", "/cluster"}).text("name"); !name.empty() && name != cluster)
+    if (const auto name = ask(chosen, {"GET", "/cluster"}).text("name"); !name.empty() && name != cluster)
       return failure{errc::bad_config, "--join: " + at + " belongs to the cluster " + quorate::quoted(name) +
                                            ", but the config file describes " + quorate::quoted(cluster)};
-    const auto asked = ask(member, {"POST", "/cluster/nodes?timeout_ms=300", wish});
+    const auto asked = ask(chosen, {"POST", "/cluster/nodes?timeout_ms=300", wish});
     if (asked.needs_tls)
       return failure{errc::bad_config,
                      "--join: " + at + " speaks HTTPS only; configure cluster.tls as on the members"};
     // Nobody can mend these by waiting.
     if (asked.status == 400 || asked.status == 404 || asked.text("error") == "address_in_use")
       return failure{errc::bad_config, "--join: " + at + " rejected the request: " + asked.text("message")};
-    if (auto found = fetch_welcome(member, self.disk))
+    if (auto found = fetch_welcome(chosen, self.disk))
       return *std::move(found);
     const auto why = asked.status == 0     ? "no response from " + at + ": " + asked.error
                      : asked.status >= 300 ? at + " responded: " + asked.text("message")
                                            : std::string{};
-    if (!why.empty() && std::exchange(told, why) != why)
+    if (!why.empty() && std::exchange(told[at], why) != why)
       tell("waiting to join: " + why);
   } while (wait(300ms));
   return failure{errc::shutting_down, "stopped before this node joined the cluster"};

@@ -18,6 +18,8 @@ namespace quorate {
 struct member_to_ask {
   std::string at;
   stream_factory streams = plain_streams;  ///< as clients of that cluster speak
+  std::vector<std::string> others = {};    ///< further nodes that can take the place of `at`
+  std::string cluster = {};                ///< if set, `choose_member` ignores the nodes of other clusters
 };
 
 /// Asks the member whose clients are served there to have `self` added, again and again, until the cluster
@@ -37,5 +39,17 @@ void ask_again(const member_to_ask& member, const quorate::member& self);
 
 /// The member's own welcome, which shows its history and its newest epoch; nothing if it does not serve one.
 [[nodiscard]] std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member);
+/// Asks `at` and `others` at once, and returns the own welcome with the newest history and epoch. Its sender becomes `at`.
+/// Among equals, each call chooses the next one.
+[[nodiscard]] std::optional<wire::Hello> choose_member(member_to_ask& member);
+
+/// What a node's HTTP port says about its data directory.
+struct node_probe {
+  enum class finding : std::uint8_t { unknown, empty, has_cluster };
+  finding what = finding::unknown;
+  std::string why = {};  ///< it is unknown
+};
+/// Only the node `name` of `member.cluster` can answer. Blocks for a few seconds at most.
+[[nodiscard]] node_probe probe_node(const member_to_ask& member, const std::string& name);
 
 }  // namespace quorate

@@ -18,10 +18,12 @@ enum class join_need : std::uint8_t {
   after_recovery,   ///< the cluster was restored or forcibly recovered
   awaits_level,     ///< the same, but its feature level does not let the node return
   barred_old_copy,  ///< the same, but the node may have forgotten votes in its shards
+  replaced,         ///< another disk has the node's name
+  left_out,         ///< the node is empty, and the others have a cluster
 };
 
-/// Asks the member once. Blocks for a few seconds at most. \pre the node has a cluster
-[[nodiscard]] join_need ask_join_need(const node_storage& storage, const member_to_ask& member);
+/// Decides by a member's own welcome, which was fetched before this call.
+[[nodiscard]] join_need join_need_of(const node_storage& storage, const std::optional<wire::Hello>& theirs);
 
 /// Moves the node to the later history of `welcome`. Its shard replicas stay, and group 0's state is saved in a snapshot file
 /// in the data directory. `machine` is the name of the cluster's state machine. Errors: io_failed.

@@ -3,14 +3,17 @@
 
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
+#include "runtime/backup/cluster_snapshot.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/migrate.hpp"
 #include "runtime/recovery/backup.hpp"
+#include "runtime/recovery/discovery.hpp"
 #include "runtime/recovery/etcd_import.hpp"
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/recovery/join.hpp"
 #include "runtime/recovery/node_return.hpp"
+#include "runtime/server/address_checks.hpp"
 #include "runtime/server/etcd_boot.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_tls.hpp"
@@ -70,8 +73,9 @@ status lock_directory(booted_node& node, const std::string& path, node_logger& l
   return std::nullopt;
 }
 
-status bind_ports(booted_node& node) {
-  const auto& self = node.self;
+status bind_ports(booted_node& node, node_logger& log) {
+  const auto self = node.etcd ? node.self : with_reachable_binds(node.spec, node.self, log);
+  check_advertised_hosts(node.spec, node.self, node.tls.get(), log);
   if (auto failed =
           take_value(node.etcd ? etcd_boot::listen_at(node.etcd->settings().peer_listener, "other nodes")
                                : listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
@@ -123,32 +127,52 @@ status replay_without_roles(const booted_node& node, const running_node_setup& s
   return std::nullopt;
 }
 
-status join_if_requested(booted_node& node, const running_node_setup& setup, const known_names& known,
-                         const node_hooks& hooks) {
-  if (auto failed = finish_return(node.storage))
-    return failed;
-  const auto& member = setup.join;
-  if (member.empty())
-    return std::nullopt;
-  return join(node.storage,
-              {member, node.spec, node.self, node.tls, node.http_port,
-               static_facts(node.spec, node.self, *node.storage.disk),
-               [&](duration time) { return hooks.wait && hooks.wait(time); },
-               [&] { return replay_without_roles(node, setup, known); },
-               [&](member_to_ask later) { node.join_undecided = std::move(later); }},
-              *hooks.log);
+/// `source` is a snapshot file, an etcd database, or a target of `quorate backup`.
+status restore_from(const std::string& source, const booted_node& node, const running_node_setup& setup,
+                    const known_names& known, node_logger& log) {
+  const auto saved = node.storage.bootstrap();
+  const auto is_blank = saved && saved->phase() == wire::Hello::BLANK;
+  if (!is_blank || !backups::is_backup_source(source))
+    return is_blank && is_etcd_database(source)
+               ? restore_etcd_backup(node.storage, node.spec, source, log)
+               : restore_backup(node.storage, node.spec.name, source, known, log);
+  const auto file = node.storage.disk->path() / "fetched.snapshot";
+  std::error_code ignored;
+  std::filesystem::remove(file, ignored);
+  auto failed = backups::fetch_cluster_snapshot(source, setup.backup_key_file, file);
+  if (!failed)
+    failed = restore_backup(node.storage, node.spec.name, file.string(), known, log);
+  std::filesystem::remove(file, ignored);
+  return failed;
 }
 
-status restore_if_requested(const booted_node& node, const running_node_setup& setup,
-                            const known_names& known, node_logger& log) {
-  if (setup.restore.empty())
-    return std::nullopt;
-  const auto saved = node.storage.bootstrap();
-  if (setup.restore_if_empty && saved && saved->phase() == wire::Hello::FOUNDED)
-    return std::nullopt;
-  if (saved && saved->phase() == wire::Hello::BLANK && is_etcd_database(setup.restore))
-    return restore_etcd_backup(node.storage, node.spec, setup.restore, log);
-  return restore_backup(node.storage, node.spec.name, setup.restore, known, log);
+status join_or_restore(booted_node& node, const running_node_setup& setup, const known_names& known,
+                       const node_hooks& hooks) {
+  auto& log = *hooks.log;
+  if (auto failed = finish_return(node.storage))
+    return failed;
+  const auto founded = node.storage.bootstrap().value_or(wire::Hello{}).phase() == wire::Hello::FOUNDED;
+  if (!setup.restore.empty() && !(setup.restore_if_empty && founded))
+    return restore_from(setup.restore, node, setup, known, log);
+  join_setup joining{setup.join,
+                     node.spec,
+                     node.self,
+                     node.tls,
+                     node.http_port,
+                     static_facts(node.spec, node.self, *node.storage.disk),
+                     [&](duration time) { return hooks.wait && hooks.wait(time); },
+                     [&] { return replay_without_roles(node, setup, known); },
+                     [&](member_to_ask later) { node.join_undecided = std::move(later); }};
+  joining.facts.empty = !founded;
+  if (!setup.join.empty())
+    return join(node.storage, joining, log);
+  if (!setup.restore_if_all_empty.empty())
+    return discover_cluster(
+        node.storage, joining,
+        [&] { return restore_from(setup.restore_if_all_empty, node, setup, known, log); }, log);
+  if (node.spec.replace_empty || !node.spec.node_pattern.empty())
+    return discover_cluster(node.storage, joining, nullptr, log);
+  return std::nullopt;
 }
 
 /// Replaces the settings of the config file with those that were fixed at bootstrap.
@@ -231,16 +255,14 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
     failed = lock_directory(node, setup.data_dir, log);
   if (!failed) {
     share_files_with_shards(node, log);
-    failed = bind_ports(node);
+    failed = bind_ports(node, log);
   }
   if (!failed)
     failed = open_databases(node, setup.verify_state, hooks);
   if (!failed && node.etcd)
     failed = node.etcd->prepare(node.storage, node.spec, hooks);
   if (!failed)
-    failed = join_if_requested(node, setup, known, hooks);
-  if (!failed)
-    failed = restore_if_requested(node, setup, known, log);
+    failed = join_or_restore(node, setup, known, hooks);
   if (!failed)
     failed = apply_bootstrap_settings(node, known);
   if (!failed)

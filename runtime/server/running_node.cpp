@@ -27,6 +27,7 @@
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/server/peer_gate.hpp"
+#include "runtime/server/scale_down.hpp"
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -129,6 +130,7 @@ private:
   std::unique_ptr<etcd::gateway> etcd_;
   std::unique_ptr<http_gateway> http_;
   std::unique_ptr<join_watch> join_watch_;
+  std::unique_ptr<scale_down> scale_down_;
 };
 
 status running_node::assembly::guarded(const std::function<status()>& step) {
@@ -155,9 +157,11 @@ status running_node::assembly::start_parts() {
   if (!setup_.machine)
     setup_.machine = find_machine(spec.machine)->make;
   const std::shared_ptr<const state_machine> machine = setup_.machine();
-  lineage_ = storage.bootstrap().value_or(wire::Hello{}).founding().lineage();
+  const auto bootstrap = storage.bootstrap().value_or(wire::Hello{});
+  lineage_ = bootstrap.founding().lineage();
   auto facts = static_facts(spec, boot_.self, *storage.disk);
   facts.lineage = lineage_;
+  facts.empty = bootstrap.phase() != wire::Hello::FOUNDED;
   monitor_ = std::make_unique<node_monitor>(spec, std::move(facts), storage, machine, log_);
   const auto level = [this] {
     const auto record = host_->figures().replica.epoch;
@@ -205,6 +209,8 @@ status running_node::assembly::start_parts() {
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
                    ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
+  if (!failed)
+    scale_down_ = std::make_unique<scale_down>(setup_.spec, *storage.journal, *host_, *admin_, log_);
   if (!failed && boot_.join_undecided)
     join_watch_ = std::make_unique<join_watch>(storage, *boot_.join_undecided,
                                                [this] { request_restart("restarting to join the cluster"); });
@@ -493,6 +499,7 @@ void running_node::assembly::stop() {
   if (peers_)
     peers_->close();
   join_watch_.reset();
+  scale_down_.reset();
   if (access_)
     access_->stop_renewing();
   if (grpc_)

@@ -1,0 +1,233 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Nodes keep one command line for their whole life, as in a StatefulSet."""
+import contextlib
+import http.client
+import itertools
+import random
+import threading
+import time
+import unittest
+
+from cluster import Cluster, Node, wait_until
+
+PREFIXES = ("/kv", "/keyspaces/users/kv")
+
+
+class PatternCluster(Cluster):
+    """The nodes q-0 to q-4 have loopback addresses of their own, and the same ports."""
+
+    def __init__(self, count=3, voters=3, keyspace=True):
+        super().__init__(0, tls=False)
+        self.tls = True
+        self.count = count
+        self.voters = voters
+        self.keyspace = keyspace
+        self.network = f"127.{random.randrange(1, 250)}.{random.randrange(250)}"
+        self.nodes = [Node(self, f"q-{i}") for i in range(5)]
+        for i, node in enumerate(self.nodes):
+            node.address = f"{self.network}.1{i}:28101"
+        self.run_cert("init", "demo", *(f"q-{i}@{self.network}.1{i}" for i in range(5)))
+
+    def config(self):
+        return f'''cluster {{
+          name = "demo"
+          replace_empty = true
+          timeouts {{ replace-empty = 1s }}
+          nodes {{ name = "q-{{i}}", host = "{self.network}.1{{i}}", port = 27101,
+                   http = "{self.network}.1{{i}}:28101", count = {self.count}, voters = {self.voters} }}
+          {'keyspaces = [{ name = "users", shards = 4 }]' if self.keyspace else ""}
+          tls {{ ca = "certs/ca.pem", certificate = "certs/{{node}}.pem", key = "certs/{{node}}.key" }}
+        }}'''
+
+    def start(self, *options):
+        nodes = [node.start(*options) for node in self.nodes[:self.count]]
+        return [node.wait_until_ready() for node in nodes]
+
+
+def state(node):
+    return node.request("GET", "/cluster").json()
+
+
+def wait_for_members(node, voters, others=0):
+    def reached():
+        now = state(node)
+        return (len(now.get("members", [])), len(now.get("observers", []))) == (voters, others)
+    wait_until(f"{voters} voters and {others} others", reached)
+
+
+def wait_for_shards(node):
+    wait_until(f"{node.name} to have its shards", lambda: node.request("GET", "/readyz?shards").status == 200)
+
+
+def wait_for_reason(node, text):
+    wait_until(f"{node.name} to report {text}", lambda: text in state(node).get("reason", ""))
+
+
+def put(node, path):
+    wait_until("a write", lambda: node.request("PUT", path, "v").status == 200)
+
+
+def get(node, path):
+    wait_until("the value", lambda: node.request("GET", path).body == b"v")
+
+
+@contextlib.contextmanager
+def checked_writes(nodes):
+    """Writes while the block runs, and then requires every acknowledged key."""
+    acknowledged = {prefix: set() for prefix in PREFIXES}
+    done = threading.Event()
+
+    def write():
+        for number in itertools.takewhile(lambda _: not done.wait(0.2), range(1900)):
+            prefix = PREFIXES[number % 2]
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                if random.choice(nodes).request("PUT", f"{prefix}/k{number}", "v").status == 200:
+                    acknowledged[prefix].add(f"k{number}")
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        wait_until("the first writes", lambda: all(acknowledged.values()))
+        yield
+    finally:
+        done.set()
+        writer.join()
+    for prefix, keys in acknowledged.items():
+        scan = prefix + "?limit=1000"
+        entries = wait_until("a scan", lambda: nodes[0].request("GET", scan).json().get("entries"))
+        assert keys <= {entry["key"] for entry in entries}
+
+
+class AutomaticMembership(unittest.TestCase):
+    def test_all_volumes_are_lost_in_turn(self):
+        with PatternCluster() as cluster:
+            nodes = cluster.start()
+            nodes[0].wait_until_stable("users")
+            with checked_writes(nodes):
+                for node in nodes:
+                    wait_for_shards(node.wipe().start())
+            wait_for_members(nodes[0], 3)
+
+    def test_the_count_adds_and_drains_nodes(self):
+        with PatternCluster() as cluster:
+            nodes = cluster.start()
+            extra = cluster.nodes[3:]
+            nodes[0].wait_until_stable("users")
+            with checked_writes(nodes):
+                cluster.count, cluster.voters = 5, 4
+                for node in extra:
+                    node.start()
+                wait_for_members(nodes[0], 4, 1)
+                nodes[0].wait_until_stable("users", lambda now: "q-3" in str(now) and "q-4" in str(now))
+                # A node that still has the old file leaves the new nodes alone.
+                cluster.count, cluster.voters = 3, 3
+                wait_for_shards(nodes[1].stop().start())
+                self.assertNotIn("has fallen", nodes[1].log())
+                cluster.count, cluster.voters = 5, 4
+                wait_for_shards(nodes[1].stop().start())
+
+                cluster.count, cluster.voters = 3, 3
+                nodes[1].stop().start()
+                wait_for_members(nodes[0], 3)
+                for node in extra:
+                    wait_until("the removal", lambda: state(node).get("safe_to_stop"))
+                    node.stop()
+
+                cluster.count, cluster.voters = 5, 4
+                wait_for_shards(nodes[1].stop().start())
+                for node in extra:
+                    node.start()
+                wait_for_members(nodes[0], 4, 1)
+
+    def test_a_lost_majority_waits_for_a_forced_recovery_that_acts_once(self):
+        with PatternCluster(keyspace=False) as cluster:
+            first, second, last = cluster.start()
+            put(last, "/kv/a")
+            for node in (first.wipe(), second.wipe()):
+                node.start()
+            wait_for_reason(first, "waiting to join")
+            time.sleep(3)
+            self.assertEqual(state(last)["epoch"], 0)
+            self.assertTrue(state(first)["empty"] and state(second)["empty"])
+            self.assertEqual(first.request("GET", "/livez").status, 200)
+
+            last.stop().start("--force-new-epoch-once=q-2:0")
+            get(first, "/kv/a")
+            wait_for_members(first, 3)
+            lineage = state(first)["lineage"]
+            last.stop().start("--force-new-epoch-once=q-2:0").wait_until_ready()
+            self.assertEqual((state(last)["lineage"], len(state(last)["members"])), (lineage, 3))
+
+    def test_nodes_return_by_themselves_after_a_forced_recovery(self):
+        with PatternCluster() as cluster:
+            nodes = cluster.start()
+            put(nodes[0], "/keyspaces/users/kv/a")
+            for node in nodes:
+                node.stop()
+            cluster.start("--force-new-epoch-once=q-1:0")
+            wait_for_members(nodes[1], 3)
+            get(nodes[1], "/keyspaces/users/kv/a")
+
+    def test_empty_voters_start_no_second_cluster_beside_a_node_with_data(self):
+        with PatternCluster(count=2, voters=1, keyspace=False) as cluster:
+            voter, other = cluster.start()
+            other.stop()
+            wait_for_reason(voter.wipe().start(), "waiting for q-1")
+            other.start()
+            wait_for_reason(voter, "waiting to join")
+            self.assertTrue(state(voter)["empty"])
+
+    def test_a_replaced_disk_does_not_take_its_place_back(self):
+        with PatternCluster(count=4, keyspace=False) as cluster:
+            nodes = cluster.start()
+            for node in nodes[2:]:
+                old = node.stop().directory
+                node.directory = new = cluster.path / f"new-{node.name}"
+                node.start().wait_until_ready()
+                wait_for_members(nodes[0], 3, 1)
+                disk = state(node)["disk"]
+                node.stop().directory = old
+                node.start()
+                wait_until("the refusal", lambda: "knows another disk" in node.log())
+                nodes[0].ok("GET", "/cluster/welcome?disk=" + disk)
+                node.stop().directory = new
+                node.start().wait_until_ready()
+
+    def test_a_restore_happens_only_if_all_nodes_are_empty(self):
+        with PatternCluster(keyspace=False) as cluster:
+            nodes = cluster.start()
+            put(nodes[0], "/kv/saved")
+            (cluster.path / "file").write_bytes(nodes[0].ok("GET", "/snapshot").body)
+            # The first nodes still find the old cluster.
+            for node in (nodes[0].wipe(), nodes[1].wipe()):
+                wait_for_reason(node.start("--restore-if-empty=file"), "waiting to join:")
+            nodes[2].wipe().start("--restore-if-empty=file")
+            wait_for_members(nodes[1], 3)
+            get(nodes[2], "/kv/saved")
+            put(nodes[2], "/kv/later")
+            wait_for_shards(nodes[1])
+            get(nodes[0].wipe().start("--restore-if-empty=file"), "/kv/later")
+
+    def test_a_new_disk_reports_the_shard_that_needs_the_old_one(self):
+        with PatternCluster(keyspace=False) as cluster:
+            first, _, last = cluster.start()
+            wait_until("the keyspace", lambda: first.request(
+                "PUT", "/keyspaces/lone", {"shards": 6, "replicas": 1}).status < 300)
+            first.wait_until_stable("lone", lambda shards: "q-2" in str(shards))
+            last.wipe().start()
+            wait_until("the cause", lambda: "lone" in last.log())
+            self.assertEqual(state(first)["epoch"], 0)
+
+    def test_join_takes_a_list_with_a_dead_address(self):
+        with Cluster(1) as cluster:
+            first, = cluster.start()
+            dead = f"127.0.0.1:{cluster.reserve_port()}"
+            new = cluster.add_node().start(f"--join={dead}, https://{first.address},")
+
+            def votes():
+                now = state(new)
+                self.assertFalse(now.get("safe_to_stop"))
+                return now.get("member")
+
+            wait_until("its vote", votes)
+            wait_for_members(first, 2)
