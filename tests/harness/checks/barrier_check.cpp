@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "protocols/messages.hpp"
+#include "runtime/replica/cut_query.hpp"
 #include "tests/harness/checks/checks.hpp"
 
 #include <tuple>
@@ -52,7 +53,7 @@ public:
              ", but " + std::to_string(asked->second.value) + " batches were acknowledged before");
     } else if (const auto* q = message.get<queries>()) {
       for (const auto& one : q->list)
-        if (one.linearizable)
+        if (one.linearizable && !cuts::page_query::of(one, true))  // a cut is a past state
           reads_.emplace(key{from.node, from.boot, one.id}, acknowledged_);
     } else if (const auto* j = message.get<read_job>()) {
       for (const auto& one : j->list)

@@ -81,8 +81,12 @@ public:
     if (by.role != role_kind::proposer)
       return;
     if (const auto* m = message.get<propose>()) {
-      for (const auto& c : m->commands)
+      for (const auto& c : m->commands) {
         open_[by.node].insert(c.id);
+        // After the hold of a cut, the replica itself asks for a second copy.
+        if (!proposed_.emplace(by.node, c.id).second && has_cuts_)
+          copied_.insert(c.id);
+      }
     } else if (message.type().name == "Advanced" && from == by.node) {
       // In every protocol: the proposer hears a little later than its learner of where that goes on.
       doubt(by.node);
@@ -150,6 +154,7 @@ private:
     if (e.commands.empty())
       fail(who + "bytes that are no batch at " + std::to_string(e.at.value));
     for (const auto& c : e.commands) {
+      has_cuts_ = has_cuts_ || c.what.kind == command_kind::cut;
       if (c.what.kind != command_kind::machine)
         continue;
       if (!asked_.contains(c.sum))
@@ -166,6 +171,8 @@ private:
   const ledger& ordered_;
   std::set<node_id> truncated_;
   bool forwarded_late_ = false;  ///< a node has received a forwarded batch after truncating its log
+  bool has_cuts_ = false;
+  std::set<std::pair<node_id, command_id>> proposed_;
   epoch_id epoch_;
   std::set<std::uint64_t> asked_;
   std::uint64_t judged_;  ///< entries that were looked at when they were new

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/limits.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/shards/cuts.pb.h"
 #include "tests/harness/checks/access_model.hpp"
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/transcript.hpp"
@@ -28,15 +29,26 @@ public:
   };
   [[nodiscard]] std::vector<step> execute(std::uint64_t index, const ledger::entry& e) {
     std::vector<step> out;
+    const auto was_held = held_;
+    std::size_t skipped = 0;
     for (std::size_t i = 0; i < e.commands.size(); ++i) {
       const auto& c = e.commands[i].what;
+      if (c.kind == command_kind::cut) {
+        follow_cut(c);
+        out.push_back({&e.commands[i], false});
+        continue;
+      }
+      if (was_held && c.kind != command_kind::open_session && c.kind != command_kind::change_cluster) {
+        ++skipped;
+        continue;
+      }
       if (wire::Change change;
           c.kind == command_kind::change_cluster && change.ParseFromString(std::string{c.body}))
         ended_ = ended_ || change.kind() == wire::Change::END;
       if (ended_)
         continue;
       if (c.kind == command_kind::open_session) {
-        open_[session_id{(from_ + index + 1) * limits::batch_commands_max + i}].used = index;
+        open_[session_id{(from_ + index + 1) * limits::batch_commands_max + i - skipped}].used = index;
         close_one_too_many();
         continue;
       }
@@ -74,6 +86,20 @@ private:
     std::set<std::uint64_t> executed;
   };
 
+  void follow_cut(const command_view& c) {
+    using cuts::Command;
+    Command given;
+    if (!given.ParseFromString(std::string{c.body}))
+      return;
+    const auto what = given.step();
+    if (given.id() > cut_ && (what == Command::HOLD || what == Command::ABANDON)) {
+      cut_ = given.id();
+      held_ = what == Command::HOLD;
+    } else if (given.id() == cut_ && what > Command::HOLD && what != Command::RENEW) {
+      held_ = false;
+    }
+  }
+
   void close_one_too_many() {
     if (open_.size() <= limits_.open_max)
       return;
@@ -88,6 +114,8 @@ private:
   access_model access_;
   std::map<session_id, session> open_;
   std::uint64_t from_ = 0;
+  std::uint64_t cut_ = 0;
+  bool held_ = false;
   bool ended_ = false;  ///< the group is a shard that has ordered its end mark
 };
 
@@ -156,6 +184,8 @@ private:
         if (by_machine)
           list.emplace_back(line->what.id, line->sum);
         places_.emplace(line->what.id, log_index{at});
+        if (line->what.kind == command_kind::cut)
+          about_cuts_.insert(line->what.id);
       }
     }
     return true;
@@ -167,7 +197,7 @@ private:
     if (place == places_.end() || stands == stands_.end() || place->second >= stands->second)
       fail(text(from) + " answers " + text(result.id) + ", which it has not executed");
     const auto [known, fresh] = answers_.emplace(result.id, digest_of(result.body.view()));
-    if (!fresh && known->second != digest_of(result.body.view()))
+    if (!fresh && !about_cuts_.contains(result.id) && known->second != digest_of(result.body.view()))
       fail(text(from) + " answers " + text(result.id) + " in another way than before");
   }
 
@@ -185,6 +215,7 @@ private:
   std::map<std::uint64_t, std::uint64_t> forced_;
   std::map<command_id, log_index> places_;
   std::map<command_id, std::uint64_t> answers_;
+  std::set<command_id> about_cuts_;  ///< each execution responds with the state of that moment
   std::map<node_id, batch_at> running_;
   std::map<node_id, log_index> stands_;
 };

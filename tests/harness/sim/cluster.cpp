@@ -636,6 +636,8 @@ void cluster::to_client(node_id at, const box& message) {
     for (const auto& r : replies->list)
       if (r.id.value >> 40 == 0) {
         own.list.push_back(r);
+      } else if (const auto waiting = requests_.extract(r.id)) {
+        waiting.mapped()(r);
       } else {
         around_.log.line(around_.events.now(), "operator",
                          std::string{to_string(r.code)} + " " + std::string{r.body.view().substr(0, 60)});

@@ -27,6 +27,10 @@ public:
 
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   [[nodiscard]] const sim_node& node(std::size_t i) const { return *nodes_[i]; }
+  [[nodiscard]] sim_node& node(std::size_t i) { return *nodes_[i]; }
+  [[nodiscard]] bool healed() const { return healed_; }
+  /// Sends a request that is no part of the history. `done` is not called if the node is down or crashes.
+  void request(std::size_t i, client_request wanted, std::function<void(const client_reply&)> done);
   [[nodiscard]] client& client_of(std::size_t i) { return *clients_[i]; }
   [[nodiscard]] history& operations() { return operations_; }
   /// Whether a node belongs to the newest epoch that anybody has executed, and runs on the disk that has the seat.
@@ -96,6 +100,7 @@ private:
   std::vector<std::vector<node_id>> asked_;  ///< sets of members that an operator has wanted, as places
   std::vector<wire::Epoch> possible_;        ///< epochs that changes on their way may begin; members only
   std::uint64_t wishes_ = 0;
+  std::map<token, std::function<void(const client_reply&)>> requests_;
   std::map<node_id, shared_rules> rules_;  ///< by place, as its replica has last told them
   keyspace_load* load_;
   std::optional<keyspace_operator> operator_;

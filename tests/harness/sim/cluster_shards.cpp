@@ -61,6 +61,17 @@ bool cluster::ask_planner(keyspace_admin request) {
   return node_of(place).knows_keyspaces() && node_of(place).from_client(box::of(std::move(request)));
 }
 
+void cluster::request(std::size_t i, client_request wanted, std::function<void(const client_reply&)> done) {
+  const token id{(std::uint64_t{1} << 44) | ++wishes_};
+  requests_[id] = [given = std::exchange(wanted.id, id), done = std::move(done)](const client_reply& reply) {
+    done({given, reply.code, reply.body});
+  };
+  const auto routed = !wanted.shards.keyspace.empty();
+  if (!nodes_[i]->from_client(routed ? box::of(keyspace_requests{{wanted}})
+                                     : box::of(client_requests{{wanted}})))
+    requests_.erase(id);
+}
+
 void cluster::restore_until_healed(const keyspace_backup& backup, node_id place) {
   auto& n = node_of(place);
   for (const auto& command : backup.upload_lost_shards(n)) {

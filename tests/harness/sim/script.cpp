@@ -64,6 +64,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("timings.heartbeat-every", s.timings.heartbeat_every);
   visit("timings.suspect-after", s.timings.suspect_after);
   visit("timings.replace-after", s.timings.replace_after);
+  visit("timings.replace-empty-after", s.timings.replace_empty_after);
   visit("timings.applied-every", s.timings.applied_every);
   visit("timings.flush-every", s.timings.flush_every);
   visit("timings.barrier-again", s.timings.barrier_again);

@@ -99,6 +99,8 @@ private:
   void play() {
     const auto& plan = around_.plan;
     cluster_->begin();
+    if (how_.drive)
+      how_.drive(*cluster_, around_);
     run_until(plan.faults_for, [] { return false; });
     if (result_.failed())
       return;

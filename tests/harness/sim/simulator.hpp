@@ -13,6 +13,8 @@
 
 namespace quorate::testing {
 
+class cluster;
+
 /// How to run a scenario.
 struct options {
   std::FILE* trace = nullptr;                  ///< where every step is written
@@ -28,6 +30,8 @@ struct options {
   /// Steps of a role between two looks at its own invariants (any_role::verify): each look may walk all that the role has,
   /// and takes as long as some steps do. 0: none.
   std::uint64_t verify_every = 32;
+  /// Called as the run begins, so that a test can schedule requests and faults of its own. Optional.
+  std::function<void(cluster&, sim_context&)> drive = {};
 };
 
 /// What came of a run.
