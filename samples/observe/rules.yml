@@ -55,6 +55,24 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} is not responding."
       runbook: docs/monitoring.md#quoratenodedown
+  - alert: QuorateTargetsAbsent
+    # The second part notices one cluster of several, for a day.
+    expr: |
+      absent(up{job="quorate"})
+      or (count by (cluster) (last_over_time(up{job="quorate"}[1d])) unless count by (cluster) (up{job="quorate"}))
+        and on () count(up{job="quorate"})
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Prometheus has no target for {{ or $labels.cluster "any cluster" }}, so its other alerts cannot fire.'
+      runbook: docs/monitoring.md#quoratetargetsabsent
+  - alert: QuorateNodeNotScraped
+    expr: max by (cluster) (quorate_members + quorate_observers) - count by (cluster) (up{job="quorate"}) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "Prometheus has no target for {{ $value }} of the nodes of {{ $labels.cluster }}."
+      runbook: docs/monitoring.md#quoratetargetsabsent
   - alert: QuorateNotReady
     expr: quorate_ready == 0 and on (cluster) max by (cluster) (quorate_has_majority) == 1
     for: 5m
@@ -184,6 +202,25 @@ groups:
     annotations:
       summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, less than its reserve."
       runbook: docs/monitoring.md#quoratediskbelowreserve
+
+  # Backups
+  - alert: QuorateBackupTooOld
+    # For daily backups. The maximum, because a node that lags knows an older one.
+    expr: time() - max by (cluster) (quorate_backup_last_success_timestamp_seconds != 0) > 26 * 3600
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The last backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old."
+      runbook: docs/monitoring.md#quoratebackuptooold
+  - alert: QuorateNoBackup
+    expr: |
+      count by (cluster) (quorate_backup_last_success_timestamp_seconds == 0 and time() - process_start_time_seconds > 26 * 3600)
+        unless count by (cluster) (quorate_backup_last_success_timestamp_seconds != 0)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "No backup of {{ $labels.cluster }} is recorded."
+      runbook: docs/monitoring.md#quoratebackuptooold
 
   # Replicated actors
   - alert: QuorateActorsDelayed

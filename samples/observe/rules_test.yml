@@ -282,3 +282,70 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, actor: orders}
       exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/monitoring.md#quorateactorsdelayed}
+
+- name: a node, then its cluster, then all clusters leave service discovery
+  interval: 1m
+  input_series:
+  - {series: 'up{job="quorate",cluster="demo",instance="n1"}', values: '1x30 stale'}
+  - {series: 'up{job="quorate",cluster="demo",instance="n2"}', values: '1x5 stale'}
+  - {series: 'up{job="quorate",cluster="other",instance="n1"}', values: '1x40 stale'}
+  - {series: 'quorate_members{cluster="demo",instance="n1"}', values: '1x30 stale'}
+  - {series: 'quorate_observers{cluster="demo",instance="n1"}', values: '1x30 stale'}
+  alert_rule_test:
+  - {eval_time: 20m, alertname: QuorateNodeNotScraped, exp_alerts: []}
+  - eval_time: 22m
+    alertname: QuorateNodeNotScraped
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo}
+      exp_annotations: {summary: "Prometheus has no target for 1 of the nodes of demo.", runbook: docs/monitoring.md#quoratetargetsabsent}
+  - {eval_time: 35m, alertname: QuorateTargetsAbsent, exp_alerts: []}
+  - eval_time: 37m
+    alertname: QuorateTargetsAbsent
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo}
+      exp_annotations: {summary: "Prometheus has no target for demo, so its other alerts cannot fire.", runbook: docs/monitoring.md#quoratetargetsabsent}
+  - eval_time: 47m
+    alertname: QuorateTargetsAbsent
+    exp_alerts:
+    - exp_labels: {severity: critical, job: quorate}
+      exp_annotations: {summary: "Prometheus has no target for any cluster, so its other alerts cannot fire.", runbook: docs/monitoring.md#quoratetargetsabsent}
+
+- name: a node with an empty disk is not ready, but not down
+  interval: 1m
+  input_series:
+  - {series: 'up{job="quorate",cluster="demo",instance="n3"}', values: '1x10'}
+  - {series: 'quorate_ready{cluster="demo",instance="n3"}', values: '0x10'}
+  - {series: 'quorate_has_majority{cluster="demo",instance="n3"}', values: '0x10'}
+  - {series: 'quorate_has_majority{cluster="demo",instance="n1"}', values: '1x10'}
+  alert_rule_test:
+  - {eval_time: 6m, alertname: QuorateNodeDown, exp_alerts: []}
+  - eval_time: 6m
+    alertname: QuorateNotReady
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, instance: n3}
+      exp_annotations: {summary: "n3 is running but not ready, although the cluster has a majority.", runbook: docs/monitoring.md#quoratenotready}
+
+# Tests begin in 1970, and simulating a day is slow, so the timestamps are negative.
+- name: backups have stopped, never began, or are unknown to one node
+  interval: 5m
+  input_series:
+  - {series: 'process_start_time_seconds{cluster="new",instance="n1"}', values: '-93300x4'}
+  - {series: 'process_start_time_seconds{cluster="demo",instance="n2"}', values: '-93300x4'}
+  - {series: 'quorate_backup_last_success_timestamp_seconds{cluster="demo",instance="n1"}', values: '-93300x4'}
+  - {series: 'quorate_backup_last_success_timestamp_seconds{cluster="demo",instance="n2"}', values: '0x4'}
+  - {series: 'quorate_backup_last_success_timestamp_seconds{cluster="new",instance="n1"}', values: '0x4'}
+  - {series: 'quorate_backup_last_success_timestamp_seconds{cluster="well",instance="n1"}', values: '-60x4'}
+  - {series: 'quorate_backup_last_success_timestamp_seconds{cluster="well",instance="n2"}', values: '-93300x4'}
+  alert_rule_test:
+  - {eval_time: 9m, alertname: QuorateBackupTooOld, exp_alerts: []}
+  - {eval_time: 9m, alertname: QuorateNoBackup, exp_alerts: []}
+  - eval_time: 15m
+    alertname: QuorateBackupTooOld
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo}
+      exp_annotations: {summary: "The last backup of demo is 1d 2h 10m 0s old.", runbook: docs/monitoring.md#quoratebackuptooold}
+  - eval_time: 15m
+    alertname: QuorateNoBackup
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: new}
+      exp_annotations: {summary: "No backup of new is recorded.", runbook: docs/monitoring.md#quoratebackuptooold}
