@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The Debian package of a node: `cpack` in the build folder. What develops with Quorate is not in it.
 set(files "${PROJECT_SOURCE_DIR}/samples")
-install(FILES "${files}/cloud/quorate@.service" DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
+install(FILES "${files}/cloud/quorate@.service" "${files}/cloud/quorate-backup.service" "${files}/cloud/quorate-backup.timer"
+  DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
 # There the certificates lie beside it.
 file(READ "${files}/cluster.conf" conf)
 string(REPLACE "../certs/" "certs/" conf "${conf}")
@@ -24,11 +25,12 @@ set(CPACK_PACKAGE_CONTACT "The Quorate authors <maintainers@quorate.invalid>" CA
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "leaderless replicated log and key-value store")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION "Any node of a Quorate cluster accepts any request, and the cluster stays
 available while a majority of its nodes is running. This package contains
-the server, its systemd unit and the command-line client.")
+the server, its systemd units and the command-line client.")
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "systemd-standalone-sysusers | systemd-sysusers")
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${debian}/conffiles" "${debian}/postinst" "${debian}/prerm" "${debian}/postrm")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_PRE_BUILD_SCRIPTS "${debian}/finish.cmake")
+set(CPACK_POST_BUILD_SCRIPTS "${debian}/image.cmake")
 include(CPack)

@@ -1,139 +1,503 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Three nodes in Kubernetes. Create the certificates first, with your namespace in place of "default":
-#
-#   quorate cert init demo quorate-{0,1,2}@quorate-clients,quorate-clients.default,quorate-clients.default.svc,quorate-clients.default.svc.cluster.local,localhost
-#   kubectl create secret generic quorate-certs $(printf -- '--from-file=%s ' certs/ca.pem certs/crl.pem certs/quorate-?.*)
-#   kubectl apply -f quorate.yaml
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: quorate
-data:
-  # Each node finds the others by the names that the headless service gives them.
-  cluster.conf: |
-    cluster {
-      name = "demo"
-      protocol = "mencius"
-      tls { ca = "/certs/ca.pem", certificate = "/identity/node.pem", key = "/identity/node.key", crl = "/certs/crl.pem" }
-      nodes = [
-        { name = "quorate-0", host = "quorate-0.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
-        { name = "quorate-1", host = "quorate-1.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
-        { name = "quorate-2", host = "quorate-2.quorate", port = 7101, http = "0.0.0.0:8101", etcd = "0.0.0.0:2379", listen = "0.0.0.0:7101" },
-      ]
-    }
+# Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/kubernetes.md.
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: quorate
-spec:
-  clusterIP: None
-  # They have to find one another before any of them is ready.
-  publishNotReadyAddresses: true
-  selector: { app: quorate }
-  ports:
-    - { name: nodes, port: 7101 }
-    - { name: http, port: 8101 }
-    - { name: etcd, port: 2379 }
----
-# For clients: the nodes that are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: quorate-clients
-spec:
-  selector: { app: quorate }
-  ports:
-    - { name: http, port: 8101 }
-    - { name: etcd, port: 2379 }
----
+# Source: quorate/templates/nodes.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: quorate
+  name: "quorate"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
 spec:
-  # A majority of three.
-  minAvailable: 2
-  selector:
-    matchLabels: { app: quorate }
+  # In a cluster of any size, two nodes may be the majority of a shard.
+  maxUnavailable: 1
+  selector: { matchLabels: { app: "quorate" } }
 ---
+# Source: quorate/templates/certificates.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: "quorate-renew"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+---
+# Source: quorate/templates/nodes.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "quorate"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+data:
+  cluster.conf: |
+    cluster {
+      name = "demo"
+      nodes = { count = 3, etcd = "0.0.0.0:2379", host = "{name}.quorate.${POD_NAMESPACE}.svc.cluster.local", http = "0.0.0.0:8101", listen = "0.0.0.0:7101", name = "quorate-{i}", port = 7101, voters = 3 }
+      observe = { shutdown-delay = 5s }
+      protocol = "mencius"
+      replace_empty = true
+      timeouts = { replace-empty = 30s }
+      tls = { ca = "/certs/ca.pem", certificate = "/certs/{node}.pem", crl = "/certs/crl.pem", key = "/certs/{node}.key" }
+    }
+---
+# Source: quorate/templates/backup.yaml
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: "quorate-backups"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: 20Gi } }
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: "quorate-renew"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, update]
+    resourceNames:
+      - quorate-ca
+      - quorate-nodes
+      - quorate-admin
+      - quorate-backup
+      - quorate-metrics
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: "quorate-renew"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: quorate-renew }
+subjects: [{ kind: ServiceAccount, name: quorate-renew }]
+---
+# Source: quorate/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: "quorate"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+spec:
+  clusterIP: None
+  # The nodes have to find one another before any of them is ready.
+  publishNotReadyAddresses: true
+  selector: { app: "quorate" }
+  ports:
+    - { name: nodes, port: 7101 }
+    - { name: http, port: 8101, appProtocol: https }
+    - { name: etcd, port: 2379 }
+---
+# Source: quorate/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: "quorate-clients"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations: {}
+spec:
+  type: ClusterIP
+  selector: { app: "quorate" }
+  ports:
+    - { name: http, port: 8101, appProtocol: https }
+    - { name: etcd, port: 2379 }
+---
+# Source: quorate/templates/nodes.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: quorate
+  name: "quorate"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
 spec:
-  serviceName: quorate
+  serviceName: "quorate"
   replicas: 3
-  # The first cluster is founded by all of them together.
+  # Bootstrap needs all nodes.
   podManagementPolicy: Parallel
-  selector:
-    matchLabels: { app: quorate }
+  selector: { matchLabels: { app: "quorate" } }
   template:
     metadata:
-      labels: { app: quorate }
+      labels:
+        app: quorate
+        app.kubernetes.io/instance: quorate
+        app.kubernetes.io/name: quorate
+      annotations:
+        # A changed configuration restarts the nodes, except for their count.
+        checksum/config: "9b7acaacda614a824e8d5f3efe89debe3ce215a7f5dfaf215bb8fe6a0568bf37"
     spec:
-      # It has others take over when it is told to stop.
-      terminationGracePeriodSeconds: 30
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 900
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 900
+        runAsNonRoot: true
+        runAsUser: 900
+        seccompProfile:
+          type: RuntimeDefault
       automountServiceAccountToken: false
-      # The default policy would make the data group-accessible at every restart.
-      securityContext: { runAsNonRoot: true, runAsUser: 900, fsGroup: 900, fsGroupChangePolicy: OnRootMismatch }
+      terminationGracePeriodSeconds: 35
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: { app: quorate }
+              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: "quorate" } } }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: "quorate" } }
       containers:
         - name: node
-          # The image of Containerfile, where the machines find it.
-          image: quorate
+          image: "localhost/quorate:0.3.0"
           imagePullPolicy: IfNotPresent
-          args: ["--node=$(POD_NAME)"]
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"2Gi"}}
+          args:
+            - --node=$(POD_NAME)
           env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
           ports:
             - { name: nodes, containerPort: 7101 }
             - { name: http, containerPort: 8101 }
             - { name: etcd, containerPort: 2379 }
-          # Allows an hour for recovery or migration before the liveness probe begins.
+          # Allows six hours for a recovery, a migration or a restore before the liveness probe begins.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
+            timeoutSeconds: 5
             periodSeconds: 2
-            failureThreshold: 1800
+            failureThreshold: 10800
           # With ?shards, rollouts and the disruption budget wait until the pod has caught up on its shard replicas.
           readinessProbe:
             httpGet: { path: "/readyz?shards", port: http, scheme: HTTPS }
-            periodSeconds: 2
+            timeoutSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 2
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             periodSeconds: 10
-          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } }
+            failureThreshold: 6
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: conf, mountPath: /etc/quorate }
             - { name: certs, mountPath: /certs, readOnly: true }
-            # Only this node's key. Such mounts are not updated, so restart the pods after a renewal.
-            - { name: identities, mountPath: /identity/node.pem, subPathExpr: $(POD_NAME).pem, readOnly: true }
-            - { name: identities, mountPath: /identity/node.key, subPathExpr: $(POD_NAME).key, readOnly: true }
       volumes:
-        - name: conf
-          configMap: { name: quorate }
+        - { name: conf, configMap: { name: "quorate" } }
         - name: certs
-          secret:
-            secretName: quorate-certs
-            items: [{ key: ca.pem, path: ca.pem }, { key: crl.pem, path: crl.pem }]
-        # Owned by root and readable by the pod's group.
-        - name: identities
-          secret: { secretName: quorate-certs, defaultMode: 0440 }
+          secret: { secretName: quorate-nodes, defaultMode: 0440 }
   volumeClaimTemplates:
-    - metadata:
-        name: data
+    - metadata: { name: data }
       spec:
-        accessModes: ["ReadWriteOnce"]
-        resources:
-          requests: { storage: 10Gi }
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 10Gi } }
+---
+# Source: quorate/templates/users.yaml
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: "quorate-users-eae23fcd"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+spec:
+  ttlSecondsAfterFinished: 60
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: quorate
+        app.kubernetes.io/instance: "quorate"
+        app.kubernetes.io/component: job
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 900
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 900
+        runAsNonRoot: true
+        runAsUser: 900
+        seccompProfile:
+          type: RuntimeDefault
+      automountServiceAccountToken: false
+      # As process 1, the waiting client would ignore SIGTERM.
+      terminationGracePeriodSeconds: 1
+      initContainers:
+        - name: wait
+          image: "localhost/quorate:0.3.0"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+          command: [/usr/bin/quorate, --timeout=30s]
+          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, health, --no-shards, --wait=1d]
+          volumeMounts: [{ name: identity, mountPath: /identity }]
+      containers:
+        - name: add-backup
+          image: "localhost/quorate:0.3.0"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+          command: [/usr/bin/quorate, --timeout=30s]
+          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "backup", --if-absent, "--role=backup"]
+          volumeMounts: [{ name: identity, mountPath: /identity }]
+        - name: add-metrics
+          image: "localhost/quorate:0.3.0"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+          command: [/usr/bin/quorate, --timeout=30s]
+          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "metrics", --if-absent, "--role=observer"]
+          volumeMounts: [{ name: identity, mountPath: /identity }]
+      volumes:
+        - name: identity
+          secret:
+            secretName: quorate-admin
+            defaultMode: 0440
+        # Many storage classes bind a claim only when a pod names it, and `helm --wait` waits for that.
+        - { name: backups, persistentVolumeClaim: { claimName: quorate-backups } }
+---
+# Source: quorate/templates/backup.yaml
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: "quorate-backup"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+spec:
+  schedule: "0 3 * * *"
+  timeZone: "Etc/UTC"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: 43200
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/name: quorate
+            app.kubernetes.io/instance: "quorate"
+            app.kubernetes.io/component: job
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          securityContext:
+            fsGroup: 900
+            fsGroupChangePolicy: OnRootMismatch
+            runAsGroup: 900
+            runAsNonRoot: true
+            runAsUser: 900
+            seccompProfile:
+              type: RuntimeDefault
+          automountServiceAccountToken: false
+          containers:
+            - name: backup
+              image: "localhost/quorate:0.3.0"
+              imagePullPolicy: IfNotPresent
+              terminationMessagePolicy: FallbackToLogsOnError
+              securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+              command: [/usr/bin/quorate, --timeout=30s]
+              args: [backup, create, "/backups", --keep=7]
+              env:
+                - { name: QUORATE_ENDPOINTS, value: "quorate-clients:8101" }
+                - { name: QUORATE_IDENTITY, value: /identity/backup }
+              volumeMounts:
+                - { name: identity, mountPath: /identity }
+                - { name: backups, mountPath: /backups, readOnly: false }
+          volumes:
+            - name: identity
+              secret:
+                secretName: quorate-backup
+                defaultMode: 0440
+            - name: backups
+              persistentVolumeClaim: { claimName: "quorate-backups" }
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: "quorate-renew"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+spec:
+  schedule: "17 2 * * *"
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: 3600
+      backoffLimit: 3
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/name: quorate
+            app.kubernetes.io/instance: "quorate"
+            app.kubernetes.io/component: job
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          securityContext:
+            fsGroup: 900
+            fsGroupChangePolicy: OnRootMismatch
+            runAsGroup: 900
+            runAsNonRoot: true
+            runAsUser: 900
+            seccompProfile:
+              type: RuntimeDefault
+          serviceAccountName: quorate-renew
+          containers:
+            - name: certificates
+              image: "localhost/quorate:0.3.0"
+              imagePullPolicy: IfNotPresent
+              terminationMessagePolicy: FallbackToLogsOnError
+              securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+              command: [/usr/bin/quorate, --timeout=30s]
+              args:
+                - cert
+                - ensure
+                - --secrets=quorate
+                - --renew-before=120d
+                - --user=backup
+                - --user=metrics
+                - "demo"
+                - "quorate-0@quorate-0.quorate,quorate-0.quorate.$(NS),quorate-0.quorate.$(NS).svc,quorate-0.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+                - "quorate-1@quorate-1.quorate,quorate-1.quorate.$(NS),quorate-1.quorate.$(NS).svc,quorate-1.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+                - "quorate-2@quorate-2.quorate,quorate-2.quorate.$(NS),quorate-2.quorate.$(NS).svc,quorate-2.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+              env: [{ name: NS, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }]
+              volumeMounts: [{ name: tmp, mountPath: /tmp }]
+          volumes: [{ name: tmp, emptyDir: { medium: Memory } }]
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: "quorate-issue"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-2"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: "quorate-issue"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-2"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, update]
+    resourceNames:
+      - quorate-ca
+      - quorate-nodes
+      - quorate-admin
+      - quorate-backup
+      - quorate-metrics
+  # Kubernetes cannot limit this verb by name.
+  - { apiGroups: [""], resources: [secrets], verbs: [create] }
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: "quorate-issue"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-2"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: quorate-issue }
+subjects: [{ kind: ServiceAccount, name: quorate-issue }]
+---
+# Source: quorate/templates/certificates.yaml
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: "quorate-issue"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  ttlSecondsAfterFinished: 60
+  activeDeadlineSeconds: 3600
+  backoffLimit: 3
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: quorate
+        app.kubernetes.io/instance: "quorate"
+        app.kubernetes.io/component: job
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 900
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 900
+        runAsNonRoot: true
+        runAsUser: 900
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: quorate-issue
+      containers:
+        - name: certificates
+          image: "localhost/quorate:0.3.0"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
+          command: [/usr/bin/quorate, --timeout=30s]
+          args:
+            - cert
+            - ensure
+            - --secrets=quorate
+            - --renew-before=120d
+            - --user=backup
+            - --user=metrics
+            - "demo"
+            - "quorate-0@quorate-0.quorate,quorate-0.quorate.$(NS),quorate-0.quorate.$(NS).svc,quorate-0.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+            - "quorate-1@quorate-1.quorate,quorate-1.quorate.$(NS),quorate-1.quorate.$(NS).svc,quorate-1.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+            - "quorate-2@quorate-2.quorate,quorate-2.quorate.$(NS),quorate-2.quorate.$(NS).svc,quorate-2.quorate.$(NS).svc.cluster.local,quorate-clients,quorate-clients.$(NS),quorate-clients.$(NS).svc,quorate-clients.$(NS).svc.cluster.local"
+          env: [{ name: NS, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }]
+          volumeMounts: [{ name: tmp, mountPath: /tmp }]
+      volumes: [{ name: tmp, emptyDir: { medium: Memory } }]

@@ -32,10 +32,11 @@ install_version() { dpkg_in_root --force-depends --force-confold --install "$pla
 
 install_version 0.3.0
 for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,node_runtime}.1.gz usr/share/doc/quorate/copyright \
-  usr/lib/systemd/system/quorate@.service etc/quorate/cluster.conf; do
+  usr/lib/systemd/system/quorate{@.service,-backup.service,-backup.timer} etc/quorate/cluster.conf; do
   compgen -G "$root/$file" >/dev/null || fail "the package has no $file"
 done
 [[ $("$root/usr/libexec/quorate/etcd" --version) == "etcd Version: "* ]] || fail "the package has no working etcd link"
+tar -xOf "$place/0.3.0/quorate-image.tar" ./usr/bin/quorate >/dev/null || fail "cpack has not packed the image's files"
 [[ ! -e $root/usr/include ]] || fail "the package has headers"
 user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/quorate@.service")
 grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the unit's user"
@@ -49,8 +50,9 @@ else
 fi
 if command -v systemd-analyze >/dev/null; then
   mkdir -p "$place/unit"
-  sed "s|/usr/bin/|$root/usr/bin/|" "$root/usr/lib/systemd/system/quorate@.service" >"$place/unit/quorate@.service"
-  said=$(SYSTEMD_LOG_LEVEL=warning systemd-analyze verify --man=no "$place/unit/quorate@n1.service" 2>&1 | grep quorate@ || true)
+  cp "$root"/usr/lib/systemd/system/quorate* "$place/unit"
+  sed -i "s|/usr/bin/|$root/usr/bin/|" "$place"/unit/*
+  said=$(SYSTEMD_LOG_LEVEL=warning systemd-analyze verify --man=no "$place"/unit/quorate{@n1.service,-backup.timer,-backup.service} 2>&1 | grep 'quorate[@-]' || true)
   [[ -z $said ]] || fail "$said"
 fi
 
@@ -89,6 +91,13 @@ END
 for n in n1 n2 n3; do start $n; done
 ask() { "$root/usr/bin/quorate" -K "$root/etc/quorate/certs/curl.conf" --timeout=20000 --endpoints="127.0.0.1:${ports[1]},127.0.0.1:${ports[3]},127.0.0.1:${ports[5]}" "$@"; }
 ask put greeting hello >/dev/null
+
+# The timer's command, with the unit's own variables.
+"$root/usr/bin/quorate" cert --dir="$root/etc/quorate/certs" user demo backup >/dev/null
+ask user add backup --role=backup >/dev/null
+sed -nE "s#=/(usr|etc|var)/#=$root/\1/#; s/:8101/:${ports[1]}/; s/^Environment=/export /p; s/^ExecStart=//p" \
+  "$root/usr/lib/systemd/system/quorate-backup.service" | env -i sh -e >/dev/null || fail "the backup unit's command fails"
+ask backup verify "$root/var/lib/quorate-backups" >/dev/null || fail "the backup unit has left no valid backup"
 
 cp "$conf" "$place/before"
 install_version 0.2.1

@@ -1,0 +1,45 @@
+{{- /* SPDX-License-Identifier: BSD-3-Clause */}}
+{{- $backup := .Values.backup }}
+{{- if $backup.enabled }}
+{{- $target := $backup.target | default "/backups" }}
+{{- if not (or $backup.target $backup.volume.existingClaim) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+{{ include "quorate.metadata" (list . "-backups") }}
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  accessModes: [{{ $backup.volume.accessMode }}]
+  resources: { requests: { storage: {{ $backup.volume.size }} } }
+  {{- with $backup.volume.className }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+{{- end }}
+---
+apiVersion: batch/v1
+kind: CronJob
+{{ include "quorate.metadata" (list . "-backup") }}
+spec:
+  schedule: {{ quote $backup.schedule }}
+  timeZone: {{ quote $backup.timeZone }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: {{ int $backup.deadlineSeconds }}
+      template:
+        {{- include "quorate.jobPod" . | nindent 8 }}
+          automountServiceAccountToken: false
+          containers:
+            - name: backup
+              {{- include "quorate.cli" . | nindent 14 }}
+              args: [backup, create, {{ quote $target }}, --keep={{ int $backup.keep }}{{ if $backup.keySecret }}, --key-file=/backup-key/key{{ end }}]
+              env:
+                - { name: QUORATE_ENDPOINTS, value: "{{ include "quorate.name" . }}-clients:8101" }
+                - { name: QUORATE_IDENTITY, value: /identity/backup }
+                {{- include "quorate.storeEnv" (list . $target) | trim | nindent 16 }}
+              volumeMounts:
+                - { name: identity, mountPath: /identity }
+                {{- include "quorate.storeMounts" (list . false $target) | trim | nindent 16 }}
+          volumes:
+            {{- include "quorate.identityVolume" (list . "backup") | nindent 12 }}
+            {{- include "quorate.storeVolumes" (list . $target) | trim | nindent 12 }}
+{{- end }}

@@ -1,0 +1,34 @@
+{{- /* SPDX-License-Identifier: BSD-3-Clause */}}
+{{- if ne .Values.drain.when "never" }}
+{{- $name := include "quorate.name" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
+{{- /* A rollback runs the hooks that were rendered for its target, when nobody knew the later count. */}}
+{{- $events := "pre-rollback" }}
+{{- if or (eq .Values.drain.when "always") (gt (int $running) (int .Values.replicaCount)) }}
+{{- /* The second run removes a node that restarted, and so rejoined, just before its pod was deleted. */}}
+{{- $events = "pre-upgrade,post-upgrade,pre-rollback" }}
+{{- end }}
+apiVersion: batch/v1
+kind: Job
+{{ include "quorate.metadata" (list . "-drain") }}
+  {{- include "quorate.hook" (list $events 0) | nindent 2 }}
+spec:
+  backoffLimit: 1
+  template:
+    {{- include "quorate.jobPod" . | nindent 4 }}
+      automountServiceAccountToken: false
+      containers:
+        - name: drain
+          {{- include "quorate.cli" . | nindent 10 }}
+          args:
+            - --endpoints={{ include "quorate.voterEndpoints" . }}
+            - --identity=/identity/admin
+            - member
+            - trim
+            - {{ $name }}-{i}
+            - {{ quote .Values.replicaCount }}
+            - --wait={{ .Values.drain.timeout }}
+          volumeMounts: [{ name: identity, mountPath: /identity }]
+      volumes:
+        {{- include "quorate.identityVolume" (list . "admin") | nindent 8 }}
+{{- end }}

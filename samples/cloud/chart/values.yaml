@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# See docs/kubernetes.md.
+
+image:
+  # Where you pushed the image of samples/cloud/Containerfile. None is published.
+  repository: localhost/quorate
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The prefix of all object names. Default: the release's name, with "-quorate" unless it contains that word.
+fullnameOverride: ""
+# The name in certificates and data directories. It cannot change. Default: the prefix.
+clusterName: ""
+clusterDomain: cluster.local
+
+# All nodes. The first `voters` of them vote; the others add capacity for keyspaces and reads.
+replicaCount: 3
+voters: 3
+# Takes effect at bootstrap.
+protocol: mencius
+# Accept a node's new, empty volume once its old one has been silent for `after`.
+replaceEmpty: { enabled: true, after: 30s }
+# How long a stopping node keeps serving while Services drop it.
+shutdownDelaySeconds: 5
+# "[::]" for pods with IPv6 addresses.
+bindAddress: 0.0.0.0
+etcd: { enabled: true }
+# Created once, such as [{ name: users, shards: 12, replicas: 3 }].
+keyspaces: []
+# More keys of the config file, below `cluster`, such as { limits: { move-bytes: 128MiB }, balancer: adaptive }.
+config: {}
+extraArgs: []
+
+# Kubernetes does not let these change after the installation.
+storage: { size: 10Gi, className: "" }
+# A node sizes its caches and thread pools by the limits.
+resources:
+  requests: { cpu: 250m, memory: 2Gi }
+  limits: { memory: 2Gi }
+jobResources:
+  requests: { cpu: 50m, memory: 64Mi }
+  limits: { memory: 512Mi }
+
+# `required` never puts two nodes on one machine.
+antiAffinity: preferred
+zones:
+  spread: preferred
+  # The pod's field that names its failure domain for shard replicas: spec.nodeName or, where pods have that label,
+  # metadata.labels['topology.kubernetes.io/zone']. Default: each pod is its own domain.
+  fieldPath: ""
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+# For the pods of jobs, for example to keep out a sidecar that would never end.
+jobAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 900
+  runAsGroup: 900
+  fsGroup: 900
+  # The default policy would make the data group-accessible at every restart.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+
+service: { type: ClusterIP, annotations: {} }
+
+tls:
+  # More names and addresses at which clients reach the nodes.
+  extraHosts: []
+  # Certificates last for a year. A daily job renews those that expire within this time.
+  renewBeforeDays: 120
+  certManager:
+    enabled: false
+    # An issuer that signs URI names and provides ca.crt, such as { kind: ClusterIssuer, name: internal }. Default: a new CA.
+    issuerRef: {}
+
+# More users, each with a certificate in the Secret PREFIX-NAME, such as { shop: [writer] }. Existing users keep their roles.
+users: {}
+
+monitoring:
+  # A PodMonitor and a PrometheusRule. `auto`: if the Prometheus Operator is installed.
+  enabled: auto
+  rules: true
+  interval: 15s
+  # The labels that your Prometheus selects.
+  labels: {}
+
+backup:
+  enabled: true
+  schedule: "0 3 * * *"
+  timeZone: Etc/UTC
+  keep: 7
+  deadlineSeconds: 43200
+  # s3://BUCKET/PREFIX. Default: the volume below, which outlives the release.
+  target: ""
+  volume: { size: 20Gi, className: "", accessMode: ReadWriteOnce, existingClaim: "" }
+  # The rest also applies to a restore.
+  s3:
+    endpoint: ""
+    region: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    credentialsSecret: ""
+    # A Secret with ca.crt, for an endpoint with a private CA.
+    caSecret: ""
+  # A Secret whose entry `key` comes from `quorate backup key`. It turns encryption on.
+  keySecret: ""
+
+restore:
+  # s3://BUCKET/PREFIX, or /backups for the backup volume. Used by an installation whose nodes are all empty.
+  source: ""
+  # `cluster` and then `keyspaces` restore in two steps, from a volume that only one machine can mount.
+  step: all
+
+# NODE:EPOCH makes that node the only member, once, after a majority of the volumes is lost.
+forceNewEpoch: ""
+
+drain:
+  # `auto` asks Kubernetes whether an upgrade lowers replicaCount. `helm template` cannot ask, and needs `always`.
+  when: auto
+  # For each node.
+  timeout: 1h
+
+# Set by samples/cloud/manifest.sh: objects get no namespace, and finished jobs delete themselves.
+plainManifest: false
