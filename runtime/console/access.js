@@ -6,7 +6,7 @@ import {Failed, Quiet, Table} from "./controls.js";
 import {duration} from "./format.js";
 import {ask} from "./node.js";
 
-const builtIn = ["admin", "writer", "reader", "observer"];
+const builtIn = ["admin", "writer", "reader", "observer", "backup"];
 
 const Open = () =>
   html`<section class="glance warn">

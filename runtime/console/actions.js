@@ -8,6 +8,7 @@ import {ask} from "./node.js";
 let open = () => {};
 /** `show` is given a dialog's properties, or null. */
 export const onDialog = show => (open = show);
+export const openDialog = dialog => open(dialog);
 
 const put = (path, body) => ask(path, {method: "PUT", body});
 const remove = path => ask(path, {method: "DELETE"});

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The two charts, drawn by uPlot, over the same time as the time lines below them.
+// The charts, drawn by uPlot, over the same time as the time lines below them.
 import {Component, html} from "./preact-htm.js";
 import {clock, number} from "./format.js";
 
 /** Room left of and right of what is drawn; the time lines keep the same (console.css). */
-const axisWidth = 52;
+const axisWidth = 92;
 const right = 10;
 const dark = matchMedia("(prefers-color-scheme: dark)");
 
@@ -22,11 +22,16 @@ function columns(samples, series) {
   return [rows.map(r => r.t / 1000), ...series.map(one => rows.map(r => (r.hole ? null : (one.of(r) ?? null))))];
 }
 
+/** The indices of values without a neighbour, which a line would not show. */
+const isolated = ({data}, series) =>
+  data[series].flatMap((value, at, all) => (value !== null && (all[at - 1] ?? all[at + 1] ?? null) === null ? [at] : []));
+
 /** Each series on top of those behind it, so that the first one is the sum. */
 function stacked([times, ...values]) {
   for (let i = values.length - 2; i >= 0; --i)
     values[i] = values[i].map((v, at) => (values[i + 1][at] === null ? v : (v ?? 0) + values[i + 1][at]));
-  return [times, ...values];
+  // A band is filled only where the series below it has values, which a node lacks before it joins.
+  return [times, ...values.map(one => one.map((v, at) => v ?? (values[0][at] === null ? null : 0)))];
 }
 
 /**
@@ -94,7 +99,7 @@ export class Chart extends Component {
           stroke: style(s.colour),
           width: 1.5,
           fill: stack ? style(s.colour) + "59" : undefined,
-          points: {show: false},
+          points: {show: false, size: 4, fill: style(s.colour), filter: isolated},
         })),
       ],
       bands: stack ? series.slice(1).map((s, i) => ({series: [i + 1, i + 2]})) : [],

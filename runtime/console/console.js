@@ -3,13 +3,14 @@
 import {html, render, useState} from "./preact-htm.js";
 import {Access} from "./access.js";
 import {Dialog, onDialog} from "./actions.js";
+import {Activity} from "./activity.js";
 import {Actors} from "./actors.js";
 import {Failed, Field, Quiet} from "./controls.js";
 import {Data} from "./data.js";
 import {duration} from "./format.js";
 import {Keyspaces} from "./keyspaces.js";
 import {RoundTrips} from "./latency.js";
-import {ask, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
+import {ask, exchangePassword, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
 
@@ -22,15 +23,17 @@ const view = emptyView();
 const page = {
   me: null, // what GET /access/me says; null: log in first
   admin: false,
+  grants: [], // of the user's custom roles
   started: false,
   problem: "", // why there is a form to log in, or no figures
   askedAt: 0, // since when the node owes an answer; 0: it owes none
   heardAt: 0,
+  pausedUntil: 0,
   dialog: null,
   notice: "",
 };
 
-const tab = () => (location.hash.slice(1) in tabs ? location.hash.slice(1) : "cluster");
+const tab = () => Object.keys(tabs).find(id => location.hash.split("?")[0] === `#${id}`) ?? "cluster";
 
 function say(notice) {
   page.notice = notice;
@@ -59,8 +62,10 @@ onLoginEnded(sentence => {
 async function enter() {
   try {
     const me = await ask("/access/me", {timeout: silentAfter});
-    const admin = !me.judged || (await mayAdminister(me.roles ?? []));
-    Object.assign(page, {me, admin, problem: ""});
+    const unlimited = !me.judged || me.roles?.includes("admin");
+    const grants = unlimited ? [] : await grantsOf(me.roles ?? []);
+    const admin = unlimited || grants.some(g => g.verbs?.includes("admin"));
+    Object.assign(page, {me, admin, grants, pausedUntil: 0, problem: ""});
   } catch (error) {
     if (error.status !== 401) throw error;
     page.me = null;
@@ -69,16 +74,21 @@ async function enter() {
 }
 
 /** Hides what would be refused anyway; who may do what is the node's decision. */
-async function mayAdminister(mine) {
-  if (mine.includes("admin")) return true;
+async function grantsOf(mine) {
   const {roles} = await ask("/access/roles", {timeout: silentAfter}).catch(() => ({roles: []}));
-  return roles.some(r => mine.includes(r.name) && r.grants.some(g => g.verbs?.includes("admin")));
+  return roles.filter(r => mine.includes(r.name)).flatMap(r => r.grants);
 }
 
 async function refresh() {
   page.askedAt ||= Date.now();
   try {
     if (!page.me) await enter();
+    // Not awaited, so that it cannot delay the figures. Roles could not be read without a majority either.
+    if (view.cluster?.majority !== false) exchangePassword().then(done => done && enter().catch(() => {}));
+    if (page.me && Date.now() < page.pausedUntil) {
+      page.askedAt = 0;
+      return;
+    }
     if (page.me && !takeIn(view, await ask(`/console/state?since=${view.seq}`, {timeout: silentAfter})))
       takeIn(view, await ask("/console/state?since=0", {timeout: silentAfter}));
     if (page.me) page.problem = "";
@@ -87,6 +97,8 @@ async function refresh() {
     if (error.status === 0) return;
     // It answers, but not what we want.
     page.askedAt = 0;
+    // Each refusal is a line in the audit log, and a user who may only read keys would cause one per second.
+    if (error.status === 403) page.pausedUntil = Date.now() + 60_000;
     if (error.status !== 401) page.problem = error.message;
     // Nobody had to log in until now.
     else if (page.me) Object.assign(page, {me: null, problem: "Log in to continue."});
@@ -166,8 +178,8 @@ function Cluster() {
   }
   const members = membersOf(view);
   const props = {view, members, mayChange: page.admin};
-  return html`<${Glance} ...${props} judged=${verdict(view, members)}/><${Members} ...${props}/><${History} ...${props}/>
-    <${RoundTrips} view=${view}/>
+  return html`<${Glance} ...${props} judged=${verdict(view, members)}/><${Activity} ...${props}/>
+    <${Members} ...${props}/><${History} ...${props}/><${RoundTrips} view=${view}/>
     <div class="pair narrow"><${Balancer} ...${props}/><${Log} ...${props}/></div>`;
 }
 
@@ -202,9 +214,9 @@ function App() {
       </p>
     </header>
     <${Banner} />
-    <main class=${silent() ? "stale" : ""}><${shown} view=${view} me=${me} mayChange=${admin} /></main>
+    <main class=${silent() ? "stale" : ""}><${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} /></main>
     <p id="notice" role="status">${page.notice}</p>
-    ${dialog && html`<${Dialog} key=${dialog.title} ...${dialog} close=${closeDialog} />`}
+    ${dialog && html`<${Dialog} key=${dialog.id ?? dialog.title} ...${dialog} close=${closeDialog} />`}
   `;
 }
 

@@ -12,6 +12,9 @@ export const number = (value, digits = 0) => (Number.isFinite(value) ? formats[d
 /** Milliseconds with as many digits as say something: "0.24", "4.9", "312". */
 export const millis = value => number(value, value < 1 ? 2 : value < 100 ? 1 : 0);
 
+/** Nodes report 0 for a second without requests. */
+export const latency = value => millis(value || NaN);
+
 /** "71 MiB" */
 export function bytes(value) {
   if (!Number.isFinite(value)) return "–";
@@ -41,5 +44,7 @@ export function clock(ms, now = Date.now()) {
 /** "n1, n2 and n3" */
 export const listed = names =>
   names.length < 2 ? names.join("") : names.slice(0, -1).join(", ") + " and " + names.at(-1);
+
+export const cut = (text, most) => (text.length > most ? text.slice(0, most) + "…" : text);
 
 export const plural = (count, one, many = one + "s") => `${number(count)} ${count === 1 ? one : many}`;

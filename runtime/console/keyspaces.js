@@ -2,14 +2,17 @@
 // The tab "Keyspaces": which node holds which shard, and which shards move, sleep or are unavailable.
 // @ts-expect-error The build fetches this module.
 import {html, useState} from "./preact-htm.js";
+import {Progress, transfersOf} from "./activity.js";
 import {Quiet, Table} from "./controls.js";
 import {bytes, number, plural} from "./format.js";
-import {impairedOf, placementOf} from "./placement.js";
+import {linkTo} from "./keys.js";
+import {impairedOf, placementOf, totalOf} from "./placement.js";
 
 /** @typedef {import("./placement.js").Cluster} Cluster */
 /** @typedef {import("./placement.js").Keyspace} Keyspace */
 /** @typedef {import("./placement.js").Placement} Placement */
 /** @typedef {import("./placement.js").Shard} Shard */
+/** @typedef {import("./activity.js").Transfer} Transfer */
 
 const rowsPerPage = 16;
 const cellWidthMax = 36;
@@ -90,8 +93,30 @@ const tally = (states, order) =>
     .map(state => `${number(states.filter(one => one === state).length)} ${state}`)
     .join(", ");
 
-/** @param {{placement: Placement, self: string, chosen: number, choose: (shard: number) => void}} props */
-function Matrix({placement: {states, nodes}, self, chosen, choose}) {
+/**
+ * One bar per shard, scaled to the largest, which a button selects.
+ * @param {{title: string, values: number[], format: (value: number) => string, choose: (shard: number) => void}} props
+ */
+function LoadRow({title, values, format, choose}) {
+  const most = Math.max(...values);
+  const top = values.indexOf(most);
+  const bars = values.map((value, shard) => `M${shard + 0.06} 10v${(-10 * value) / (most || 1)}h0.88V10z`);
+  const label = `${title} by shard, at most ${format(most)}`;
+  return html`<tr class="load">
+    <th scope="row" class="left dim" colspan="2">
+      ${`${title} `}
+      ${most > 0 && html`<${Quiet} act=${() => choose(top)}>up to ${format(most)}, shard ${top}<//>`}
+    </th>
+    <td class="cells">
+      <svg class="strip" viewBox="0 0 ${values.length} 10" preserveAspectRatio="none" role="img" aria-label=${label}>
+        <path d=${bars.join("")} />
+      </svg>
+    </td>
+  </tr>`;
+}
+
+/** @param {{shards: Shard[], placement: Placement, self: string, chosen: number, choose: (shard: number) => void}} props */
+function Matrix({shards, placement: {states, nodes}, self, chosen, choose}) {
   const shared = {count: states.length, chosen, choose};
   /** @param {import("./placement.js").NodeRow} node */
   function row({name, zone, down, cells}) {
@@ -118,6 +143,8 @@ function Matrix({placement: {states, nodes}, self, chosen, choose}) {
         <td class="cells"><${Strip} cells=${[...states.entries()]} label=${tally(states, urgency)} ...${shared} /></td>
       </tr>
       ${nodes.map(row)}
+      <${LoadRow} title="Size" values=${shards.map(one => one.bytes ?? 0)} format=${bytes} choose=${choose} />
+      <${LoadRow} title="Writes/s" values=${shards.map(one => one.writes_per_second ?? 0)} format=${number} choose=${choose} />
     </tbody>
   </table>`;
 }
@@ -125,16 +152,14 @@ function Matrix({placement: {states, nodes}, self, chosen, choose}) {
 /**
  * @param {Shard} shard
  * @param {Placement} placement
- * @param {string} self
  */
-function detailOf(shard, {nodes, local}, self) {
+function detailOf(shard, {nodes, local}) {
   const down = nodes.filter(node => node.cells.get(shard.shard) === "down").map(node => node.name);
   const own = local.get(shard.shard);
   const late = impairedOf(shard).filter(one => one.state === "catching_up");
   return [
     shard.why || (down.length > 0 && `unreachable: ${down.join(", ")}`),
     late.length > 0 && `catching up: ${late.map(one => one.node).join(", ")}`,
-    own?.copying_from && `${self} has received ${bytes(own.received_bytes)} from ${own.copying_from}`,
     own?.asleep && "asleep",
   ]
     .filter(Boolean)
@@ -143,10 +168,10 @@ function detailOf(shard, {nodes, local}, self) {
 
 /**
  * Lists the chosen shard, or those that are not stable, or all.
- * @param {{keyspace: Keyspace, placement: Placement, self: string, chosen: number,
+ * @param {{keyspace: Keyspace, placement: Placement, transfers: Transfer[], chosen: number,
  *          choose: (shard: number) => void}} props
  */
-function ShardList({keyspace: {name, shards}, placement, self, chosen, choose}) {
+function ShardList({keyspace: {name, shards}, placement, transfers, chosen, choose}) {
   const [{all, page}, setList] = useState({all: false, page: 0});
   /** @param {Shard} shard */
   const stateOf = shard => placement.states[shard.shard];
@@ -161,10 +186,13 @@ function ShardList({keyspace: {name, shards}, placement, self, chosen, choose}) 
     <th scope="row">${shard.shard}</th>
     <td class="left"><b class=${levels[stateOf(shard)]}>${stateOf(shard)}</b></td>
     <td class="left">${shard.members.join(", ")}${shard.moving && ` → ${shard.target.join(", ")}`}</td>
-    <td class="left detail">${detailOf(shard, placement, self)}</td>
+    <td class="left detail">
+      ${detailOf(shard, placement)}
+      ${transfers.filter(one => one.shard === shard.shard).map(one => html`<${Progress} transfer=${one} />`)}
+    </td>
     <td>${shard.bytes === undefined ? "–" : bytes(shard.bytes)}</td>
-    <td>${shard.keys === undefined ? "–" : number(shard.keys)}</td>
-    <td>${shard.writes_per_second === undefined ? "–" : number(shard.writes_per_second)}</td>
+    <td data-unit="keys">${shard.keys === undefined ? "–" : number(shard.keys)}</td>
+    <td data-unit="writes/s">${shard.writes_per_second === undefined ? "–" : number(shard.writes_per_second)}</td>
   </tr>`;
   const toggle = chosen >= 0 ? "Clear selection" : all ? "Hide stable shards" : "List all shards";
   const switchList = () => (chosen >= 0 ? choose(chosen) : setList({all: !all, page: 0}));
@@ -185,8 +213,20 @@ function ShardList({keyspace: {name, shards}, placement, self, chosen, choose}) 
     </footer>`;
 }
 
-/** @param {{keyspace: Keyspace, cluster: Cluster}} props */
-function KeyspaceCard({keyspace, cluster}) {
+/** @param {{keyspace: Keyspace}} props */
+function Totals({keyspace: {name, machine, shards}}) {
+  const unknown = shards.filter(shard => shard.bytes === undefined).length;
+  return html`<p class="totals">
+    <span><b>${bytes(totalOf(shards, "bytes"))}</b> per copy</span>
+    <span><b>${number(totalOf(shards, "keys"))}</b> keys</span>
+    <span><b>${number(totalOf(shards, "writes_per_second"))}</b> writes/s</span>
+    ${unknown > 0 && html`<span class="dim">no figures for ${plural(unknown, "shard")}</span>`}
+    ${machine !== "append_log" && html`<a href=${linkTo({keyspace: name})}>Browse keys</a>`}
+  </p>`;
+}
+
+/** @param {{keyspace: Keyspace, cluster: Cluster, transfers: Transfer[]}} props */
+function KeyspaceCard({keyspace, cluster, transfers}) {
   const [selection, select] = useState(-1);
   const {name, machine, protocol, replicas, dropping, shards} = keyspace;
   const placement = placementOf(keyspace, cluster);
@@ -207,8 +247,9 @@ function KeyspaceCard({keyspace, cluster}) {
       </h2>
       <b class="summary ${dropping ? "warn" : worst?.[1]}">${state}</b>
     </header>
-    <${Matrix} ...${shared} />
-    <${ShardList} keyspace=${keyspace} ...${shared} />
+    <${Totals} keyspace=${keyspace} />
+    <${Matrix} shards=${shards} ...${shared} />
+    <${ShardList} keyspace=${keyspace} transfers=${transfers.filter(one => one.keyspace === name)} ...${shared} />
   </section>`;
 }
 
@@ -229,8 +270,10 @@ function Legend({self}) {
   return html`<ul class="legend" aria-label="Legend">${entries.map(item)}</ul>`;
 }
 
-/** @param {{view: {cluster: Cluster, keyspaces: Keyspace[]}}} props */
-export function Keyspaces({view: {cluster, keyspaces}}) {
+/** @param {{view: import("./activity.js").View}} props */
+export function Keyspaces({view}) {
+  const {cluster, keyspaces} = view;
+  const transfers = transfersOf(view);
   if (keyspaces.length === 0)
     return html`<section>
       <h2>No keyspaces</h2>
@@ -240,5 +283,5 @@ export function Keyspaces({view: {cluster, keyspaces}}) {
       </p>
     </section>`;
   return html`<${Legend} self=${cluster.node} />
-    ${keyspaces.map(keyspace => html`<${KeyspaceCard} key=${keyspace.name} keyspace=${keyspace} cluster=${cluster} />`)}`;
+    ${keyspaces.map(keyspace => html`<${KeyspaceCard} key=${keyspace.name} ...${{keyspace, cluster, transfers}} />`)}`;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks the node that has served this page.
+import {encode} from "./bytes.js";
 
 const place = "quorate-login";
 let login = JSON.parse(sessionStorage.getItem(place) ?? "null");
@@ -18,9 +19,13 @@ export const onLoginEnded = then => (whenEnded = then);
 
 export const loggedIn = () => login !== null;
 
+const authorizationOf = ({token, user, password}) =>
+  token ? `Bearer ${token}` : `Basic ${btoa(encode(`${user}:${password}`))}`;
+
 function keep(made) {
   login = made;
-  if (made) sessionStorage.setItem(place, JSON.stringify(made));
+  // A password is never stored.
+  if (made?.token) sessionStorage.setItem(place, JSON.stringify(made));
   else sessionStorage.removeItem(place);
 }
 
@@ -31,8 +36,8 @@ function keep(made) {
  * The token goes in a header, never in a cookie, so no other site can use it. `credentials: "omit"` also keeps the
  * browser's own password window away, which a 401 with "Basic" would open.
  */
-export async function ask(path, {method = "GET", body, raw = false, timeout = 10_000, credentials = "omit"} = {}) {
-  const sent = login;
+export async function ask(path, options = {}) {
+  const {method = "GET", body, raw = false, timeout = 10_000, credentials = "omit", as: sent = login} = options;
   let response;
   try {
     response = await fetch(path, {
@@ -40,10 +45,10 @@ export async function ask(path, {method = "GET", body, raw = false, timeout = 10
       credentials,
       cache: "no-store",
       headers: {
-        ...(sent && {Authorization: "Bearer " + sent.token}),
+        ...(sent && {Authorization: authorizationOf(sent)}),
         ...(body && {"Content-Type": "application/json"}),
       },
-      body: body && JSON.stringify(body),
+      body: typeof body === "object" ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(timeout),
     });
     if (response.ok) return raw ? response : await response.json();
@@ -58,9 +63,33 @@ export async function ask(path, {method = "GET", body, raw = false, timeout = 10
   throw new Refused(response.status, told.error, told.message ?? `The node returned HTTP status ${response.status}.`);
 }
 
+async function tokenFor(credentials) {
+  const {token, number} = await ask("/access/login", {method: "POST", body: credentials, as: null});
+  return {token, number};
+}
+
+/** Creating a token needs a majority. Without one, each request carries the password, which the node checks itself. */
 export async function logIn(user, password) {
-  const {token, number} = await ask("/access/login", {method: "POST", body: {user, password}});
-  keep({token, number});
+  try {
+    keep(await tokenFor({user, password}));
+  } catch (error) {
+    if (error.status > 0 && error.status < 500) throw error;
+    await ask("/access/me", {as: {user, password}});
+    keep({user, password});
+  }
+}
+
+let nextExchangeAt = 0;
+
+/** Tries to replace a remembered password with a token, at most every 10 s. \returns whether it did */
+export async function exchangePassword() {
+  const held = login;
+  if (!held?.password || performance.now() < nextExchangeAt) return false;
+  nextExchangeAt = performance.now() + 10_000;
+  const made = await tokenFor(held).catch(() => null);
+  if (!made || login !== held) return false;
+  keep(made);
+  return true;
 }
 
 /** The browser shows its certificate for this one request only; from then on there is a token. */

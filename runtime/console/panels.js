@@ -4,11 +4,22 @@ import {html, useLayoutEffect, useRef, useState} from "./preact-htm.js";
 import {Chart, colourOf} from "./charts.js";
 import {actions} from "./actions.js";
 import {Quiet} from "./controls.js";
-import {bytes, clock, duration, millis, number} from "./format.js";
-import {absences, happenings, isLow, longestGap, span} from "./state.js";
+import {bytes, clock, duration, latency, millis, number, plural} from "./format.js";
+import {totalOf} from "./placement.js";
+import {absences, freshForMs, happenings, isLow, longestGap, span} from "./state.js";
 
 const signs = {ok: "✓", warn: "!", bad: "✕"};
-const levels = {up: "ok", "catching up": "warn", quarantined: "bad", unreachable: "bad", observer: "dim"};
+const levels = {
+  up: "ok",
+  "catching up": "warn",
+  "awaits replacement": "warn",
+  quarantined: "bad",
+  unreachable: "bad",
+  unknown: "dim",
+};
+const shownNodes = 20;
+/** As in the alert QuorateBackupTooOld. */
+const backupAgeMax = 26 * 3600;
 
 /** What a kind of event is called, how it looks, and what it means. */
 const kinds = {
@@ -31,11 +42,17 @@ const kindOf = what => kinds[what] ?? [what, "quiet", ""];
 const Name = ({place, children}) =>
   html`<span class="name"><i class="dot" style=${{background: `var(${colourOf(place)})`}}></i>${children}</span>`;
 
-export function Glance({view, judged: {level, title, text}, mayChange}) {
+export function Glance({view, members, judged: {level, title, text}, mayChange}) {
   const {cluster} = view;
   const last = view.samples.at(-1) ?? {};
   const total = Object.values(last.writes ?? {}).reduce((sum, n) => sum + n, 0);
   const gap = longestGap(view);
+  const live = members.filter(m => m.reachable && m.age < freshForMs).map(m => m.figures);
+  const stores = [view.store, ...view.keyspaces.flatMap(k => k.shards)];
+  const {backup} = cluster;
+  const backupAge = html`<span class=${backup?.age_s <= backupAgeMax ? "" : "warn"}>
+    ${backup ? duration(backup.age_s * 1000) : "never"}
+  </span>`;
   // A sample is a second.
   const failed = Math.round(view.samples.reduce((sum, s) => sum + (s.refused ?? 0), 0));
   const figure = (id, name, value, unit, more) =>
@@ -53,58 +70,102 @@ export function Glance({view, judged: {level, title, text}, mayChange}) {
       </div>
     </div>
     <dl>
-      ${figure("rate", "Acknowledged", number(total), "writes/s")}
-      ${figure("latency", "Latency", millis(last.p50_ms), "ms p50", `${millis(last.p99_ms)} ms p99`)}
+      ${figure("rate", "Writes", number(total), "/s")}
+      ${figure("reads", "Reads", number(last.reads), "/s")}
+      ${figure("etcd", "etcd requests", number(last.etcd_requests), "/s")}
+      ${figure("latency", "Write latency", latency(last.p50_ms), "ms p50", last.p99_ms ? `${millis(last.p99_ms)} ms p99` : "no writes")}
       ${figure("gap", "Longest write gap", number(gap?.gap_ms), "ms", gap && `at ${clock(gap.t, view.now)}`)}
-      ${figure("refused", "Rejected or failed", number(last.refused, last.refused > 0 && last.refused < 10 ? 1 : 0), "/s now", failed && `${number(failed)} since ${clock(view.samples[0].t, view.now)}`)}
+      ${figure("refused", "Rejected or failed", number(last.refused, last.refused > 0 && last.refused < 10 ? 1 : 0), "/s now", failed > 0 && `${number(failed)} since ${clock(view.samples[0].t, view.now)}`)}
+      ${figure("watches", "Watches", number(totalOf(live, "watches")), "", view.store.leases >= 0 && plural(view.store.leases, "lease"))}
+      ${figure("stored", "Keys", number(totalOf(stores, "keys")), "", view.keyspaces.length > 0 && `with ${plural(view.keyspaces.length, "keyspace")}`)}
+      ${figure("backup", "Last backup", backupAge, backup && "ago", backup && `${bytes(backup.bytes)} at ${clock(backup.saved_ms, view.now)}`)}
     </dl>
   </section>`;
 }
 
-const columns = [
-  ["Writes/s", m => number(m.figures?.writes), "live"],
-  ["p99 ms", m => millis(m.figures?.p99_ms), "live"],
-  ["Batches behind", m => number(m.behind)],
-  ["RTT ms", m => (m.self ? "–" : millis(m.figures?.rtt_ms)), "live"],
-  ["Sync p99 ms", m => millis(m.figures?.sync_p99_ms), "live"],
-  ["In flight", m => (m.self ? "–" : bytes(m.bytes_in_flight))],
-  ["Dropped", m => (m.self ? "–" : number(m.messages_dropped))],
-  ["CPU", m => (m.figures ? number(m.figures.cpu * 100) + " %" : "–"), "live"],
-  ["Memory", m => bytes(m.figures?.memory_bytes), "live"],
-  ["Certificate", m => (m.figures?.certificate_days >= 0 ? number(m.figures.certificate_days) + " d" : "–")],
-];
+function diskOf({name, room, figures: {disk_bytes: size, free_bytes: free} = {}}) {
+  if (!size) return "–";
+  const look = room && room !== "ok" ? "bad" : "";
+  return html`${number(100 - (100 * free) / size)} % of ${bytes(size)} <progress class=${look} aria-label="Disk use of ${name}" max=${size} value=${size - free} />`;
+}
+
+const columnGroups = {
+  Overview: [
+    ["Zone", m => (m.zone && m.zone !== m.name ? m.zone : "–")],
+    ["Version", m => m.figures?.version ?? "–"],
+    ["Uptime", m => (m.figures?.uptime_s >= 0 ? duration(m.figures.uptime_s * 1000) : "–"), "live"],
+    ["Data", m => bytes(m.figures?.data_bytes), "live"],
+    ["Disk used", diskOf, "live"],
+    ["CPU", m => (m.figures ? number(m.figures.cpu * 100) + " %" : "–"), "live"],
+    ["Memory", m => bytes(m.figures?.memory_bytes), "live"],
+    ["Certificate", m => (m.figures?.certificate_days >= 0 ? number(m.figures.certificate_days) + " d" : "–")],
+  ],
+  Traffic: [
+    ["Writes/s", m => number(m.figures?.writes), "live"],
+    ["Reads/s", m => number(m.figures?.reads), "live"],
+    ["etcd requests/s", m => number(m.figures?.etcd_requests), "live"],
+    ["Watches", m => number(m.figures?.watches), "live"],
+    ["Rejected/s", m => number(m.figures?.refused), "live"],
+    ["Write p99 ms", m => latency(m.figures?.p99_ms), "live"],
+  ],
+  Replication: [
+    ["Batches behind", m => number(m.behind)],
+    ["RTT ms", m => latency(m.figures?.rtt_ms), "live"],
+    ["Sync p99 ms", m => latency(m.figures?.sync_p99_ms), "live"],
+    ["In flight", m => bytes(m.bytes_in_flight)],
+    ["Dropped", m => number(m.messages_dropped)],
+  ],
+};
+
+/** Of many nodes, returns the voting members, then those in trouble. */
+function foremost(members) {
+  if (members.length <= shownNodes) return members;
+  const rank = m => (!m.observer || m.self ? 0 : ["up", "unknown"].includes(m.state) ? 2 : 1);
+  return [...members].sort((a, b) => rank(a) - rank(b)).slice(0, shownNodes);
+}
 
 function note(view, m) {
-  if (m.state === "unreachable" && !m.observer)
-    return `for ${duration(view.now - (absences(view, m).at(-1)?.from ?? view.now))}`;
-  if (m.observer) return m.purpose;
-  if (m.age > 3000) return Number.isFinite(m.age) ? `metrics ${duration(m.age)} old` : "no metrics yet";
-  return m.room && m.room !== "ok" ? `disk ${m.room}` : "";
+  const notes = [
+    m.state === "unreachable" && `for ${duration(view.now - (absences(view, m).at(-1)?.from ?? view.now))}`,
+    m.state === "unknown" && "see a voting member's console",
+    m.purpose === "permanent" ? "non-voting" : m.purpose,
+    m.draining && "draining",
+    m.reachable && m.age > freshForMs && (Number.isFinite(m.age) ? `metrics ${duration(m.age)} old` : "no metrics yet"),
+    m.reachable && m.room && m.room !== "ok" && `disk ${m.room}`,
+  ];
+  return notes.filter(Boolean).join(", ");
 }
 
 /** One figure of a member; dim where it is old, and none where the node is gone. */
 function Cell({column: [name, of, live], m}) {
   const low = name === "Certificate" && isLow(m.figures?.certificate_days);
-  const look = live && m.age > 3000 ? "old" : low ? "warn" : "";
+  const look = live && m.age > freshForMs ? "old" : low ? "warn" : "";
   return html`<td data-name=${name} class=${look}>${live && !m.reachable ? "–" : of(m)}</td>`;
 }
 
 export function Members({view, members, mayChange}) {
+  const [group, setGroup] = useState("Overview");
+  const [all, setAll] = useState(false);
+  const columns = columnGroups[group];
+  const choice = name => html`<button aria-pressed=${`${name === group}`} onClick=${() => setGroup(name)}>${name}</button>`;
   const holdsShards = m => view.keyspaces.some(k => k.shards.some(s => s.members.includes(m.name)));
-  const row = (m, place) => html`<tr key=${m.name} data-node=${m.name} data-state=${m.state}>
-    <th scope="row" class="left"><${Name} place=${place}>${m.name}<//>${m.self && html` <small>this node</small>`}</th>
+  const row = m => html`<tr key=${m.label} data-node=${m.label} data-state=${m.state}>
+    <th scope="row" class="left"><${Name} place=${members.indexOf(m)}>${m.name}<//>${m.self && html` <small>this node</small>`}</th>
     <td class="left state"><b class=${levels[m.state]}>${m.state}</b> <small>${note(view, m)}</small></td>
     ${columns.map(column => html`<${Cell} column=${column} m=${m} />`)}
     ${
       mayChange &&
       html`<td class="act">
-        <${Quiet} label="Remove ${m.name}" act=${() => actions.remove(view.cluster, m, holdsShards(m))}>Remove…<//>
+        ${m.label === m.name && html`<${Quiet} label="Remove ${m.name}" act=${() => actions.remove(view.cluster, m, holdsShards(m))}>Remove…<//>`}
       </td>`
     }
   </tr>`;
   return html`<section aria-labelledby="members">
-    <h2 id="members">Members</h2>
-    <div class="scroll">
+    <header>
+      <h2 id="members">Nodes</h2>
+      <div class="switch" role="group" aria-label="Columns">${Object.keys(columnGroups).map(choice)}</div>
+    </header>
+    <div class="scroll" tabindex="0" role="group" aria-labelledby="members">
       <table class="members">
         <thead>
           <tr>
@@ -114,9 +175,10 @@ export function Members({view, members, mayChange}) {
             ${mayChange && html`<th scope="col"><span class="hidden">Actions</span></th>`}
           </tr>
         </thead>
-        <tbody>${members.map(row)}</tbody>
+        <tbody>${(all ? members : foremost(members)).map(row)}</tbody>
       </table>
     </div>
+    ${members.length > shownNodes && html`<${Quiet} act=${() => setAll(!all)}>${all ? "Show fewer" : `Show all ${number(members.length)} nodes`}<//>`}
   </section>`;
 }
 
@@ -170,21 +232,29 @@ export function History({view, members}) {
   const [chosen, choose] = useState("");
   const time = span(view);
   const shared = {samples: view.samples, time};
-  const writes = members
-    .filter(m => !m.observer)
-    .map(m => ({name: m.name, colour: colourOf(members.indexOf(m)), of: s => s.writes?.[m.name]}));
+  // In a large cluster, the node sums up the non-voting nodes.
+  const sampled = new Set(view.samples.flatMap(s => Object.keys(s.writes ?? {})));
+  const writes = [...members.map(m => m.label), "non-voting nodes"]
+    .map((name, place) => ({name, colour: colourOf(place), of: s => s.writes?.[name]}))
+    .filter(({name}) => sampled.has(name));
+  const requests = [
+    {name: "reads", colour: "--info", of: s => s.reads},
+    {name: "etcd requests", colour: "--n5", of: s => s.etcd_requests},
+  ];
+  const lanes = foremost(members).filter(m => m.label === m.name);
   const waits = [
-    {name: "p50", colour: "--quiet", of: s => s.p50_ms},
-    {name: "p99", colour: "--ink", of: s => s.p99_ms},
+    {name: "p50", colour: "--quiet", of: s => s.p50_ms || null},
+    {name: "p99", colour: "--ink", of: s => s.p99_ms || null},
   ];
   const rows = happenings(view, chosen).slice(0, shownEvents);
   return html`<section class="history" aria-labelledby="history">
     <div>
       <h2 id="history">Last ${duration(Math.round((time.to - time.from) / 60_000) * 60_000)}</h2>
       <${Chart} title="Writes/s by node" series=${writes} format=${number} height=${140} stack bare ...${shared} />
-      <${Chart} title="Latency, ms" series=${waits} format=${millis} height=${110} ...${shared} />
+      <${Chart} title="Requests/s" series=${requests} format=${number} height=${80} bare ...${shared} />
+      <${Chart} title="Write latency, ms" series=${waits} format=${millis} height=${110} ...${shared} />
       <ul class="lanes" aria-label="Timeline of each node">
-        ${members.map((m, place) => html`<${Lane} key=${m.name} member=${m} ...${{view, place, time, chosen, choose}} />`)}
+        ${lanes.map(m => html`<${Lane} key=${m.name} member=${m} place=${members.indexOf(m)} ...${{view, time, chosen, choose}} />`)}
       </ul>
     </div>
     <div class="events">
@@ -206,12 +276,12 @@ export function Balancer({view, members, mayChange}) {
   const spreads = shown.some(m => m.commands.share > 0);
   const row = m => {
     const place = members.indexOf(m);
-    const {share, latency_ms: latency} = m.commands;
+    const {share, latency_ms: took} = m.commands;
     return html`<tr key=${m.name}>
       <th scope="row" class="left"><${Name} place=${place}>${m.name}<//></th>
       <td class="part"><i style=${{width: share * 100 + "%", background: `var(${colourOf(place)})`}}></i></td>
       <td>${number(share * 100)} %</td>
-      <td class="dim">${millis(latency)} ms</td>
+      <td class="dim">${latency(took)} ms</td>
     </tr>`;
   };
   return html`<section aria-labelledby="balancer">

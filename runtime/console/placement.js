@@ -25,6 +25,7 @@
  * @property {Shard[]} shards
  */
 
+/** @typedef {{bytes?: number, keys?: number, writes_per_second?: number}} Load */
 /** @typedef {{name: string, zone?: string, holds_shards?: boolean, reachable?: boolean}} ClusterNode */
 /** @typedef {{keyspace: string, shard: number, asleep: boolean, copying_from: string, received_bytes: number}} Replica */
 /** @typedef {{node: string, members?: ClusterNode[], observers?: ClusterNode[], shards?: Replica[]}} Cluster */
@@ -111,6 +112,21 @@ export function placementOf(keyspace, cluster) {
   const nodes = [...rows.values()].sort((a, b) => compare(a.zone, b.zone) || compare(a.name, b.name));
   return {states, nodes, local};
 }
+
+/**
+ * Returns how many more nodes may fail, whichever they are, before a shard loses its majority.
+ * @param {Keyspace} keyspace
+ */
+export const spareOf = ({shards}) =>
+  Math.min(...shards.map(shard => Math.ceil(shard.members.length / 2) - 1 - impairedOf(shard).length));
+
+/**
+ * Sums a figure over shards. The result is NaN if none reports it.
+ * @param {Load[]} parts
+ * @param {keyof Load} figure
+ */
+export const totalOf = (parts, figure) =>
+  parts.some(part => figure in part) ? parts.reduce((sum, part) => sum + (part[figure] ?? 0), 0) : Number.NaN;
 
 /**
  * Returns the keyspaces that have shards without a majority, with their number.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What this page has heard from its node, and what follows from it. Knows neither the document nor the network.
 import {clock, duration, listed, number, plural} from "./format.js";
-import {impairedOf, outagesOf} from "./placement.js";
+import {impairedOf, outagesOf, spareOf} from "./placement.js";
 
 /** The most that is kept, whatever a node sends. */
 export const limits = {samples: 900, events: 600, log: 400};
+/** In a large cluster, non-voting nodes report every four seconds. */
+export const freshForMs = 6000;
 const certificateDaysLow = 14;
 
 export const emptyView = () => ({
@@ -14,6 +16,7 @@ export const emptyView = () => ({
   health: null,
   cluster: null,
   nodes: {},
+  store: {},
   keyspaces: [],
   samples: [],
   events: [],
@@ -32,6 +35,7 @@ export function takeIn(view, answer) {
   }
   const {seq, boot, now_ms: now, health, cluster, nodes} = answer;
   Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}, keyspaces: answer.keyspaces ?? []});
+  view.store = answer.store ?? {};
   for (const one of answer.samples ?? []) {
     // A clock that was set back writes the same seconds again.
     while (view.samples.length && view.samples.at(-1).t >= one.t) view.samples.pop();
@@ -70,7 +74,7 @@ export function absences(view, member) {
   const last = out.at(-1);
   if (member.reachable && last?.to === null) last.to = view.now;
   // Silent since before this node's own start: it has seen no loss.
-  if (!member.reachable && !member.observer && last?.to !== null)
+  if (member.reachable === false && last?.to !== null)
     out.push({from: view.now - (member.silent_ms ?? 0), to: null});
   return out;
 }
@@ -83,33 +87,52 @@ export function membersOf(view) {
   const perSecond = last.t > first.t ? ((last.applied - first.applied) * 1000) / (last.t - first.t) : 0;
   // What others have applied is heard a little later: up to three seconds' work is no delay.
   const behindMax = Math.max(100, 3 * perSecond);
+  const names = new Set();
   const one = (m, observer) => {
-    const self = m.name === cluster.node;
-    const reachable = observer ? (m.reachable ?? (nodes[m.name]?.age_ms ?? Infinity) < 10_000) : self || m.reachable;
-    const behind = m.applied > 0 || self ? Math.max(0, last.applied - m.applied) : NaN;
-    const quarantined = self ? cluster.log?.quarantined : m.quarantined;
-    const catching = behind > behindMax || (self && cluster.catching_up?.from);
-    const state = observer
-      ? "observer"
-      : !reachable
-        ? "unreachable"
-        : quarantined
-          ? "quarantined"
-          : catching
-            ? "catching up"
-            : "up";
-    const figures = nodes[m.name];
-    return {...m, self, reachable, behind, state, figures, age: figures?.age_ms ?? Infinity, observer};
+    // A replacement has the name of the node that it replaces.
+    const label = names.has(m.name) ? `${m.name}/${m.disk}` : m.name;
+    names.add(m.name);
+    const self = m.name === cluster.node && m.disk === cluster.disk;
+    const figures = nodes[label];
+    const age = figures?.age_ms ?? Infinity;
+    // Undefined between two non-voting nodes that share no shard.
+    const reachable = self || m.reachable;
+    // A non-voting node's position is as old as its figures.
+    const then = newest.findLast(({t}) => t <= last.t - age - 1000);
+    const lag = observer ? then?.applied - figures?.applied : m.applied > 0 || self ? last.applied - m.applied : NaN;
+    const behind = Math.max(0, lag);
+    const copies = age < freshForMs && figures.transfers?.some(t => !t.keyspace && t.done_bytes + t.total_bytes > 0);
+    const [state] = [
+      ["unknown", reachable === undefined],
+      ["awaits replacement", !reachable && !observer && cluster.new_disks?.includes(m.name)],
+      ["unreachable", !reachable],
+      ["quarantined", self ? cluster.log?.quarantined : m.quarantined],
+      ["catching up", behind > behindMax || copies || (self && !observer && cluster.catching_up?.from)],
+      ["up", true],
+    ].find(([, holds]) => holds);
+    return {...m, label, self, reachable, behind, state, figures, age, observer};
   };
-  const members = (cluster.members ?? []).map(m => one(m, false));
-  const names = new Set(members.map(m => m.name));
-  return [...members, ...(cluster.observers ?? []).filter(o => !names.has(o.name)).map(o => one(o, true))];
+  return [...(cluster.members ?? []).map(m => one(m, false)), ...(cluster.observers ?? []).map(o => one(o, true))];
 }
+
+/** Says how many failures the cluster survives, or its weakest keyspaces if they survive fewer. */
+function tolerance(spare, keyspaces, more) {
+  const fail = count => (count === 1 ? `If one${more} fails` : `If ${number(count)}${more} fail`);
+  if (spare < 1) return `${fail(1)}, writes stop.`;
+  const kept = keyspaces.filter(k => !k.dropping);
+  const least = Math.max(0, Math.min(...kept.map(spareOf)));
+  if (least >= spare) return `${fail(spare)}, writes continue.`;
+  const weakest = kept.filter(k => spareOf(k) <= least).map(k => k.name);
+  return `${fail(least + 1)}, some keys of ${few(weakest)} may become unavailable.`;
+}
+
+const few = names => listed(names.length > 4 ? [...names.slice(0, 3), `${number(names.length - 3)} others`] : names);
 
 /** One glance: {level: "ok" | "warn" | "bad", title, text}. */
 export function verdict(view, members) {
   const {ok, reason} = view.health;
-  if (!ok) return {level: "bad", title: "Not healthy", text: sentence(reason || "the node reported no reason")};
+  const title = view.cluster.founded && !view.cluster.majority ? "No majority" : "Not healthy";
+  if (!ok) return {level: "bad", title, text: sentence(reason || "the node reported no reason")};
   const outages = outagesOf(view.keyspaces);
   if (outages.length)
     return {
@@ -119,11 +142,11 @@ export function verdict(view, members) {
     };
   const voters = members.filter(m => !m.observer);
   const by = state => voters.filter(m => m.state === state);
-  const are = list => `${listed(list.map(m => m.name))} ${list.length > 1 ? "are" : "is"}`;
+  const are = list => `${few(list.map(m => m.name))} ${list.length > 1 ? "are" : "is"}`;
   const warn = (title, text) => ({level: "warn", title, text});
   // So many of those that serve may fail until there is no majority.
   const spare = by("up").length + by("catching up").length - Math.floor(voters.length / 2) - 1;
-  const margin = spare < 1 ? "If one more fails, writes stop." : `If ${spare === 1 ? "one more fails" : `${number(spare)} more fail`}, writes still continue.`;
+  const margin = tolerance(spare, view.keyspaces, " more");
 
   const gone = by("unreachable");
   if (gone.length) {
@@ -131,10 +154,10 @@ export function verdict(view, members) {
     const when = `Since ${clock(since, view.now)} (${duration(view.now - since)}).`;
     return warn(`Healthy, but ${are(gone)} unreachable`, `${when} Writes continue. ${margin}`);
   }
-  const holders = new Set(view.keyspaces.flatMap(k => k.shards.flatMap(s => s.members)));
-  const lostHolders = (view.cluster.observers ?? []).filter(o => o.reachable === false && holders.has(o.name));
-  if (lostHolders.length)
-    return warn(`Healthy, but ${are(lostHolders)} unreachable`, "Some shards lack a replica. Writes continue.");
+  const emptied = by("awaits replacement");
+  if (emptied.length) return warn(`Healthy, but ${are(emptied)} waiting to be replaced`, `Writes continue. ${margin}`);
+  const lost = members.filter(m => m.observer && m.state === "unreachable");
+  if (lost.length) return warn(`Healthy, but ${are(lost)} unreachable`, `Writes continue. ${margin}`);
   const strange = by("quarantined");
   if (strange.length)
     return warn(`Healthy, but ${are(strange)} quarantined`, `Its state differs from the majority's. ${margin}`);
@@ -153,19 +176,9 @@ export function verdict(view, members) {
       `Healthy, but renew ${old.name}'s certificate`,
       `It expires in ${plural(old.figures.certificate_days, "day")}.`,
     );
-  const all = voters.length > 1 ? `All ${voters.length} members are up.` : "The only member is up.";
-  const fragile = view.keyspaces.filter(k => k.shards.some(shard => shard.members.length < 2 * spare + 1));
-  if (spare > 0 && fragile.length)
-    return {
-      level: "ok",
-      title: "Healthy",
-      text: `${all} If ${spare === 1 ? "one fails" : `${number(spare)} fail`}, some keys of ${listed(fragile.map(k => k.name))} become unavailable.`,
-    };
-  return {
-    level: "ok",
-    title: "Healthy",
-    text: `${all} ${spare < 1 ? "If one fails, writes stop." : `If ${spare === 1 ? "one fails" : `${number(spare)} fail`}, writes continue.`}`,
-  };
+  const kind = members.length > voters.length ? "voting member" : "member";
+  const all = voters.length > 1 ? `All ${voters.length} ${kind}s are up.` : `The only ${kind} is up.`;
+  return {level: "ok", title: "Healthy", text: `${all} ${tolerance(spare, view.keyspaces, "")}`};
 }
 
 export const isLow = days => days >= 0 && days < certificateDaysLow;

@@ -2,7 +2,7 @@
 // Uses the web console as people do, in a headless Chromium, while nodes are killed and started. One line per check; exit code 1 where one has failed.
 //
 //   QUORATE_CONSOLE_NODES     addresses of three nodes, n1 to n3: https://127.0.0.1:8101,… Not set: the made-up ones of mock.mjs
-//   QUORATE_CONSOLE_CONTROL   a program that is called with "kill n2", "start n2", "stop n1", "start n1", and comes back when that is done
+//   QUORATE_CONSOLE_CONTROL   a program that is called with "kill n2", "start n2", "stop n1", "wipe n3", "start n4" (non-voting), and comes back when that is done
 //   QUORATE_CONSOLE_USER, QUORATE_CONSOLE_PASSWORD   an administrator
 //   QUORATE_CONSOLE_PICTURE   a file for a picture of the page (PNG)
 //   QUORATE_CHROMIUM          the browser (/usr/bin/chromium)
@@ -11,8 +11,10 @@ import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 import {promisify} from "node:util";
 import {checkActorTables} from "./actors_test.mjs";
-import {checkPlacementView} from "./keyspaces_test.mjs";
+import {checkKeys} from "./keys_test.mjs";
+import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {MockCluster} from "./mock.mjs";
+import {checkOutages} from "./outages_test.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
 const require = createRequire(import.meta.url);
@@ -95,7 +97,7 @@ page.on("request", request => {
 
 /** Waits until this is true in the page. */
 async function until(what, seconds, holds, ...values) {
-  const found = await page.waitForFunction(holds, {timeout: seconds * 1000, polling: 200}, ...values).catch(() => null);
+  const found = await page.waitForFunction(holds, {timeout: seconds * 1000, polling: 50}, ...values).catch(() => null);
   if (found) return;
   const shown = await page.evaluate(() => document.body.innerText.slice(0, 400).replace(/\s+/g, " "));
   throw new Error(`${what} did not come within ${seconds} s; the page shows: ${shown}`);
@@ -133,9 +135,9 @@ async function fill(selector, text) {
   await page.$eval(selector, field => (field.value = ""));
   await page.type(selector, text);
 }
-async function logIn(secret) {
+async function logIn(secret = password, name = user) {
   await page.waitForSelector("input[name=user]", {timeout: 15_000});
-  await fill("input[name=user]", user);
+  await fill("input[name=user]", name);
   await fill("input[name=password]", secret);
   await page.keyboard.press("Enter");
 }
@@ -151,6 +153,7 @@ const ask = (method, path, body) =>
         headers: {Authorization: `Bearer ${token}`},
       });
       if (!answer.ok) throw new Error(`${m} ${p}: ${answer.status} ${await answer.text()}`);
+      return answer.text();
     },
     method,
     path,
@@ -179,10 +182,25 @@ async function noFaults(where) {
   }
 }
 
+/** Runs steps in which the node is expected to refuse requests. */
+async function refusing(steps) {
+  mayFail = true;
+  await steps().finally(() => (mayFail = false));
+}
+async function snap(name) {
+  if (!picture) return;
+  for (const width of [390, 1440]) {
+    await page.setViewport({width, height: 1000});
+    await page.screenshot({path: picture.replace(/(\.png)?$/, `-${name}-${width}.png`), fullPage: true});
+  }
+}
+const waits = {until, untilSeen, untilGone, untilState};
+const tools = {page, check, expect, ask, control, press, show, logIn, refusing, snap, noFaults, ...waits};
+
 // --- what is checked ---
 
 try {
-  await page.goto(`${home}/console/`);
+  await page.goto(mock ? `${home}/console/` : home);
   await check("a wrong password is answered with a sentence", async () => {
     await logIn("not the password");
     await untilSeen(15, ".login [role=alert]", "Invalid user name or password");
@@ -212,7 +230,10 @@ try {
     await fill("input[name=key]", "<img");
     await press("List");
     await untilSeen(10, "section[aria-labelledby=keys] th", attack);
-    await press(attack);
+    await press("Read this key");
+    await untilSeen(10, "article", "no such key");
+    await untilSeen(10, ".keys th", attack);
+    await page.click(".keys th a");
     await untilSeen(10, "article pre", attack);
     expect(!(await has("img")), "an element was made of it");
     await show("cluster");
@@ -227,6 +248,14 @@ try {
     await untilSeen(5, '[data-shard="1"]', "n3");
     await show("cluster");
   });
+  if (!mock) await checkKeys(tools);
+  if (!mock)
+    await check("keys, leases and the missing backup are counted, and idle latency is not zero", async () => {
+      await untilSeen(30, "#stored", "1,022");
+      await untilSeen(30, "#watches", "1 lease");
+      await untilSeen(30, "#backup", "never");
+      await untilSeen(30, "#latency b", "–");
+    });
   await check("a node that is killed is shown as unreachable within 15 s, and on its time line", async () => {
     await control("kill", "n2");
     await untilState(15, "n2", "unreachable");
@@ -318,7 +347,8 @@ try {
     await logIn(password);
     await untilSeen(15, "main section");
   });
-  // Before axe, which is no part of the page.
+  await show("cluster");
+  if (!mock) await checkOutages(tools);
   await check("the browser has complained of nothing", async () => expect(!complaints.length, complaints.join("; ")));
   await check("no other host was asked", async () => expect(!foreign.size, [...foreign].join(", ")));
   await check("axe finds nothing serious", async () => {
@@ -337,6 +367,7 @@ try {
     await noFaults("the form to log in");
   });
   await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
+  await checkTolerance(tools);
   await checkActorTables({page, check, expect, has, noFaults, attack, picture});
 } catch (error) {
   ++failures;

@@ -21,11 +21,40 @@ function troubledView(markup) {
   }
   const single = {...stableKeyspace("single", 1, nodes.slice(0, 1)), machine: markup};
   const shards = [{keyspace: "single", shard: 0, asleep: true, copying_from: "", received_bytes: 0}];
+  for (const shard of large.shards) Object.assign(shard, {bytes: 2 ** 20, keys: 2, writes_per_second: 0});
+  large.shards[7].writes_per_second = 900;
+  const copy = {keyspace: "large", shard: 100, from: "n2", done_bytes: 1024, total_bytes: 4096, remaining_s: 3};
   return {
+    nodes: {n4: {age_ms: 0, transfers: [copy]}, n12: {age_ms: 60_000, transfers: [{...copy, shard: 101}]}},
     health: {ok: true},
     cluster: {node: "n1", members: nodes.slice(0, 3), observers: nodes.slice(3), shards},
     keyspaces: [large, single, stableKeyspace("users", 12, nodes.slice(0, 11))],
   };
+}
+
+export async function checkTolerance({page, check, expect}) {
+  await check("the verdict says what the weakest keyspace survives", async () => {
+    for (const [voters, replicas, dead, ending] of [
+      [3, 3, 0, "If one fails, writes continue."],
+      [3, 2, 0, "If one fails, some keys of k may become unavailable."],
+      [5, 1, 0, "If one fails, some keys of k may become unavailable."],
+      [5, 3, 0, "If 2 fail, some keys of k may become unavailable."],
+      [5, 3, 1, "If one more fails, some keys of k may become unavailable."],
+      [3, 3, 1, "If one more fails, writes stop."],
+    ]) {
+      const members = Array.from({length: voters}, (_, i) => ({name: `n${i}`, reachable: i >= dead}));
+      const keyspace = stableKeyspace("k", 1, members.slice(0, replicas));
+      keyspace.shards[0].replicas = members.slice(0, dead).map(({name}) => ({node: name, member: true, state: "unreachable"}));
+      const answer = {now_ms: 0, health: {ok: true}, cluster: {members}, keyspaces: [keyspace]};
+      const text = await page.evaluate(async state => {
+        const {emptyView, membersOf, takeIn, verdict} = await import("/console/state.js");
+        const view = emptyView();
+        takeIn(view, state);
+        return verdict(view, membersOf(view)).text;
+      }, answer);
+      expect(text.endsWith(ending), `${voters} voters, ${replicas} replicas, ${dead} dead: ${text}`);
+    }
+  });
 }
 
 export async function checkPlacementView({page, check, expect, press, has, noFaults, attack, picture}) {
@@ -56,6 +85,11 @@ export async function checkPlacementView({page, check, expect, press, has, noFau
       expect(await has(selector), `there is no ${selector}`);
     expect((await listedShards()).startsWith("1023,100,101,"), "the unavailable shard is not listed first");
     expect(await has('[data-shard="100"]', "n1, n2, n3 → n2, n3, n4"), "a move does not show its target");
+  });
+  await check("a keyspace shows its size, its busiest shard and the progress of live copies", async () => {
+    for (const text of ["1.0 GiB per copy", "2,048 keys", "up to 900, shard 7", "n2 → n4, 1.0 KiB of about 4.0 KiB, 3 s left"])
+      expect(await has(large, text), `"${text}" is missing`);
+    expect(!(await has('[data-shard="101"] progress')), "a dead node's copy is shown");
   });
   await check("names and reasons in a placement stay text", async () => {
     for (const selector of ['[data-shard="1023"]', "[data-holder=n1]", "[data-keyspace=single] h2"])

@@ -230,7 +230,7 @@ export class MockCluster {
     return {
       name: "demo",
       node: node.name,
-      disk: "0000000000000010",
+      disk: members[this.nodes.indexOf(node)]?.disk,
       boot: node.boot,
       founded: true,
       protocol: this.protocol,
@@ -244,7 +244,7 @@ export class MockCluster {
       members,
       level: 1,
       observers: [],
-      changes: "",
+      changes: [],
       member: true,
       log: {
         applied: node.applied,
@@ -283,6 +283,11 @@ export class MockCluster {
       memory_bytes: 73_400_320,
       certificate_days: 364,
       rtt_ms: n === node ? 0 : 0.24,
+      version: "0.3.0",
+      uptime_s: 93_600,
+      disk_bytes: 2e11,
+      free_bytes: 1e11,
+      data_bytes: 2e8,
       boot: n.boot,
     });
     const ok = cluster.majority;
@@ -363,7 +368,7 @@ export class MockCluster {
     if (asked === "GET /kv") {
       const prefix = parameter("prefix", "");
       const keys = [...this.keys]
-        .filter(([key]) => key.startsWith(prefix))
+        .filter(([key]) => key.startsWith(prefix) && key >= parameter("from", ""))
         .sort()
         .slice(0, Number(parameter("limit", 1000)));
       return {
@@ -373,12 +378,14 @@ export class MockCluster {
     }
     if (first === "kv" && request.method === "PUT")
       return (this.keys.set(second, body), {revision: ++this.revision, version: 1});
-    if (first === "kv") {
-      if (!this.keys.has(second)) throw new Refusal(404, "no_such_key", "Key not found.");
-      return {
-        raw: this.keys.get(second),
-        headers: {"Content-Type": "application/octet-stream", ETag: '"2"', "X-Quorate-Version": "1"},
-      };
+    if (asked === "POST /txn") {
+      const [{get, put, delete: removal}] = read().success;
+      const text = base64 => Buffer.from(base64, "base64").toString();
+      const key = text((get ?? put ?? removal).key_base64);
+      if (put) this.keys.set(key, text(put.value_base64));
+      if (removal) this.keys.delete(key);
+      const entries = this.keys.has(key) ? [{key, value: this.keys.get(key), mod_revision: 2, version: 1}] : [];
+      return {succeeded: true, responses: [{get: {entries}}]};
     }
     if (asked === "POST /append_log") {
       const {key, value} = read();

@@ -15,9 +15,12 @@ if [[ ${1:-} == control ]]; then
   case "$what" in
     kill) kill -9 "$pid" ;;
     stop) kill "$pid" ;;
+    wipe) rm -r "$place/data/$node" ;;
     start)
       cd "$place"
-      setsid "$QUORATE_RUNTIME/node_runtime" --config-file=cluster.conf --node="$node" --data-dir="data/$node" \
+      options=(--config-file=cluster.conf)
+      [[ $node != n4 ]] || options=(--config-file=n4.conf "--join=$(<n1.address)")
+      setsid "$QUORATE_RUNTIME/node_runtime" "${options[@]}" --node="$node" --data-dir="data/$node" \
         >>"$node.log" 2>&1 </dev/null &
       echo $! >"$node.pid"
       exit 0
@@ -41,11 +44,11 @@ program=$1
 shift
 place=$(mktemp -d)
 end() {
-  for node in n1 n2 n3; do
+  for node in n1 n2 n3 n4; do
     [[ ! -f $place/$node.pid ]] || kill "$(<"$place/$node.pid")" 2>/dev/null || true
   done
   sleep 1
-  for node in n1 n2 n3; do
+  for node in n1 n2 n3 n4; do
     [[ ! -f $place/$node.pid ]] || kill -9 "$(<"$place/$node.pid")" 2>/dev/null || true
   done
   rm -rf "$place"
@@ -54,12 +57,12 @@ trap end EXIT
 
 read -r -a ports < <(python3 - <<'END'
 import socket
-held = [socket.create_server(("127.0.0.1", 0)) for _ in range(6)]
+held = [socket.create_server(("127.0.0.1", 0)) for _ in range(8)]
 print(*(s.getsockname()[1] for s in held))
 END
 )
 cd "$place"
-"$QUORATE_RUNTIME/quorate" cert init demo n1 n2 n3 >/dev/null
+"$QUORATE_RUNTIME/quorate" cert init demo n1 n2 n3 n4 >/dev/null
 {
   echo 'cluster {'
   echo '  name = "demo"'
@@ -71,6 +74,10 @@ cd "$place"
   echo '  ]'
   echo '}'
 } >cluster.conf
+# A non-voting node, which the program may start.
+row="name = \"n4\", host = \"127.0.0.1\", port = ${ports[6]}, http = \"127.0.0.1:${ports[7]}\""
+sed "/^  ]/i { $row, zone = \"west\", votes = false, shards = false }" cluster.conf >n4.conf
+echo "127.0.0.1:${ports[0]}" >n1.address
 cat >control <<END
 #!/bin/sh
 exec "$here/nodes.sh" control "$place" "\$@"
