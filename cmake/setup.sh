@@ -60,6 +60,7 @@ packages=(
 [[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
 if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
   packages+=(git lld openssl jq flake8 mypy shellcheck lintian zsh python3-pip python3-setuptools python3-wheel)
+  packages+=(buildah python3-yaml)
   command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
   # The format and lint checks need version 14, which later releases do not have.
@@ -68,6 +69,7 @@ if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
   fi
   # These often come from other sources, whose packages conflict with Debian's.
   command -v npm >/dev/null || packages+=(nodejs npm)
+  PATH=$PATH:/usr/sbin command -v runc >/dev/null || packages+=(runc)
   command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
 fi
 

@@ -97,6 +97,11 @@ add_test(NAME setup_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/setup_test
 # The Debian package: built, installed, started, upgraded, removed.
 add_test(NAME cloud_test COMMAND "${PROJECT_SOURCE_DIR}/samples/cloud/test.sh" "${PROJECT_BINARY_DIR}")
 
+# The chart, the image and the Compose file; then the chart on a kubelet.
+add_test(NAME deploy_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/deploy/run.py" "${PROJECT_BINARY_DIR}")
+add_test(NAME kubelet_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/deploy/run.py" "${PROJECT_BINARY_DIR}" kubelet_test)
+set_tests_properties(kubelet_test PROPERTIES LABELS full RUN_SERIAL TRUE)
+
 # The rules and the dashboard in samples/observe, by Prometheus' own programs; the console, in a browser, on real nodes.
 add_test(NAME observe_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/observe/run.sh")
 add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.sh" "${PROJECT_BINARY_DIR}"
@@ -149,7 +154,7 @@ add_subdirectory(fuzz)
 add_subdirectory(bench EXCLUDE_FROM_ALL)
 
 # These check sources and packaging, which do not depend on a sanitizer.
-set_tests_properties(tidy_format report_test full_test observe_test package_test cloud_test setup_test
+set_tests_properties(tidy_format report_test full_test observe_test package_test cloud_test deploy_test setup_test
   PROPERTIES LABELS tooling)
 set_tests_properties(simulation_test shards_test PROPERTIES LABELS search)
 set_tests_properties(tidy_clang lint_test PROPERTIES LABELS "tooling;lint")

@@ -16,7 +16,7 @@ everything skipped. If CI is set, a skip is a failure.
 
   --lint         Also run the linters and type checkers, and compile the benchmarks. Implied by --full, and if CI is set
   --full         Also explore more seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
-                 smoke-test the benchmarks, and test real nodes under sanitizers (QUORATE_FULL=1).
+                 smoke-test the benchmarks, run the chart on a kubelet, and test real nodes under sanitizers (QUORATE_FULL=1).
                  After an interruption or a failure it skips the stages that have passed for the same sources
   --asan         Build and test with AddressSanitizer and UBSan
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
@@ -176,6 +176,7 @@ if [[ -n $only ]]; then
   program=$(sed -n "s|^build ${only%_smoke}: phony \(.*/${only%_smoke}\)\$|\1|p" "$build/build.ninja")
   case "$only" in
     bench_*) targets=(benchmarks) ;;
+    deploy_test | kubelet_test) targets=(node_runtime quorate_command) ;;
     tidy_clang) targets=(quorate_generated) ;;
     tidy_format | tidy_budget | lint_test | report_test | full_test | observe_test | upgrade_test) targets=() ;;
     *) targets=("${program:-all}") ;;

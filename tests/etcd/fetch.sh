@@ -9,6 +9,10 @@
 #   etcd-tools      etcdutl, etcd's unit, alerts and dashboard, from Debian unstable; PyYAML
 #   prometheus      from this system's release
 #   kubeadm         kubeadm 1.34, from conda-forge                  (or QUORATE_KUBEADM_BIN=DIR)
+#   helm            Helm 4 and Docker Compose, from conda-forge     (or QUORATE_HELM_BIN=DIR)
+#   kubelet         the other programs of Kubernetes 1.34, likewise (or QUORATE_KUBELET_BIN=DIR)
+#   rclone          as an S3 server, from conda-forge               (or QUORATE_RCLONE_BIN=DIR)
+#   containerd      with iptables and the CNI plug-ins, from this system's release
 #   storage-tests   Kubernetes' storage tests, from Debian unstable; compiling them takes 4 CPU minutes
 #   patroni         Patroni from Debian unstable, with PostgreSQL and libraries from this system's release
 #   python-etcd3    the library and its tests, from this system's release
@@ -110,19 +114,38 @@ fetch_prometheus() {
   mv "$scratch/root/usr/bin/prometheus" "$staging"
 }
 
-# from_conda_forge PROGRAM PACKAGE VARIABLE
+# from_conda_forge PROGRAMS PACKAGES VARIABLE: the first two are lists with spaces.
 from_conda_forge() {
+  local programs packages
+  read -ra programs <<<"$1"
+  read -ra packages <<<"$2"
   command -v micromamba >/dev/null ||
     die "$1 comes from conda-forge, and micromamba is not installed. Install it, or set" \
-      "$3 to a directory that holds $1 1.34."
+      "$3 to a directory that holds $1 ($2)."
   MAMBA_ROOT_PREFIX=$scratch/mamba quietly micromamba create --yes --prefix "$scratch/root" \
-    --override-channels --channel conda-forge "$2=1.34"
-  cp "$scratch/root/bin/$1" "$staging"
+    --override-channels --channel conda-forge "${packages[@]}"
+  (cd "$scratch/root/bin" && cp "${programs[@]}" "$staging")
 }
 
-fetch_kubernetes() { from_conda_forge kube-apiserver kubernetes-server QUORATE_KUBERNETES_BIN; }
+fetch_kubernetes() { from_conda_forge kube-apiserver kubernetes-server=1.34 QUORATE_KUBERNETES_BIN; }
 
-fetch_kubeadm() { from_conda_forge kubeadm kubernetes-node QUORATE_KUBEADM_BIN; }
+fetch_kubeadm() { from_conda_forge kubeadm kubernetes-node=1.34 QUORATE_KUBEADM_BIN; }
+
+fetch_helm() { from_conda_forge "helm docker-compose" "kubernetes-helm=4 docker-compose" QUORATE_HELM_BIN; }
+
+fetch_rclone() { from_conda_forge rclone "rclone>=1.65" QUORATE_RCLONE_BIN; }
+
+fetch_kubelet() {
+  from_conda_forge "kubelet kubectl kube-controller-manager kube-scheduler kube-proxy" \
+    "kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34" QUORATE_KUBELET_BIN
+}
+
+# Installing containerd would start it as a service.
+fetch_containerd() {
+  use_suite "$(this_release)"
+  unpack_missing "$staging" iptables
+  unpack "$staging" containerd containernetworking-plugins iptables
+}
 
 fetch_storage_tests() {
   local packages root=$scratch/root go
@@ -166,7 +189,10 @@ case $name in
   etcd) own=${QUORATE_ETCD_BIN:-} ;;
   kubernetes) own=${QUORATE_KUBERNETES_BIN:-} ;;
   kubeadm) own=${QUORATE_KUBEADM_BIN:-} ;;
-  etcd-tools | prometheus | storage-tests | patroni | python-etcd3 | npm-etcd3) own= ;;
+  rclone) own=${QUORATE_RCLONE_BIN:-} ;;
+  helm) own=${QUORATE_HELM_BIN:-} ;;
+  kubelet) own=${QUORATE_KUBELET_BIN:-} ;;
+  containerd | etcd-tools | prometheus | storage-tests | patroni | python-etcd3 | npm-etcd3) own= ;;
   --help | -h) exec sed -n '3,/^$/s/^# \?//p' "$0" ;;
   *) die "Unknown name '$name' (see --help)." ;;
 esac

@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The chart and the plain manifest on a real kubelet. No acknowledged write may be lost."""
+import contextlib
+import json
+import ssl
+import unittest
+from collections.abc import Iterator
+from pathlib import Path
+
+import yaml
+
+import addons
+import kubernetes
+from programs import CLOUD, PROGRAMS, ROOT, output, print_tails, spawn, wait_until
+from release import TIMEOUT, Release
+
+VERSION = yaml.safe_load((CLOUD / "chart/Chart.yaml").read_text())["appVersion"]
+VOTERS = ["member"] * 3
+
+
+def setUpModule() -> None:
+    try:
+        kubernetes.start(VERSION)
+    except AssertionError:
+        print_tails(list(Path().glob("*.log")), 15)
+        raise
+    addons.start()
+
+
+@contextlib.contextmanager
+def namespace(name: str, policy: str = "restricted") -> Iterator[Release]:
+    release = Release(name)
+    release.kubectl("label", "namespace", name, f"pod-security.kubernetes.io/enforce={policy}")
+    print()
+    try:
+        yield release
+    except Exception:
+        release.describe()
+        print_tails(list(Path("/var/log/pods").glob(f"{name}_*/*/*.log")), 25)
+        raise
+    finally:
+        release.kubectl("delete", "namespace", name, "--wait=false")
+
+
+def start_s3(release: Release) -> dict[str, object]:
+    """Returns the values for encrypted backups to a server with a private CA."""
+    Path("s3/bucket").mkdir(parents=True)
+    address = f"{kubernetes.ADDRESS}:9000"
+    kubernetes.processes.append(spawn("s3", "rclone", "serve", "s3", "s3", f"--addr={address}",
+                                      "--auth-key=tester,secret", "--cert=pki/api.pem", "--key=pki/api.key"))
+    output(PROGRAMS / "quorate", "backup", "key", "key")
+    release.kubectl("create", "secret", "generic", "store", "--from-file=key,ca.crt=pki/ca.pem",
+                    "--from-literal=AWS_ACCESS_KEY_ID=tester", "--from-literal=AWS_SECRET_ACCESS_KEY=secret")
+    return {"backup.target": "s3://bucket/prod", "backup.keySecret": "store", "backup.s3.caSecret": "store",
+            "backup.s3.endpoint": f"https://{address}", "backup.s3.credentialsSecret": "store"}
+
+
+class KubeletTest(unittest.TestCase):
+    def test_whole_life(self) -> None:
+        with namespace("prod") as release:
+            release.apply({"users.shop": ["writer"]})
+            with release.under_load("install"):
+                self.check_access(release)
+            with release.under_load("lose a volume"):
+                volume = release.get("pvc/data-quorate-0")["spec"]["volumeName"]
+                release.lose_volumes(0)
+                release.wait_until_ready()
+                self.assertNotEqual(release.get("pvc/data-quorate-0")["spec"]["volumeName"], volume)
+            with release.under_load("roll"):
+                pods, certificates = release.pods(), release.get("secret/quorate-ca")["data"]
+                release.apply({"config.limits.move-bytes": "32MiB"} | start_s3(release))
+                self.assertFalse(pods.items() & release.pods().items())
+                self.assertEqual(release.get("secret/quorate-ca")["data"], certificates)
+            pods = release.pods()
+            self.scale(release)
+            with release.under_load("renew the certificates"):
+                self.renew(release)
+            self.assertEqual(release.pods(), pods)
+            with self.back_up_and_uninstall(release):
+                release.kubectl("delete", "secret", "quorate-ca", "quorate-nodes")
+                release.apply({"restore.source": "s3://bucket/prod"})
+            with release.under_load("back up again"):
+                release.run_cron_job("quorate-backup")
+
+    def test_disasters_with_a_backup_volume(self) -> None:
+        with namespace("disasters") as release:
+            release.apply({"shutdownDelaySeconds": 0, "zones.fieldPath": "metadata.name"})
+            with self.back_up_and_uninstall(release):
+                release.apply({"restore.source": "/backups", "restore.step": "cluster", "replicaCount": 1})
+                release.apply({"restore.step": "keyspaces", "replicaCount": 3})
+            with release.under_load("reinstall on the same volumes"):
+                release.uninstall()
+                release.apply({"restore.source": ""})
+
+            # A read through the survivor makes sure that it has all writes.
+            survivor = f"{release.pod_host(1)}:8101"
+            release.cli("scan", endpoints=survivor)
+            release.cli("--keyspace=users", "scan", endpoints=survivor)
+            release.lose_volumes(0, 2)
+            epoch = json.loads(release.cli("--json", "status", endpoints=survivor))["epoch"]
+            release.apply({"forceNewEpoch": f"quorate-1:{epoch}"}, wait=False)
+            release.kubectl("delete", "pod", "--selector=app=quorate")
+            release.wait_until_ready()
+            release.cli("keyspace", "recover", "users", "--yes")
+            with release.under_load("forced recovery"):
+                wait_until("three voters", lambda: release.roles() == VOTERS)
+
+    def test_moving_on_from_the_earlier_manifest(self) -> None:
+        with namespace("earlier", policy="baseline") as release:
+            output(PROGRAMS / "quorate", "cert", f"--dir={release.files}", "init", "demo",
+                   *(f"quorate-{number}@quorate-clients,{release.host}" for number in range(3)))
+            release.kubectl("create", "secret", "generic", "quorate-certs", f"--from-file={release.files}")
+            manifest = output("git", "-c", "safe.directory=*", "-C", ROOT, "show",
+                              "9d0d5fa:samples/cloud/quorate.yaml")
+            release.kubectl("apply", "--filename=-",
+                            stdin=manifest.replace("image: quorate", f"image: localhost/quorate:{VERSION}"))
+            release.kubectl("rollout", "status", "statefulset/quorate", TIMEOUT)
+            release.cli("health", "--wait=10m")
+            release.cli("keyspace", "create", "users", "--shards=4")
+            with release.under_load("apply the generated manifest"):
+                release.kubectl("create", "secret", "generic", "quorate-ca", f"--from-file={release.files}")
+                release.kubectl("apply", "--filename", CLOUD / "quorate.yaml")
+                release.wait_until_ready()
+                release.run_cron_job("quorate-backup")
+                self.follow_member_list(release)
+            with release.under_load("hand it over to Helm"):
+                release.apply({"clusterName": "demo"}, "--take-ownership", "--force-conflicts")
+
+    def follow_member_list(self, release: Release) -> None:
+        request = ["--data", "{}", "--request-target", "/v3/cluster/member/list"]
+        members = json.loads(release.curl(*request, f"https://{release.host}:2379"))["members"]
+        self.assertEqual(len(members), 3)
+        for member in members:
+            release.curl(*request, member["clientURLs"][0])
+
+    def check_access(self, release: Release) -> None:
+        self.follow_member_list(release)
+        keys = {name for name in release.get("secret/quorate-nodes")["data"] if name.endswith(".key")}
+        self.assertEqual(keys, {f"{pod}.key" for pod in release.pods()})
+        for user in ("backup", "metrics", "shop"):
+            release.download(f"quorate-{user}")
+        self.assertIn("quorate_has_majority", release.curl(f"https://{release.host}:8101/metrics",
+                                                           user="metrics"))
+        release.cli("put", "a", "b", user="shop")
+        with self.assertRaisesRegex(AssertionError, "403"):
+            release.curl("-XPUT", "--data", "c", f"https://{release.host}:8101/kv/a", user="backup")
+        wait_until("the budget", lambda: release.get("pdb/quorate")["status"]["disruptionsAllowed"] == 1)
+        # No pod has all shards of this keyspace.
+        release.cli("keyspace", "create", "spread", "--shards=3", "--replicas=2")
+        release.cli("keyspace", "backup", "spread", "spread")
+        release.cli("keyspace", "drop", "spread")
+
+    def scale(self, release: Release) -> None:
+        def grow() -> None:
+            release.apply({"replicaCount": 5})
+            self.assertEqual(release.roles(), VOTERS + ["non-voting"] * 2)
+            wait_until("replicas on the new nodes", lambda: holders() == set(release.pods()))
+
+        def holders() -> set[str]:
+            keyspace = json.loads(release.cli("--json", "keyspace", "show", "users"))
+            return {node for shard in keyspace["shards"] for node in shard["members"]}
+
+        def check_shrunk() -> None:
+            self.assertEqual(release.roles(), VOTERS)
+            wait_until("two pods to end", lambda: len(release.pods()) == 3)
+            self.assertEqual(holders(), set(release.pods()))
+
+        with release.under_load("scale to 5"):
+            grow()
+        with release.under_load("refuse to scale to 2"):
+            with self.assertRaisesRegex(AssertionError, "quorate-drain"):
+                release.apply({"replicaCount": 2})
+            self.assertIn("users has 3 replicas", release.kubectl("logs", "job/quorate-drain"))
+            self.assertEqual((len(release.pods()), len(release.roles())), (5, 5))
+        with release.under_load("scale to 3"):
+            release.apply({"replicaCount": 3})
+            check_shrunk()
+        with release.under_load("scale to 5 on the old volumes, and roll back"):
+            grow()
+            release.helm("rollback", "quorate", "--wait")
+            release.values["replicaCount"] = 3
+            check_shrunk()
+
+    def renew(self, release: Release) -> None:
+        release.apply({"tls.renewBeforeDays": 365})
+        before = release.get("secret/quorate-nodes")["data"]
+        release.run_cron_job("quorate-renew")
+        after = release.get("secret/quorate-nodes")["data"]
+        self.assertEqual(before["ca.pem"], after["ca.pem"])
+        self.assertNotEqual(before["quorate-0.pem"], after["quorate-0.pem"])
+        release.download("quorate-nodes")
+        for number in range(3):
+            renewed = (release.files / f"quorate-{number}.pem").read_text()
+            address = (release.pod_host(number), 8101)
+            wait_until("a reload", lambda: ssl.get_server_certificate(address) == renewed)
+
+    @contextlib.contextmanager
+    def back_up_and_uninstall(self, release: Release) -> Iterator[None]:
+        """The block must bring back all writes that were acknowledged before the backup began."""
+        with release.under_load("back up"):
+            saved = release.written()
+            release.run_cron_job("quorate-backup")
+        release.cli("put", "after-the-backup", "x")
+        release.uninstall()
+        release.kubectl("delete", "pvc", "--selector=app=quorate")
+        release.acknowledged = saved
+        yield
+        with release.under_load("restored"):
+            self.assertEqual(release.cli("scan", "after-the-backup"), "")
+            wait_until("three voters", lambda: release.roles() == VOTERS)
