@@ -42,7 +42,7 @@ foreach(what program IN ZIP_LISTS whats programs)
   set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
 endforeach()
 
-foreach(what IN ITEMS etcd growth admission scale wan)
+foreach(what IN ITEMS etcd growth admission scale wan backup)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")

@@ -26,6 +26,7 @@ RUNS = {
     "etcd": ("etcd -- --update-docs", []),
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
+    "backup": ("backup -- --update-docs", []),
     "shard-cost": ("scale -- --only=cost", [
         Table("shard-cost", ["nodes", "CPU µs", "journal B", "sent B", "CPU", "journal", "sent"])]),
     "shard-quota": ("scale -- --only=quota", [Table("shard-quota", ["nodes", "commands/s", "speedup"])]),

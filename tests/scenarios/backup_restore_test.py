@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Whole clusters are backed up, lost and restored."""
+import contextlib
+import itertools
+import json
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from backup_rig import KEYS, WAIT, BackupCase, add_backup_user, create_keyspace, flip_byte, load_balancer
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until
+
+SCOPES = ["", "/keyspaces/users", "/keyspaces/orders"]
+
+
+class NumberedWriter:
+    """Writes 1, 2, 3, ... to random groups, each after the last was acknowledged. No write may fail."""
+
+    def __init__(self, node: Node) -> None:
+        self.acknowledged = 0
+        self.stopped = threading.Event()
+        self.task = ThreadPoolExecutor(1).submit(self.write, node)
+
+    def write(self, node: Node) -> None:
+        with contextlib.closing(node.connect()) as connection:
+            for number in itertools.takewhile(lambda _: not self.stopped.is_set(), itertools.count(1)):
+                connection.request("PUT", f"{random.choice(SCOPES)}/kv/n{number}{WAIT}", f"<number {number}>")
+                response = connection.getresponse()
+                body = response.read()
+                assert response.status == 200, body
+                self.acknowledged = number
+
+    def advance(self) -> int:
+        goal = self.acknowledged + 20
+        wait_until("more writes", lambda: self.acknowledged >= goal or self.task.done())
+        return self.acknowledged
+
+    def close(self) -> None:
+        self.stopped.set()
+        self.task.result()
+
+
+def numbers_in(folder: Path) -> list[int]:
+    content = b"".join(path.read_bytes() for path in folder.rglob("*.snapshot"))
+    return sorted({int(rest.partition(b">")[0]) for rest in content.split(b"<number ")[1:]})
+
+
+class Restore(BackupCase):
+    def start(self, size: int) -> list[Node]:
+        self.cluster = self.enterContext(Cluster(size))
+        self.target = self.cluster.path / "backups"
+        nodes = self.cluster.start()
+        add_backup_user(self.cluster)
+        return nodes
+
+    def served_numbers(self) -> list[int]:
+        scans = [self.cluster.cli("--timeout=60s", *scope, "scan", "n", "--keys-only").stdout
+                 for scope in ([], ["--keyspace=users"], ["--keyspace=orders"])]
+        return sorted(int(key[1:]) for key in b"".join(scans).split())
+
+    def test_a_prefix_of_all_writes_returns_through_one_address(self) -> None:
+        n1, n2, n3 = self.start(3)
+        create_keyspace(n1, "users", replicas=3, protocol="raft")
+        create_keyspace(n1, "orders")
+        lease = n1.ok("POST", "/leases" + WAIT, {"ttl_ms": 3_600_000}).json()["id"]
+        self.run_cli("put", "leased", "held", f"--lease={lease}")
+        self.environment = {"QUORATE_ENDPOINTS": self.enterContext(load_balancer(self.cluster, "job")).url}
+        with contextlib.closing(NumberedWriter(n2)) as writer:
+            for _ in range(5):
+                before = writer.advance()
+                saved = numbers_in(self.target / self.create(self.target))
+                self.assertEqual(saved, list(range(1, len(saved) + 1)))
+                self.assertGreaterEqual(len(saved), before)
+            writer.advance()
+        self.run_cli("keyspace", "backup", "orders", "orders")
+
+        for node in n1, n2, n3:
+            node.wipe()
+        self.environment = {"QUORATE_ENDPOINTS": self.enterContext(load_balancer(self.cluster)).url}
+        restore = self.start_backup("restore", self.target)
+        self.cluster.start(f"--restore-if-empty={self.target}")
+        self.assertEqual(restore.wait(TIMEOUT_SECONDS), 0, self.cluster.log("client"))
+        self.assertEqual(self.served_numbers(), saved)
+        self.assertEqual([len(shard["members"]) for shard in n3.wait_until_stable("users")], [3, 3, 3])
+        self.assertEqual(n3.ok("GET", "/kv/leased" + WAIT).body, b"held")
+        n3.ok("DELETE", f"/leases/{lease}{WAIT}")
+        self.assertEqual(n3.request("GET", "/kv/leased" + WAIT).status, 404)
+
+        self.run_cli("keyspace", "drop", "orders")
+        self.assertEqual(self.backup("restore", self.target)["restored"], [])
+        self.assertEqual(self.backup("create", self.target, "--keep=1")["pruned"], 5)
+        self.assertEqual(self.backup("restore", self.target)["restored"], [])
+
+    def test_a_restore_checks_first_resumes_and_never_mixes_backups(self) -> None:
+        [node] = self.start(1)
+        create_keyspace(node, "users")
+        paths = [f"/keyspaces/users/kv/{key}{WAIT}" for key in KEYS]
+        folders = []
+        for value in "older", "newer":
+            for path in paths:
+                node.ok("PUT", path, value)
+            folders.append(self.target / self.create(self.target))
+        older, newer = folders
+        last_shard = older / "keyspaces/users/shard-2.snapshot"
+
+        flip_byte(last_shard)
+        self.assertEqual(node.wipe().start(f"--restore={older}").process.wait(TIMEOUT_SECONDS), 2)
+        self.assertIn("shard-2.snapshot is damaged", node.log())
+        flip_byte(last_shard)
+        node.start(f"--restore={older}").wait_until_ready()
+        self.fails("another backup", "restore", newer)
+        self.fails("needs 2 nodes", "restore", older, "--replicas=2", "--wait=1s", code=4)
+        flip_byte(last_shard)
+        self.fails("shard-2.snapshot", "restore", self.target)
+        flip_byte(last_shard)
+        self.assertTrue(all(shard["lost"] for shard in node.ok("GET", "/keyspaces/users").json()["shards"]))
+
+        scratch = self.cluster.path / "scratch"
+        scratch.mkdir()
+        uploads = itertools.count()
+        proxy = self.enterContext(load_balancer(self.cluster))
+        arrived = proxy.stall(lambda exchange: "/upload" in exchange.path and next(uploads) == 1)
+        restore = self.start_backup("restore", self.target, QUORATE_ENDPOINTS=proxy.url, TMPDIR=str(scratch))
+        self.assertTrue(arrived.wait(TIMEOUT_SECONDS))
+        restore.terminate()
+        self.assertEqual((restore.wait(TIMEOUT_SECONDS), list(scratch.iterdir())), (143, []))
+        node.ok("PUT", paths[0], "since the restore")
+        self.assertEqual(self.backup("restore", self.target),
+                         {"name": older.name, "restored": [{"keyspace": "users", "shards": 2}]})
+        self.assertEqual([node.ok("GET", path).body for path in paths],
+                         [b"since the restore", b"older", b"older"])
+
+    def test_after_two_lost_disks(self) -> None:
+        n1, n2, n3 = self.start(3)
+        create_keyspace(n1, "users", shards=1, replicas=3)
+        create_keyspace(n1, "orders", shards=1, replicas=3)
+        create_keyspace(n1, "single")
+        n1.ok("PUT", "/keyspaces/users/kv/a" + WAIT, "saved")
+        folder = self.target / self.create(self.target)
+        self.environment = {"QUORATE_ENDPOINTS": n1.address}
+        n2.wipe()
+        n3.wipe()
+        errors = self.run_cli("keyspace", "backup", "single", "rest", "--local", code=1).stderr.decode()
+        self.assertRegex(errors, "n2: .*Connection refused.*n3: .*Connection refused")
+        n2.start()
+        advice = wait_until("the diagnosis", lambda: (
+            b"--force-new-epoch" in (output := self.cluster.cli("doctor").stdout)
+            and b"membership\tn2" in output and b"while there is no majority" in output and output))
+        self.assertNotIn(b"member replace", advice)
+
+        n2.kill()
+        n1.wipe().start(f"--restore={self.target}").wait_until_ready()
+        self.run_cli("keyspace", "restore", "orders", folder / "keyspaces/orders", "--replicas=1")
+        self.backup("restore", self.target, "--replicas=1")
+        self.assertEqual([one["replicas"] for one in n1.ok("GET", "/keyspaces").json()["keyspaces"]],
+                         [1, 1, 1])
+        self.assertEqual(n1.ok("GET", "/keyspaces/users/kv/a" + WAIT).body, b"saved")
+
+
+class Actors(BackupCase):
+    def test_timers_and_outboxes_go_on_and_take_effect_once(self) -> None:
+        self.cluster = self.enterContext(Cluster(1))
+        settings = {"program": BUILD / "tests/scenarios/actor_node/actor_node", "BANK_TIMERS": "1"}
+        [node] = self.cluster.start(**settings)
+        create_keyspace(node, "misc", machine="services")
+
+        def remind(account: str, **fields: int) -> None:
+            node.ok("POST", "/keyspaces/misc/actors/reminders/Remind" + WAIT, {"account": account, **fields})
+
+        def pending(kind: str) -> list[str]:
+            listed = json.loads(self.run_cli("actor", kind, "--keyspace=misc").stdout)[kind]
+            return sorted(one["key"] for one in listed)
+
+        def balance() -> int:
+            return node.ok("POST", "/actors/bank/GetBalance" + WAIT, {"account": "ann"}).json().get("amount",
+                                                                                                    0)
+
+        remind("ann", amount=1)
+        wait_until("the first deposit", lambda: balance() == 1 and not pending("outbox"))
+        # The bank is outside keyspaces. While it is paused, its messages stay in the senders' outboxes.
+        self.run_cli("actor", "pause")
+        remind("ann", amount=10)
+        remind("bob", amount=1, after_ms=3_600_000)
+        self.assertEqual(pending("outbox"), ["ann"])
+        remind("ann", amount=100, after_ms=2_000)
+        self.backup("create", "backups")
+
+        node.wipe().start("--restore-if-empty=backups", **settings).wait_until_ready()
+        self.backup("restore", "backups")
+        self.assertEqual(balance(), 1)
+        self.run_cli("actor", "resume")
+        wait_until("the deposits", lambda: pending("timers") == ["bob"] and not pending("outbox"))
+        wait_until("the balance", lambda: balance() >= 111)
+        self.assertEqual(balance(), 111)
