@@ -28,14 +28,14 @@ def subcommands(*words):
 class Offline(unittest.TestCase):
     def test_every_subcommand_has_an_example_and_a_test(self):
         source = "".join(path.read_text() for path in Path(__file__).parent.glob("*_test.py"))
-        source = source.replace('cert("', '"cert", "')
+        source = source.replace('cert("', '"cert", "').replace('backup("', '"backup", "')
         for words, text in subcommands():
             self.assertRegex(text, r"Example:\n  .*quorate " + " ".join(words))
-            self.assertIn(", ".join(f'"{word}"' for word in words), source)
+            self.assertTrue(", ".join(f'"{word}"' for word in words) in source, words)
 
     def check_completion(self, complete):
         self.assertEqual(complete("--timeout", "5", "member", ""),
-                         ["list", "latency", "add", "remove", "cancel-removal", "replace", "set"])
+                         ["list", "latency", "add", "remove", "trim", "cancel-removal", "replace", "set"])
         self.assertEqual(complete("dev", "--protocol", ""), ["mencius", "paxos", "raft"])
         self.assertIn("snapshot", complete("--json", ""))
         self.assertLessEqual({"--forget-old", "--dir", "--json"}, set(complete("cert", "authority", "--")))

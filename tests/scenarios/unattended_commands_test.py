@@ -22,7 +22,7 @@ class UnattendedCommandsTest(unittest.TestCase):
         self.assertIn(message, done.stderr.decode())
 
     def ensure(self, *words: str) -> dict[str, str]:
-        rows = self.cli("cert", "--dir=own", "ensure", "shop", *words)["results"]
+        rows = self.cli("cert", "ensure", "--dir=own", "shop", *words)["results"]
         return {row["name"]: row["result"] for row in rows if row["result"] != "unchanged"}
 
     def covers(self, node: str, host: str) -> bool:
