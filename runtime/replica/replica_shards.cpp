@@ -36,13 +36,16 @@ void replica::announce_cluster(out& o) {
 }
 
 bool replica::may_have_been_removed(time_point now) const {
-  const auto& map = announced_.map;
-  if (!map || map->keyspaces().empty())
-    return false;
   const auto is_heard = [&](node_id node) {
     const auto at = peers_.heard_at(node);
     return at && now - *at < members_silent_after;
   };
+  // A removed node may have executed the start of a later epoch. It is not safe to stop until it hears of the close.
+  if (!shard_ && !follows() && epochs_.closed_below() < epoch() && std::ranges::none_of(others(), is_heard))
+    return true;
+  const auto& map = announced_.map;
+  if (!map || map->keyspaces().empty())
+    return false;
   const auto is_held = [&](const shard_row& row) { return is_holder(*row, setup_.self); };
   // After a forced removal, the plans that release its replicas come later in the log.
   return std::ranges::none_of(others(), is_heard) && (follows() || std::ranges::any_of(map->rows(), is_held));
