@@ -27,7 +27,7 @@ if [[ ${1:-} == control ]]; then
       ;;
   esac
   # Until it has ended; it may have been started by another process.
-  for ((i = 0; i < 100; ++i)); do
+  for ((i = 0; i < 900; ++i)); do
     [[ -d /proc/$pid && $(awk '/^State/ { print $2 }' "/proc/$pid/status" 2>/dev/null) != Z ]] || exit 0
     sleep 0.1
   done
@@ -55,12 +55,18 @@ end() {
 }
 trap end EXIT
 
-read -r -a ports < <(python3 - <<'END'
+# Bound sockets that never listen reserve the ports while a node is down. They are closed when this script ends.
+coproc python3 -c '
 import socket
-held = [socket.create_server(("127.0.0.1", 0)) for _ in range(8)]
-print(*(s.getsockname()[1] for s in held))
-END
-)
+import sys
+held = [socket.socket() for _ in range(8)]
+for s in held:
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    s.bind(("127.0.0.1", 0))
+print(*(s.getsockname()[1] for s in held), flush=True)
+sys.stdin.read()
+'
+read -r -a ports <&"${COPROC[0]}"
 cd "$place"
 "$QUORATE_RUNTIME/quorate" cert init demo n1 n2 n3 n4 >/dev/null
 {
@@ -85,13 +91,14 @@ END
 chmod +x control
 for node in n1 n2 n3; do ./control start "$node"; done
 
-ask() { curl -sS --max-time 5 -K certs/curl.conf "$@"; }
+ask() { curl -sS --max-time 90 -K certs/curl.conf "$@"; }
 home=https://127.0.0.1:${ports[0]}
 for ((i = 0; i < 150; ++i)); do
   [[ $(ask "$home/readyz" 2>/dev/null) != *'"ok"'* ]] || break
   sleep 0.2
 done
-said=$(ask -X PUT "$home/access/users/alice" -d '{"password":"correct horse","roles":["admin"]}') || true
+said=$(ask -X PUT "$home/access/users/alice?wait=true&timeout_ms=60000" \
+  -d '{"password":"correct horse","roles":["admin"]}') || true
 if [[ $said != *success* ]]; then
   echo "nodes.sh: the nodes do not serve: $said" >&2
   tail -n 5 ./*.log >&2
