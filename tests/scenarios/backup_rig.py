@@ -24,7 +24,13 @@ MIB = 1 << 20
 
 
 def create_keyspace(node: Node, name: str, **settings: object) -> None:
-    node.ok("PUT", f"/keyspaces/{name}{WAIT}", {"shards": 3, "replicas": 1} | settings)
+    def create() -> bool:
+        response = node.request("PUT", f"/keyspaces/{name}{WAIT}", {"shards": 3, "replicas": 1} | settings)
+        # A ready node may not have published yet that it holds shards.
+        assert response.status == 200 or response.json()["error"] == "too_few_nodes", response.body
+        return response.status == 200
+
+    wait_until(f"enough nodes for the keyspace {name}", create)
     node.wait_until_stable(name)
 
 

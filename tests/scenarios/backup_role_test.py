@@ -4,6 +4,7 @@ import json
 import sys
 import unittest
 
+from backup_rig import WAIT
 from cluster import BUILD, ROOT, Cluster, wait_until
 from etcd_json import PATIENT, Gateway
 from etcd_mode import EtcdCluster, needs_etcdctl
@@ -36,7 +37,7 @@ class BackupRoleTest(unittest.TestCase):
 
     def test_it_reads_a_whole_cut_and_only_the_pages_are_not_audited(self) -> None:
         self.node.ok("PUT", "/keyspaces/data", {"shards": 1, "replicas": 1})
-        self.node.ok("PUT", "/keyspaces/data/kv/a", "1")
+        self.node.ok("PUT", "/keyspaces/data/kv/a" + WAIT, "1")
         audit = self.node.directory / "audit.log"
         earlier = len(audit.read_text().splitlines())
         cut = wait_until("a cut", lambda: self.node.request("POST", "/cuts", identity="job").json().get("id"))
@@ -90,7 +91,8 @@ class BackupRoleTest(unittest.TestCase):
 
     def test_adding_a_user_if_absent_leaves_an_existing_one_alone(self) -> None:
         for name, roles in (("job", ["backup"]), ("new", ["reader"])):
-            added = self.cluster.cli("--json", "user", "add", name, "--role=reader", "--if-absent")
+            added = self.cluster.cli("--json", "--timeout=60s", "user", "add", name, "--role=reader",
+                                     "--if-absent")
             self.assertEqual(json.loads(added.stdout)["roles"], roles)
         self.assertEqual(self.rights(), BUILT_IN_RIGHTS)
 
@@ -101,7 +103,7 @@ class MigrationTest(unittest.TestCase):
         cluster.open()
 
         def send(method: str, path: str, body: object = None) -> dict:
-            return cluster.request("n1", path + "?timeout_ms=60000", method, body and json.dumps(body))[1]
+            return cluster.request("n1", path + WAIT, method, body and json.dumps(body))[1]
 
         def rights() -> list[int]:
             send("GET", "/access/mode")
@@ -111,13 +113,14 @@ class MigrationTest(unittest.TestCase):
         send("PUT", "/access/mode", {"mode": "users"})
         self.assertIn("feature level 6", send("PUT", "/access/users/job", HOLDER)["message"])
         self.assertIn("feature level 6", send("PUT", "/access/roles/saver", WITH_VERB)["message"])
-        self.assertEqual(cluster.request("n1", "/snapshot?timeout_ms=60000")[0], 200)
+        self.assertEqual(cluster.request("n1", "/snapshot" + WAIT)[0], 200)
         send("PUT", "/access/roles/backup", CUSTOM)
         send("PUT", "/access/users/job", HOLDER)
         job = {"Authorization": "Bearer " + send("POST", "/access/tokens", {"user": "job"})["token"]}
         wait_until("level 6", lambda: send("PUT", "/cluster/level", {"level": 6})["status"] == "success")
         cluster.kill()
         cluster.start()
+        wait_until("the replay", lambda: cluster.request("n1", "/cluster")[1].get("level") == 6)
         self.assertEqual(rights(), CUSTOM_RIGHTS)
         send("DELETE", "/access/roles/backup")
         self.assertEqual(rights(), NO_RIGHTS)

@@ -50,6 +50,7 @@ class Bucket(BackupCase):
         self.target = "s3://bucket/" + self.prefix
         self.faults = []
         self.uploads = set()
+        self.stored = set()
 
     def use_proxy(self) -> Proxy:
         """Applies each of `faults` to the first request that matches it, and tracks the open uploads."""
@@ -64,6 +65,8 @@ class Bucket(BackupCase):
                 self.uploads.add(line.split()[1].partition("?")[0])
             elif re.match(r"(POST|DELETE) .*\?uploadId", line) and response.status < 300:
                 self.uploads.discard(line.split()[1].partition("?")[0])
+            elif exchange.method == "PUT" and response.status == 200:
+                self.stored.add(exchange.path.rpartition("/")[2])
             return response
 
         proxy = self.enterContext(Proxy(self.store.connect))
@@ -146,9 +149,12 @@ class Bucket(BackupCase):
 
         def stalled_backup() -> subprocess.Popen:
             arrived = proxy.stall(lambda exchange: "partNumber=2" in exchange.path)
+            self.stored.clear()
             process = self.start_backup("create", self.target)
             self.assertTrue(arrived.wait(TIMEOUT_SECONDS))
-            wait_until("the other file", lambda: len(list(folder.glob("*/cluster.snapshot"))) == 2)
+            # The file appears in the server's directory before its upload has ended.
+            wait_until("the other file", lambda: "cluster.snapshot" in self.stored
+                       and len(list(folder.glob("*/cluster.snapshot"))) == 2)
             return process
 
         folder = self.store.bucket / self.prefix

@@ -245,8 +245,9 @@ class Directory(BackupCase):
         self.create(self.target)
         wait_until("the age",
                    lambda: b"info\tbackup\t-\tthe last backup is" in self.cluster.cli("doctor").stdout)
-        self.assertNotIn(b"warning\tbackup", self.cluster.cli("doctor").stdout)
-        self.assertIn(b"warning\tbackup", self.cluster.cli("doctor", "--backup-age-max=0").stdout)
+        doctor = ["--timeout=60s", "doctor"]
+        self.assertNotIn(b"warning\tbackup", self.cluster.cli(*doctor).stdout)
+        self.assertIn(b"warning\tbackup", self.cluster.cli(*doctor, "--backup-age-max=0").stdout)
 
     def test_keyspace_backup_uses_a_cut_unless_the_cluster_is_too_old(self) -> None:
         def cuts(**environment: str) -> set[int]:

@@ -19,6 +19,8 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
 FULL_RUN = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
 TIMEOUT_SECONDS = 90
+# By default, a node rejects requests once the peers that it needs for a majority have stalled for 2 s.
+STALL_TOLERANT = "timeouts { request = 60s, suspect = 5s }"
 
 
 def full_run_only(test):

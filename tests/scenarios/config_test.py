@@ -4,7 +4,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until
+from cluster import BUILD, STALL_TOLERANT, TIMEOUT_SECONDS, Cluster, Node, wait_until
 from etcd_mode import EtcdCluster
 
 PROGRAM = BUILD / "runtime/node_runtime"
@@ -120,7 +120,7 @@ class RunningTest(unittest.TestCase):
             wait_until("the fourth node", lambda: zones_of(first, "observers") == {"q-3.db": "d"})
 
     def test_nodes_with_host_names_bootstrap_join_restart_and_leave(self) -> None:
-        with Cluster(0, tls=False, settings="timeouts { request = 60s }") as cluster:
+        with Cluster(0, tls=False, settings=STALL_TOLERANT) as cluster:
             # The certificate of the first name has an escaped file name. The second name is the longest.
             first, second = Node(cluster, "ca.example"), Node(cluster, ("a" * 63 + ".") * 3 + "internal")
             cluster.run_cert("init", "demo", first.name, second.name)
@@ -130,11 +130,11 @@ class RunningTest(unittest.TestCase):
             second.start(f"--join={first.address}").wait_until_ready()
             wait_until("the vote", lambda: zones_of(first, "members").get(second.name))
             first.ok("PUT", "/keyspaces/data", {"shards": 1, "replicas": 2})
-            second.ok("PUT", "/keyspaces/data/kv/a", "1")
+            second.ok("PUT", "/keyspaces/data/kv/a?wait=true", "1")
             second.stop().start().wait_until_ready()
             self.assertEqual(second.ok("GET", "/keyspaces/data/kv/a?wait=true").body, b"1")
             self.assertIn(second.name.encode(), cluster.cli("member", "list").stdout)
             self.assertEqual(first.request("POST", "/cluster/nodes", {"name": ".."}).status, 400)
-            first.ok("DELETE", "/keyspaces/data")
+            first.ok("DELETE", "/keyspaces/data?wait=true")
             first.ok("DELETE", "/cluster/nodes/" + second.name)
             wait_until("the removal", lambda: list(zones_of(first, "members")) == [first.name])

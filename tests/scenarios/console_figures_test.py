@@ -5,7 +5,7 @@ import os
 import re
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import STALL_TOLERANT, Cluster, wait_until
 
 BACKUP_TIME = "backup_last_success_timestamp_seconds"
 
@@ -24,7 +24,7 @@ def metric(node, name):
 
 class ConsoleFiguresTest(unittest.TestCase):
     def test_a_voter_shows_the_traffic_of_a_non_voting_node(self):
-        with Cluster(size=1, etcd=True) as cluster:
+        with Cluster(size=1, etcd=True, settings=STALL_TOLERANT) as cluster:
             voter, = cluster.start()
             other = cluster.join()
             voter.ok("PUT", "/kv/a", "1")
@@ -46,7 +46,7 @@ class ConsoleFiguresTest(unittest.TestCase):
             voter, = cluster.start()
             voter.ok("PUT", "/keyspaces/k?timeout_ms=60000", {"shards": 1, "replicas": 1})
             for number in range(60):
-                voter.ok("PUT", f"/keyspaces/k/kv/{number}?timeout_ms=60000", os.urandom(500_000))
+                voter.ok("PUT", f"/keyspaces/k/kv/{number}?wait=true&timeout_ms=60000", os.urandom(500_000))
             other = cluster.join()
             wait_until("a second replica", lambda: voter.request(
                 "PUT", "/keyspaces/k", {"replicas": 2}).status < 300)
@@ -60,7 +60,7 @@ class ConsoleFiguresTest(unittest.TestCase):
             node, = cluster.start()
             self.assertNotIn("backup", state(node)["cluster"])
             self.assertEqual(metric(node, BACKUP_TIME), 0)
-            done = cluster.cli("backup", "create", str(cluster.path / "backups"))
+            done = cluster.cli("--timeout=60s", "backup", "create", str(cluster.path / "backups"))
             self.assertEqual(done.returncode, 0, done.stderr)
             backup = wait_until("the record", lambda: state(node)["cluster"].get("backup"))
             self.assertAlmostEqual(metric(node, BACKUP_TIME), backup["saved_ms"] / 1000, places=2)
@@ -82,7 +82,7 @@ class ConsoleFiguresTest(unittest.TestCase):
         with Cluster() as cluster:
             first, _, emptied = cluster.start()
             cluster.run_cert("user", "demo", "prometheus")
-            first.ok("PUT", "/access/users/prometheus", {"roles": ["observer"]})
+            first.ok("PUT", "/access/users/prometheus?wait=true&timeout_ms=60000", {"roles": ["observer"]})
             emptied.wipe()
             emptied.start()
             wait_until("the new disk", lambda: state(first)["cluster"].get("new_disks") == ["n3"])

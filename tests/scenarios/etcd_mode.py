@@ -10,8 +10,8 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until
-from etcd_json import PATIENT, Gateway
+from cluster import BUILD, STALL_TOLERANT, TIMEOUT_SECONDS, Cluster, Node, wait_until
+from etcd_json import Gateway
 from outside_ca import make_certificate
 
 REFERENCE = "QUORATE_REFERENCE" in os.environ
@@ -61,7 +61,7 @@ class Member(Node):
     def launch(self, *arguments, **environment):
         config = self.cluster.path / f"{self.name}.conf"
         row = f'nodes = [{{ name = "{self.name}", http = "{self.address}" }}]' * self.cluster.http
-        config.write_text(f"cluster {{\n{PATIENT}\n{self.cluster.settings}\n{row}\n}}\n")
+        config.write_text(f"cluster {{\n{STALL_TOLERANT}\n{self.cluster.settings}\n{row}\n}}\n")
         self.process = self.cluster.spawn(self.name, self.cluster.program, *arguments, **environment,
                                           ETCD_QUORATE_CONFIG=str(config))
         return self

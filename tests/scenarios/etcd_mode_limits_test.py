@@ -46,7 +46,7 @@ class Limits(unittest.TestCase):
             keys = (b"%d" % number for number in range(1_000))
             wait_until("the quota", lambda: failure_of(
                 node, "kv/put", key=next(keys), value=bytes(300_000)))
-            self.assertEqual(metrics(node)["etcd_server_quota_backend_bytes"], 2_000_000)
+            wait_until("the metric", lambda: metrics(node)["etcd_server_quota_backend_bytes"] == 2_000_000)
             for path, request in (("kv/put", {"key": b"a"}), ("kv/txn", {"success": puts(1)}),
                                   ("lease/grant", {"TTL": 60})):
                 self.assertEqual(node.error(path, **request), "mvcc: database space exceeded")

@@ -14,7 +14,9 @@ class Members(unittest.TestCase):
         added, = (one for one in first.members().values() if one["peerURLs"] == [joiner.peer_url])
         self.assertTrue(added["isLearner"])
         first.change_members("promote", f"{int(added['ID']):x}")
-        self.assertEqual(joiner.wait_until_ready()("maintenance/status")["header"]["member_id"], added["ID"])
+        joiner.wait_until_ready()
+        # Headers come from a cached status, which may be older than the node's admission.
+        wait_until("the ID", lambda: joiner("maintenance/status")["header"]["member_id"] == added["ID"])
         self.assertNotIn("isLearner", first.members()[joiner.name])
         return joiner
 
@@ -61,11 +63,19 @@ class Members(unittest.TestCase):
             self.assertEqual(list(first.members()), [first.name])
 
     def test_move_leader_a_lost_disk_and_a_lost_majority(self):
+        def move_leader(target):
+            """A ready member reaches a majority, but perhaps not yet the target or the leader."""
+            leader = by_id.get(first("maintenance/status").get("leader"), first)
+            result = leader.try_etcdctl("move-leader", f"{int(target):x}")
+            if result.returncode != 0:
+                self.assertRegex(result.stderr, "bad leader transferee|no leader endpoint")
+            return result.returncode == 0
+
         with EtcdCluster() as cluster:
             first, second, third = cluster.start()
             by_id = {first.members()[node.name]["ID"]: node for node in cluster.nodes}
             for target in reversed(by_id):
-                by_id[first("maintenance/status")["leader"]].etcdctl("move-leader", f"{int(target):x}")
+                wait_until("the move", lambda: move_leader(target))
                 wait_until("the new leader", lambda: all(
                     node("maintenance/status").get("leader") == target for node in cluster.nodes))
 

@@ -132,6 +132,8 @@ class Start(unittest.TestCase):
             self.assertEqual(second.ok("GET", "/kv/city").body, b"Lisbon")
             with self.assertRaises((OSError, http.client.HTTPException)):
                 second.request("GET", "/kv/city", identity=None)
+            wait_until("all members to publish their settings", lambda: all(
+                member.get("clientURLs") for member in first.members().values()))
             for command in (["keyspace", "create", "orders"], ["--keyspace=orders", "put", "a", "1"]):
                 result = cluster.cli("--timeout=60s", *command)
                 self.assertEqual(result.returncode, 0, result.stderr)

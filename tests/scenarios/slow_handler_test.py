@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A command whose handler does not return holds up only the writes of its own group."""
 import contextlib
+import json
 import os
 import time
 import unittest
@@ -8,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.request import urlopen
 
 from actor_safety_test import PLAIN, PROGRAM, SHARDED, add, call, create_keyspace, total
+from backup_rig import WAIT
 from catch_up_test import findings, metric
 from cluster import Cluster, wait_until
 
@@ -50,7 +52,9 @@ class SlowHandler(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(total(node, slow), 5)
                 add(node, other, 10)
-            late = call(cluster.nodes[0], slow, "Add", timeout_ms=200, amount=0)
+            # The error is no_quorum if the deadline passes before the command is proposed.
+            late = wait_until("a proposed command", lambda: b"no_quorum" not in (
+                got := call(cluster.nodes[0], slow, "Add", timeout_ms=200, amount=0)).body and got)
             self.assertIn(b"unknown_outcome", late.body)
             self.assertFalse(response.done())
         self.assertEqual(response.result().status, 200)
@@ -68,20 +72,21 @@ class SlowHandler(unittest.TestCase):
             self.check_others_go_on(cluster, SHARDED, PLAIN)
 
     def test_a_node_that_lags_proposes_before_it_has_caught_up(self):
-        with ThreadPoolExecutor(1) as pool, Cluster(tls=False) as cluster:
+        with Cluster(tls=False) as cluster:
             n1, n2, n3 = start(cluster)
             for name in ("go-", "later-"):
                 for node in (n2, n3):
                     (cluster.path / (name + node.name)).touch()
                 self.assertEqual(call(n2, PLAIN, "Stall", file=str(cluster.path / name)).status, 200)
             add(n1, SHARDED, 1)
-            write = pool.submit(add, n1, PLAIN, 10)
+            write = cluster.enter_context(contextlib.closing(n1.connect()))
+            write.request("POST", "/actors/ledger/Add" + WAIT, json.dumps({"amount": 10}))
             time.sleep(1)
             add(n1, SHARDED, 1)
             release(n1)
             wait_until("the write at another node", lambda: total(n2, PLAIN) == 17)
             (cluster.path / "later-n1").touch()
-            write.result()
+            self.assertEqual(write.getresponse().status, 200)
 
     def test_reads_overtake_the_first_command_after_a_restart(self):
         with Cluster(tls=False) as cluster:
@@ -106,23 +111,25 @@ class SlowHandler(unittest.TestCase):
                 self.assertNotEqual(call(n2, PLAIN, "Total", timeout_ms=500).status, 200)
                 # More than a replica queues.
                 for number in range(80):
-                    n1.ok("PUT", f"/kv/k{number}?timeout_ms=60000", value)
+                    n1.ok("PUT", f"/kv/k{number}{WAIT}", value)
                 wait_until("a warning", lambda: "has been executing for" in n2.log())
                 wait_until("the metric", lambda: metric(n2, "execution_stalled_seconds") >= 5)
                 self.assertIn(b"executing one batch", n2.request("GET", "/readyz").body)
-                self.assertIn("n2 has been executing one batch", findings(cluster, n2)["execution"])
+                finding = wait_until("the finding", lambda: findings(cluster, n2).get("execution"))
+                self.assertIn("n2 has been executing one batch", finding)
                 n2.ok("GET", "/livez")
                 self.assertTrue(any(b"behind the other members" in line for line in watch))
             for node in (n2, n3):
                 self.assertEqual(total(node, PLAIN), 6)
-                self.assertEqual(node.ok("GET", "/kv/k79").body, value)
+                self.assertEqual(node.ok("GET", "/kv/k79" + WAIT).body, value)
 
     def test_a_keyspace_is_dropped_while_a_replica_is_in_a_handler(self):
         with Cluster(tls=False) as cluster:
             n1, n2, n3 = start(cluster)
             with stalled(cluster, SHARDED):
                 release(n1, n2)
-                n1.request("DELETE", SHARDED + "?timeout_ms=5000")
+                wait_until("the drop", lambda: n1.request(
+                    "DELETE", SHARDED + "?timeout_ms=5000").status in (200, 202, 404))
                 add(n3, PLAIN, 1)
             wait_until("the replicas to go", lambda: not list((n3.directory / "shards").glob("[0-9]*")))
             self.assertEqual(total(n3, PLAIN), 6)

@@ -4,12 +4,12 @@ import json
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import STALL_TOLERANT, Cluster, wait_until
 
 
 class UnattendedCommandsTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster())
+        self.cluster = self.enterContext(Cluster(settings=STALL_TOLERANT))
 
     def cli(self, *words: str) -> dict:
         done = self.cluster.cli("--json", "--timeout=60s", *words)
@@ -17,7 +17,7 @@ class UnattendedCommandsTest(unittest.TestCase):
         return json.loads(done.stdout)
 
     def refuses(self, message: str, *words: str) -> None:
-        done = self.cluster.cli(*words)
+        done = self.cluster.cli("--timeout=60s", *words)
         self.assertNotEqual(done.returncode, 0, words)
         self.assertIn(message, done.stderr.decode())
 
