@@ -131,6 +131,8 @@ void add_recovery_status(nlohmann::ordered_json& page, const page_facts& facts,
     page["recovered_index"] = *facts.recovered_index;
   if (!replica.new_disks.empty())
     page["new_disks"] = replica.new_disks;
+  if (!facts.scale_down_blocked.empty())
+    page["scale_down_blocked"] = facts.scale_down_blocked;
   if (replica.backup_ms == 0)
     return;
   const auto now_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
@@ -148,14 +150,13 @@ std::string members_in(const wire::Epoch& record) {
   return listed(names);
 }
 
-/// Whether the node is about to vote, or has not executed its own admission yet.
+}  // namespace
+
 bool is_joining(const wire::Epoch& record, node_id node) {
   return node.value >= record.next_node() || std::ranges::any_of(record.observers(), [&](const auto& one) {
            return one.node().id() == node.value && one.purpose() == wire::Observer::JOINING;
          });
 }
-
-}  // namespace
 
 std::string cluster_page(const page_facts& facts, const status_board::contents& board) {
   nlohmann::ordered_json page;

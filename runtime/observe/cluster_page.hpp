@@ -41,7 +41,11 @@ struct page_facts {
   bool empty = false;  ///< the data directory had no cluster at the start
   std::optional<std::uint64_t> recovered_index = std::nullopt;  ///< of the last restore or forced recovery
   std::string version = {};
+  std::string scale_down_blocked = {};  ///< why a lower cluster.nodes.count has not taken effect
 };
+
+/// Whether the node is about to vote, or has not executed its own admission yet.
+[[nodiscard]] bool is_joining(const wire::Epoch& record, node_id node);
 
 /// The text of a JSON object.
 [[nodiscard]] std::string cluster_page(const page_facts& facts, const status_board::contents& board);

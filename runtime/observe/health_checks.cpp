@@ -75,6 +75,9 @@ health_check shard_readiness(const shard_view* view, node_id self) {
   // A new node replays the log from before its admission, and perhaps from before the first keyspace.
   if (view == nullptr || !nodes.contains(self))
     return not_yet("This node has not caught up with the shard map.");
+  // Until then, the majority may need every other voter.
+  if (is_joining(*view->record, self))
+    return not_yet("This node is joining and has no vote yet.");
   if (view->map->keyspaces().empty())
     return {"shards"};
   if (nodes.at(self)->zone().empty() || !view->reports.contains(self))

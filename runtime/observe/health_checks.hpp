@@ -28,7 +28,7 @@ struct readiness_facts {
 [[nodiscard]] std::vector<health_check> readiness_checks(const status_board::contents& board,
                                                          const readiness_facts& facts);
 
-/// Fails until `self` has caught up on the shard replicas that it should hold, so that no other node is stopped
+/// Fails until `self` has the vote and the shard replicas that it should have, so that no other node is stopped
 /// before. `view` is null until the node has one. The message names no keyspace, since anybody may read it.
 [[nodiscard]] health_check shard_readiness(const shard_view* view, node_id self);
 

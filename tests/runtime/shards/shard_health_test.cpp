@@ -32,6 +32,7 @@ struct judged_map : stored_map {
   /// Node 9 takes the name and the seat of n3.
   void replace_n3() {
     record.mutable_members(2)->set_id(9);
+    record.set_next_node(10);
     reports[node_id{9}] = std::make_shared<const node_report>();
   }
   [[nodiscard]] shard_view view() const {
@@ -51,6 +52,14 @@ struct judged_map : stored_map {
 };
 
 }  // namespace
+
+TEST_CASE("a rollout waits for a joining node's vote, but not for a node that will have none") {
+  for (const auto purpose : {wire::Observer::JOINING, wire::Observer::PERMANENT, wire::Observer::STANDBY}) {
+    judged_map m;
+    m.record.mutable_observers(0)->set_purpose(purpose);
+    CHECK(m.is_ready(4) == (purpose != wire::Observer::JOINING));
+  }
+}
 
 TEST_CASE("a shard is available if a majority can vote, and restorable unless it repairs itself") {
   struct example {
