@@ -49,6 +49,7 @@ public:
       check_lag(*node);
       check_state(*node);
       check_resources(*node);
+      check_scale_down(*node);
     }
     check_versions();
     check_endpoints();
@@ -173,6 +174,12 @@ private:
            voters_up_ < voters ? "Bring back or replace the missing members before any restart or upgrade."
                                : "Grow the cluster to three members: start nodes with --join.",
            voters == 1});
+  }
+
+  void check_scale_down(const node_report& node) {
+    if (const auto reason = text_of(node.view, "scale_down_blocked"); !reason.empty())
+      add({"scale_down", "", reason,
+           "Keep the surplus nodes running. Remove the cause, or raise the count again."});
   }
 
   void check_coverage() {

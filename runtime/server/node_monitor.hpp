@@ -58,6 +58,8 @@ public:
   void observe(const observed& parts) { parts_ = parts; }
   /// Fails the readiness check from now on. Thread-safe.
   void set_stopping() { stopping_ = true; }
+  /// An empty `reason` withdraws the report. Thread-safe.
+  void set_scale_down_blocked(const std::string& reason);
 
   [[nodiscard]] console_board& timeline() { return *console_; }
   [[nodiscard]] const std::shared_ptr<transport_accounts>& accounts() const { return accounts_; }
@@ -101,6 +103,8 @@ private:
   node_logger& log_;
   observed parts_;
   std::atomic<bool> stopping_ = false;
+  mutable std::mutex scale_down_mutex_;
+  std::string scale_down_blocked_;
   std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node
   std::shared_ptr<transport_accounts> accounts_ = std::make_shared<transport_accounts>();
   std::shared_ptr<outcome_counts> client_commands_ = std::make_shared<outcome_counts>();

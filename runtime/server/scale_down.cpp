@@ -26,8 +26,8 @@ std::string name_by_pattern(std::string pattern, std::size_t index) {
 }  // namespace
 
 scale_down::scale_down(const cluster_spec& spec, const journal& saved, node_host& host, admin_backend& admin,
-                       node_logger& log)
-    : spec_(spec), host_(host), admin_(admin), log_(log) {
+                       node_monitor& monitor, node_logger& log)
+    : spec_(spec), host_(host), admin_(admin), monitor_(monitor), log_(log) {
   const auto row = saved.view(lasting_role(founding::kind))->get(node_count_key).value_or("");
   byte_reader in{row};
   const auto count = in.little<std::uint32_t>();
@@ -40,8 +40,10 @@ scale_down::scale_down(const cluster_spec& spec, const journal& saved, node_host
   else if (count_before_ > spec.nodes.size())
     thread_ = std::jthread{[this](const std::stop_token& stop) {
       for (; !stop.stop_requested(); std::this_thread::sleep_for(scale_down_poll))
-        if (advance(stop))
+        if (advance(stop)) {
+          monitor_.set_scale_down_blocked("");
           return save_count();
+        }
     }};
 }
 
@@ -79,6 +81,7 @@ bool scale_down::advance(const std::stop_token& stop) {
                     (failed             ? " cannot be removed yet: " + reply.message
                      : reply.complete() ? " has been removed"
                                         : " is being removed");
+  monitor_.set_scale_down_blocked(failed ? line : "");
   if (std::exchange(logged_, line) != line)
     log_.write(failed ? severity::warning : severity::info, "node", line);
   return false;

@@ -6,6 +6,7 @@
 #include "runtime/gateway/admin_backend.hpp"
 #include "runtime/log/node_logger.hpp"
 #include "runtime/node/shell/node_host.hpp"
+#include "runtime/server/node_monitor.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <thread>
@@ -20,7 +21,7 @@ class scale_down {
 public:
   /// The references must outlive the object. `spec` is the config file's.
   scale_down(const cluster_spec& spec, const journal& saved, node_host& host, admin_backend& admin,
-             node_logger& log);
+             node_monitor& monitor, node_logger& log);
 
 private:
   /// Takes the next step. Returns whether no surplus node is left.
@@ -30,6 +31,7 @@ private:
   const cluster_spec& spec_;
   node_host& host_;
   admin_backend& admin_;
+  node_monitor& monitor_;
   node_logger& log_;
   std::size_t count_before_ = 0;
   std::string logged_;

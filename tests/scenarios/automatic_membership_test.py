@@ -51,7 +51,8 @@ def state(node):
 def wait_for_members(node, voters, others=0):
     def reached():
         now = state(node)
-        return (len(now.get("members", [])), len(now.get("observers", []))) == (voters, others)
+        # A joining node shows earlier epochs while it catches up.
+        return now.get("member") and (len(now["members"]), len(now["observers"])) == (voters, others)
     wait_until(f"{voters} voters and {others} others", reached)
 
 
@@ -139,6 +140,20 @@ class AutomaticMembership(unittest.TestCase):
                     node.start()
                 wait_for_members(nodes[0], 4, 1)
 
+    def test_doctor_reports_a_count_that_a_keyspace_does_not_allow(self):
+        with PatternCluster(count=4, keyspace=False) as cluster:
+            first, *_ = cluster.start()
+            wait_until("the keyspace", lambda: first.request(
+                "PUT", "/keyspaces/wide", {"shards": 1, "replicas": 4}).status < 300)
+            first.wait_until_stable("wide", lambda shards: "q-3" in str(shards))
+            cluster.count = 3
+            first.stop().start()
+            wait_until("the cause", lambda: "wide" in state(first).get("scale_down_blocked", ""))
+            wait_until("the finding", lambda: b"problem\tscale_down" in cluster.cli("doctor").stdout)
+            wait_until("the drop", lambda: first.request("DELETE", "/keyspaces/wide").status < 300)
+            wait_for_members(first, 3)
+            wait_until("the end of the report", lambda: "scale_down_blocked" not in state(first))
+
     def test_a_lost_majority_waits_for_a_forced_recovery_that_acts_once(self):
         with PatternCluster(keyspace=False) as cluster:
             first, second, last = cluster.start()
@@ -153,7 +168,8 @@ class AutomaticMembership(unittest.TestCase):
 
             last.stop().start("--force-new-epoch-once=q-2:0")
             get(first, "/kv/a")
-            wait_for_members(first, 3)
+            for node in (first, second, last):
+                wait_for_members(node, 3)
             lineage = state(first)["lineage"]
             last.stop().start("--force-new-epoch-once=q-2:0").wait_until_ready()
             self.assertEqual((state(last)["lineage"], len(state(last)["members"])), (lineage, 3))
@@ -183,7 +199,7 @@ class AutomaticMembership(unittest.TestCase):
             for node in nodes[2:]:
                 old = node.stop().directory
                 node.directory = new = cluster.path / f"new-{node.name}"
-                node.start().wait_until_ready()
+                wait_for_shards(node.start())
                 wait_for_members(nodes[0], 3, 1)
                 disk = state(node)["disk"]
                 node.stop().directory = old
@@ -202,10 +218,10 @@ class AutomaticMembership(unittest.TestCase):
             for node in (nodes[0].wipe(), nodes[1].wipe()):
                 wait_for_reason(node.start("--restore-if-empty=file"), "waiting to join:")
             nodes[2].wipe().start("--restore-if-empty=file")
-            wait_for_members(nodes[1], 3)
+            for node in nodes:
+                wait_for_shards(node)
             get(nodes[2], "/kv/saved")
             put(nodes[2], "/kv/later")
-            wait_for_shards(nodes[1])
             get(nodes[0].wipe().start("--restore-if-empty=file"), "/kv/later")
 
     def test_a_new_disk_reports_the_shard_that_needs_the_old_one(self):
