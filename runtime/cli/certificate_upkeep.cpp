@@ -6,6 +6,7 @@
 #include "runtime/cli/descriptors.hpp"
 #include "runtime/cli/kubernetes_secrets.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/scratch_directory.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/tls/certificates.hpp"
 #include "runtime/tls/name_encoding.hpp"
@@ -47,26 +48,6 @@ void write_file_set(const std::string& directory, const file_set& files) {
       throw_system_error(path + " cannot be written");
   }
 }
-
-/// A private directory that is deleted with its keys.
-class key_workspace {
-public:
-  key_workspace() : path_(std::filesystem::temp_directory_path() / "quorate-certs-XXXXXX") {
-    if (::mkdtemp(path_.data()) == nullptr)
-      throw_system_error(path_ + " cannot be created; set TMPDIR to a writable directory");
-  }
-  key_workspace(const key_workspace&) = delete;
-  key_workspace& operator=(const key_workspace&) = delete;
-  ~key_workspace() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-
-  [[nodiscard]] const std::string& path() const { return path_; }
-
-private:
-  std::string path_;
-};
 
 /// Brings a certificate directory up to date with a command line.
 class certificate_upkeep {
@@ -166,7 +147,7 @@ private:
 /// run completes an interrupted one.
 void ensure_in_secrets(const invocation& args, table& rows) {
   const auto prefix = args.text("--secrets") + "-";
-  const key_workspace workspace;
+  const scratch_directory workspace;
   const certificate_upkeep upkeep{args, workspace.path()};
   if (std::ranges::find(upkeep.users(), "nodes") != upkeep.users().end())
     throw std::invalid_argument{"--user: the Secret " + prefix +
