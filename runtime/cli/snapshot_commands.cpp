@@ -134,7 +134,7 @@ int run_snapshot_verify(const invocation& args) {
 }  // namespace
 
 void add_snapshot_commands(command& root) {
-  auto& snapshot = root.add("snapshot", "Back up the cluster state, and check backups",
+  auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups",
                             "quorate snapshot save backup.snapshot");
   snapshot.add("save",
                "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",
