@@ -62,6 +62,18 @@ class Cuts(unittest.TestCase):
             time.sleep(3)
             self.assertTrue(download([node], f"/cuts/{cut}/read?").startswith(b"quorate snapshot"))
 
+    def test_a_cut_does_not_need_a_node_that_hangs(self):
+        with Cluster(settings='keyspaces = [{ name = "users", shards = 2 }]') as cluster:
+            first, second, last = cluster.start()
+            first.wait_until_stable("users")
+            first.ok("PUT", "/keyspaces/users/kv/before?timeout_ms=60000&wait=true", "x")
+            last.freeze()
+            cut = take_cut(first)
+            second.ok("PUT", "/keyspaces/users/kv/afterwards?timeout_ms=60000&wait=true", "x")
+            files = b"".join(download([first, second], f"/cuts/{cut}/read?keyspace=users&shard={shard}&")
+                             for shard in range(2))
+            self.assertEqual((b"before" in files, b"afterwards" in files), (True, False))
+
     def test_bad_requests_change_nothing(self):
         with Cluster(1, settings='keyspaces = [{ name = "users", shards = 1, replicas = 1 }]') as cluster:
             node, = cluster.start()

@@ -48,6 +48,9 @@ struct observer {
     change.set_kind(kind);
     *change.mutable_node()->mutable_node() = described_node(4);
     change.mutable_node()->set_purpose(wire::Observer::PERMANENT);
+    change_cluster(change);
+  }
+  void change_cluster(const wire::Change& change) {
     command c;
     c.kind = command_kind::change_cluster;
     c.body = payload{change.SerializeAsString()};
@@ -94,6 +97,23 @@ TEST_CASE("a node asks silent members for the log until it is removed and holds 
   n4.change_map(finishing(*n4.cluster.map->rows().at(0)));
   REQUIRE(n4.cluster.map->held_by(node_id{4}).empty());
   CHECK(!n4.asks_after(1min));
+
+  SUBCASE("and until a later epoch whose start it has executed is closed") {
+    wire::Change change;
+    change.set_kind(wire::Change::RECONFIGURE);
+    change.set_protocol("mencius");
+    change.set_level(shards_level);
+    for (std::uint32_t id = 1; id <= 3; ++id)
+      change.add_seats()->set_id(id);
+    n4.change_cluster(change);
+    REQUIRE(n4.cluster.record->number() == 1);
+    CHECK(n4.asks_after(5s));
+
+    wire::Applied closed;
+    closed.set_closed(1);
+    n4.role.on(node_id{1}, closed);
+    CHECK(!n4.asks_after(1min));
+  }
 }
 
 }  // namespace quorate::testing::replica_removal_test
