@@ -230,6 +230,24 @@ def backup_and_restore(life):
     life.load.check_and_complete(marks)
 
 
+def whole_backup(life):
+    cluster = life.cluster
+    if not (cluster.path / "backup.key").exists():
+        cluster.admin("backup", "key", "backup.key")
+    with life.load.running():
+        life.load.wait_for_progress()
+        marks = life.load.marks()
+        cluster.admin("backup", "create", "backups", "--key-file=backup.key", "--keep=1")
+    for node in cluster.nodes:
+        node.wipe()
+    for node in cluster.nodes:
+        node.start("--restore-if-empty=backups", "--backup-key-file=backup.key")
+    for node in cluster.nodes:
+        node.wait_until_ready()
+    cluster.admin("backup", "restore", "backups", "--key-file=backup.key", WAIT)
+    life.load.check_and_complete(marks)
+
+
 EVENTS = {event.__name__: event for event in (
     upgrade, restart, kill, protocol_change, slow_disk, damaged_file, replace_all, join, full_disk,
-    forced_recovery, removal, backup_and_restore)}
+    forced_recovery, removal, backup_and_restore, whole_backup)}
