@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "actors/wording.hpp"
+#include "runtime/backup/target.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/log/crash_report.hpp"
@@ -57,10 +58,12 @@ void check_node_options(const node_options& options, const cluster_spec& spec) {
 /// The node opens its files again and again, and the program may change its working directory meanwhile.
 void make_paths_absolute(running_node_setup& setup) {
   auto& tls = setup.spec.tls;
-  for (auto* path :
-       {&setup.data_dir, &setup.restore, &tls.ca, &tls.certificate, &tls.key, &tls.crl, &tls.users_ca})
+  for (auto* path : {&setup.data_dir, &setup.backup_key_file, &tls.ca, &tls.certificate, &tls.key, &tls.crl,
+                     &tls.users_ca})
     if (!path->empty())
       *path = std::filesystem::absolute(*path);
+  if (!setup.restore.empty() && !backups::is_s3_url(setup.restore))
+    setup.restore = std::filesystem::absolute(setup.restore);
 }
 
 running_node_setup setup_of(const cluster_spec& given, const node_options& options,
@@ -69,7 +72,8 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
                            .node = options.name,
                            .data_dir = options.data_dir,
                            .join = options.join,
-                           .restore = options.restore};
+                           .restore = options.restore,
+                           .backup_key_file = options.backup_key_file};
   check_node_options(options, setup.spec);
   make_paths_absolute(setup);
   if (const auto failed = check_actors(actors))

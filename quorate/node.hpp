@@ -53,7 +53,8 @@ struct node_options {
   /// set for later starts.
   std::string join = {};
   std::chrono::milliseconds join_timeout = std::chrono::minutes{1};
-  /// A snapshot file. The node then starts a cluster of its own with that state. The directory must be empty.
+  /// A snapshot file, or a target of `quorate backup`: a directory or s3://BUCKET/PREFIX. The node then starts a
+  /// cluster of its own with that state. `data_dir` must be empty.
   std::filesystem::path restore = {};
 
   /// The user that handles act as when access control is on. The program owns the data, so it needs no credentials.
@@ -75,13 +76,17 @@ struct node_options {
   /// index. This installs handlers for SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP and SIGABRT for the rest of the
   /// process. They pass each signal on to its previous handler or default action, so install your own first.
   bool report_crashes = false;
+
+  /// The key file of an encrypted backup in `restore`.
+  std::filesystem::path backup_key_file = {};
 };
 
 /// All functions except the destructor are thread-safe.
 class embedded_node : public cluster_access {
 public:
   /// Starts the node with the key-value store, the log and these actors. It does not wait for the other nodes,
-  /// except to join. `system` runs the handles, needs no network module, and must outlive the node.
+  /// except to join, which an empty node also does under automatic membership. `system` runs the handles, needs no
+  /// network module, and must outlive the node.
   ///
   /// `spec` has the keys of a config file (docs/configuration.md) and gets the same checks. Each of its nodes needs
   /// `name`, `host`, `port` and `http_port`; the other addresses default to these. As in a file, TLS turns on access

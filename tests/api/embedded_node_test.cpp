@@ -346,6 +346,33 @@ TEST_CASE("a program recovers its embedded node from a lost majority and from a 
   CHECK(p.call(1, Write{1, 8}) == "5");
 }
 
+TEST_CASE("an embedded node restores an encrypted backup, and only with its key") {
+  program p{1};
+  const auto backup_command = [&](std::vector<std::string> words) {
+    const auto endpoints = "--endpoints=127.0.0.1:" + std::to_string(p.spec.nodes[0].http_port);
+    words.insert(words.begin(), {QUORATE_COMMAND, endpoints, "backup"});
+    const auto done = testing::run_program(words, p.directory.path(), 120s);
+    REQUIRE_MESSAGE((done.end == testing::process_end{0, 0}), done.errors);
+  };
+  const std::string key = p.directory / "key";
+  p.start(1);
+  REQUIRE(p.call(1, Write{1, 5}) == "0");
+  backup_command({"key", key});
+  backup_command({"create", p.directory / "backups", "--key-file=" + key});
+  REQUIRE(p.call(1, Write{1, 6}) == "5");
+  p.nodes = {};
+
+  auto restoring = p.options(1);
+  restoring.data_dir = p.directory / "restored";
+  restoring.restore = "s3://";
+  CHECK_THROWS_WITH(p.start(1, restoring), doctest::Contains("s3://BUCKET/PREFIX"));
+  restoring.restore = p.directory / "backups";
+  CHECK_THROWS_WITH(p.start(1, restoring), doctest::Contains("is encrypted"));
+  restoring.backup_key_file = key;
+  p.start(1, restoring);
+  CHECK(p.call(1, Write{1, 8}) == "5");
+}
+
 /// Its query takes many times as long as a client waits for a silent node.
 struct slow_reader {
   std::shared_ptr<std::atomic<std::int64_t>> runs = std::make_shared<std::atomic<std::int64_t>>();
