@@ -48,6 +48,8 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
   // A few large batches can take minutes to replace, and no read is answered meanwhile.
   if (board.sync.snapshot.active)
     out.back() = {"log", "This node is receiving a snapshot.", errc::not_caught_up};
+  else if (board.founded && board.replica.epoch == nullptr)
+    out.back() = {"log", "This node's replica is starting.", errc::not_caught_up};
   else if (board.replica.stalled_for.count() > 0)
     out.back() = {"log",
                   "This node is stalled: it has been executing one batch for " +

@@ -46,6 +46,18 @@ TEST_CASE("readiness names a stopping node and a slow disk") {
   CHECK(checks.back().fault == "The journal has waited for the disk for 7 s.");
 }
 
+TEST_CASE("a node that reaches a majority is not ready before its replica has reported") {
+  status_board::contents board;
+  board.founded = board.peers.majority = board.peers.takes_writes = board.replica.member = true;
+  const auto is_ready = [&] {
+    return std::ranges::all_of(readiness_checks(board, {.self = node_id{1}}),
+                               [](const health_check& check) { return check.fault.empty(); });
+  };
+  CHECK(!is_ready());
+  board.replica.epoch = std::make_shared<const wire::Epoch>();
+  CHECK(is_ready());
+}
+
 TEST_CASE("the tracer logs at most ten slow requests a second and counts the rest") {
   time_point now = 1s;
   std::vector<std::string> lines;
