@@ -160,13 +160,13 @@ page_facts node_monitor::facts() const {
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
     f.links[id] = {link->in_flight(), link->dropped()};
-  const std::lock_guard lock{scale_down_mutex_};
+  const std::lock_guard lock{mutex_};
   f.scale_down_blocked = scale_down_blocked_;
   return f;
 }
 
 void node_monitor::set_scale_down_blocked(const std::string& reason) {
-  const std::lock_guard lock{scale_down_mutex_};
+  const std::lock_guard lock{mutex_};
   scale_down_blocked_ = reason;
 }
 

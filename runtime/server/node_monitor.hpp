@@ -103,8 +103,6 @@ private:
   node_logger& log_;
   observed parts_;
   std::atomic<bool> stopping_ = false;
-  mutable std::mutex scale_down_mutex_;
-  std::string scale_down_blocked_;
   std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node
   std::shared_ptr<transport_accounts> accounts_ = std::make_shared<transport_accounts>();
   std::shared_ptr<outcome_counts> client_commands_ = std::make_shared<outcome_counts>();
@@ -112,8 +110,9 @@ private:
   request_tracer tracer_;
   figures_sampler sampler_;
   mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until it is first needed
-  mutable std::mutex mutex_;                           ///< guards `sampled_` and reports to `tracer_`
+  mutable std::mutex mutex_;                           ///< guards the next two, and reports to `tracer_`
   http_traffic sampled_;
+  std::string scale_down_blocked_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::uint64_t samples_ = 0;
   std::uint64_t data_bytes_ = 0;  ///< measured at every tenth sample
