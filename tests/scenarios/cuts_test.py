@@ -6,6 +6,7 @@ import struct
 import time
 import unittest
 
+from backup_rig import WAIT
 from cluster import Cluster, wait_until
 
 
@@ -17,7 +18,7 @@ def download(nodes, path):
     """Fetches each page from another node."""
     file = cursor = b""
     for node in itertools.cycle(nodes):
-        body = node.ok("POST", path + "timeout_ms=60000&wait=true", cursor).body
+        body = node.ok("POST", path + WAIT.removeprefix("?"), cursor).body
         end = 4 + struct.unpack_from("<I", body)[0]
         cursor = body[4:end]
         file += body[end:]
@@ -32,10 +33,10 @@ class Cuts(unittest.TestCase):
             nodes[3].wait_until_stable("users")
             groups = {"/kv/": "", "/keyspaces/users/kv/": "keyspace=users&shard=0&"}
             for prefix, number in itertools.product(groups, range(5)):
-                nodes[0].ok("PUT", f"{prefix}before-{number}?timeout_ms=60000&wait=true", "x" * 700_000)
+                nodes[0].ok("PUT", f"{prefix}before-{number}{WAIT}", "x" * 700_000)
             cut = take_cut(nodes[3])
             for prefix in groups:
-                nodes[0].ok("PUT", prefix + "afterwards?timeout_ms=60000&wait=true", "x")
+                nodes[0].ok("PUT", prefix + "afterwards" + WAIT, "x")
             # Its views are gone, so the shard's pages come from other replicas.
             nodes[1].stop().start().wait_until_ready()
             self.assertEqual(nodes[1].request("POST", f"/cuts/{cut}/read?wait=true").status, 410)
@@ -66,10 +67,10 @@ class Cuts(unittest.TestCase):
         with Cluster(settings='keyspaces = [{ name = "users", shards = 2 }]') as cluster:
             first, second, last = cluster.start()
             first.wait_until_stable("users")
-            first.ok("PUT", "/keyspaces/users/kv/before?timeout_ms=60000&wait=true", "x")
+            first.ok("PUT", "/keyspaces/users/kv/before" + WAIT, "x")
             last.freeze()
             cut = take_cut(first)
-            second.ok("PUT", "/keyspaces/users/kv/afterwards?timeout_ms=60000&wait=true", "x")
+            second.ok("PUT", "/keyspaces/users/kv/afterwards" + WAIT, "x")
             files = b"".join(download([first, second], f"/cuts/{cut}/read?keyspace=users&shard={shard}&")
                              for shard in range(2))
             self.assertEqual((b"before" in files, b"afterwards" in files), (True, False))
