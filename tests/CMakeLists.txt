@@ -123,6 +123,10 @@ add_test(NAME full_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/full_test.py")
 add_subdirectory(scenarios/actor_node)
 add_library(slow_reads MODULE preload/slow_reads.cpp)
 add_test(NAME scenarios_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}")
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  # Its three clusters at a time leave no processor for another suite.
+  set_tests_properties(scenarios_test PROPERTIES RUN_SERIAL TRUE)
+endif()
 
 # Minutes of faults against real processes, in namespaces of their own. Its slow disk is a library that is loaded
 # into the nodes.

@@ -149,6 +149,7 @@ failed=0
 run_suites() {
   # The timeout only ends a suite that hangs.
   local timeout=2400 output_bytes=100000000
+  [[ $preset == release ]] || timeout=7200
   [[ -z $full${QUORATE_SEEDS:-} ]] || timeout=864000
   rm -f "$junit"
   ctest --preset "$preset" --timeout "$timeout" --output-junit "$junit" \

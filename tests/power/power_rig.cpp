@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/power/power_rig.hpp"
 
+#include "actors/sanitized.hpp"
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/power/history_file.hpp"
@@ -172,7 +173,7 @@ bool power_rig::boot(std::size_t number) {
 
 void power_rig::load(std::size_t number) {
   std::vector<std::unique_ptr<append_clients>> keyspace_clients;
-  if (plan_.keyspace && wait_for_keyspace_log(*cluster_, 3s))
+  if (plan_.keyspace && wait_for_keyspace_log(*cluster_, sanitized ? 15s : 3s))
     for (const auto& habits : crowd(plan_.heavy))
       keyspace_clients.push_back(std::make_unique<append_clients>(
           keyspace_log_endpoints(*cluster_),
@@ -184,7 +185,11 @@ void power_rig::load(std::size_t number) {
                                                        cluster_->http_ports(), habits));
   const auto for_so_long = std::chrono::milliseconds{150 + random_() % 350} * (plan_.heavy ? 4 : 1);
   const auto end = now() + for_so_long;
-  while (now() < end && (plan_.nodes > 1 || cluster_->running(1)))
+  // A slow machine needs longer for the first write to the keyspace.
+  const auto awaits_keyspace = [&] {
+    return !keyspace_clients.empty() && keyspace_clients.front()->acknowledged() == 0 && now() < end + 5s;
+  };
+  while ((now() < end || awaits_keyspace()) && (plan_.nodes > 1 || cluster_->running(1)))
     std::this_thread::sleep_for(5ms);
   stop_all();
   for (auto& c : clients)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Real clusters that change while they serve.
 
+#include "actors/sanitized.hpp"
 #include "actors/service.hpp"
 #include "runtime/client/client.hpp"
 #include "tests/harness/process/append_clients.hpp"
@@ -65,7 +66,9 @@ void print(const char* what, const append_history& seen) {
 }
 
 TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves") {
-  process_cluster cluster{{.nodes = 7, .founders = 1}};
+  // Under a sanitizer, the usual heartbeats of seven nodes alone can saturate two cores.
+  const auto* timeouts = quorate::sanitized ? "timeouts { heartbeat = 500ms, suspect = 5s }\n" : "";
+  process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1}};
   INFO(cluster.report());
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));

@@ -52,10 +52,10 @@ TEST_CASE("nobody else may read anything below a data directory, whatever the um
     REQUIRE(n1.post("/append_log", append_text("k", std::string(2'000, 'x'))));
   REQUIRE(third.start());
   REQUIRE(third.wait_healthy());
-  auto n3 = cluster.client(3);
-  const auto page = n3.get("/log?limit=1");
+  auto n3 = cluster.client(3, std::chrono::seconds{70});
+  const auto page = n3.get("/log?limit=1&wait=true&timeout_ms=60000");
   REQUIRE(page);
-  CHECK(page->status == 200);
+  CHECK_MESSAGE(page->status == 200, page->body);
   for (std::size_t n = 1; n <= 3; ++n)
     CHECK(open_to_others(cluster.data(n)) == "");
   REQUIRE(cluster.trouble() == "");

@@ -31,11 +31,15 @@ class Shop(Cluster):
     def launch(self, name):
         """Starts a node or the mailer."""
         arguments = ["mailer"] if name == "mailer" else ["node", "shop.conf", name, name]
+        if name == "mailer":
+            # remote_cluster throws if no HTTP endpoint responds within 5 s.
+            for node in self.nodes:
+                wait_until(f"{node.name} to respond", lambda: node.request("GET", "/livez").status == 200)
         self.processes[name] = self.spawn(name, PROGRAM, *arguments, **self.client_environment())
 
     def kill(self, name):
         process = self.processes[name]
-        assert process.poll() is None, f"{name} has ended by itself"
+        assert process.poll() is None, f"{name} has ended by itself: {self.log(name)[-3000:]}"
         process.kill()
         process.wait()
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/process/process_cluster.hpp"
 
+#include "actors/sanitized.hpp"
+
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -243,7 +245,8 @@ bool process_cluster::stop(std::size_t n, int signal, milliseconds within) {
   auto& one = nodes_[n - 1];
   one.process.signal(signal);
   one.should_run = false;
-  const auto end = one.process.wait(within);
+  // The leak check at the exit can take seconds.
+  const auto end = one.process.wait(sanitized ? 4 * within : within);
   if (end == process_end{0, 0})
     return true;
   // It had not got as far as to take the signal, which it does before it says anything.
