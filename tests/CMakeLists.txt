@@ -112,7 +112,12 @@ add_test(NAME quickstart_test COMMAND "${PROJECT_SOURCE_DIR}/samples/quickstart.
 set_tests_properties(quickstart_test PROPERTIES RESOURCE_LOCK sample_ports
   ENVIRONMENT "QUORATE_NODE_RUNTIME=${PROJECT_BINARY_DIR}/runtime/node_runtime")
 
-add_test(NAME docs_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py" "${PROJECT_BINARY_DIR}")
+string(REGEX MATCH "-fsanitize" sanitized "${CMAKE_CXX_FLAGS}")
+if(sanitized)
+  # The manual's commands have the default timeouts, which nodes under a sanitizer meet only on an idle machine.
+  set(docs_options --jobs=1)
+endif()
+add_test(NAME docs_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py" "${PROJECT_BINARY_DIR}" ${docs_options})
 # It uses the Prometheus that observe_test fetches.
 set_tests_properties(docs_test PROPERTIES DEPENDS observe_test)
 add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py" "${PROJECT_BINARY_DIR}")
@@ -123,9 +128,9 @@ add_test(NAME full_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/full_test.py")
 add_subdirectory(scenarios/actor_node)
 add_library(slow_reads MODULE preload/slow_reads.cpp)
 add_test(NAME scenarios_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}")
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  # Its three clusters at a time leave no processor for another suite.
-  set_tests_properties(scenarios_test PROPERTIES RUN_SERIAL TRUE)
+if(sanitized)
+  # The scenarios' three clusters at a time leave no processor for another suite.
+  set_tests_properties(scenarios_test docs_test PROPERTIES RUN_SERIAL TRUE)
 endif()
 
 # Minutes of faults against real processes, in namespaces of their own. Its slow disk is a library that is loaded

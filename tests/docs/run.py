@@ -73,6 +73,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("build", type=Path, help="build directory, such as build/release")
     parser.add_argument("pages", type=Path, nargs="*", help="pages to test (default: all, and self-tests)")
+    parser.add_argument("--jobs", type=int, default=PARALLEL_PAGES, help="pages to test at a time")
     args = parser.parse_args()
     build = args.build.resolve()
     for file in (build / "runtime/node_runtime", build / "runtime/quorate", *args.pages):
@@ -80,7 +81,7 @@ def main() -> int:
             parser.error(f"{file} does not exist")
 
     failed = skipped = False
-    with ThreadPoolExecutor(PARALLEL_PAGES) as pool:
+    with ThreadPoolExecutor(args.jobs) as pool:
         futures = {page: pool.submit(check_page, page, build) for page in args.pages or pages.manual()}
         if not args.pages:
             suite = unittest.defaultTestLoader.loadTestsFromModule(self_test)
