@@ -74,7 +74,7 @@ def main() -> int:
     parser.add_argument("build", type=Path, help="build directory, such as build/release")
     parser.add_argument("pages", type=Path, nargs="*", help="pages to test (default: all, and self-tests)")
     parser.add_argument("--jobs", type=int, default=PARALLEL_PAGES, help="pages to test at a time")
-    args = parser.parse_args()
+    args = parser.parse_intermixed_args()
     build = args.build.resolve()
     for file in (build / "runtime/node_runtime", build / "runtime/quorate", *args.pages):
         if not file.is_file():
