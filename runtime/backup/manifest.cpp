@@ -224,7 +224,8 @@ void manifest::authenticate(const std::optional<backup_key>& key, const std::str
     return;
   if (!key)
     throw std::runtime_error{location + " is encrypted with the key " + key_id +
-                             "; name its file with --key-file, or for a node with --backup-key-file"};
+                             "; name its file with --key-file, for node_runtime with --backup-key-file, "
+                             "or for an embedded node in node_options::backup_key_file"};
   // Anybody who can write to the target could have put a backup without encryption there.
   if (key_id.empty())
     throw std::runtime_error{

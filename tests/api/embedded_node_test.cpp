@@ -346,30 +346,52 @@ TEST_CASE("a program recovers its embedded node from a lost majority and from a 
   CHECK(p.call(1, Write{1, 8}) == "5");
 }
 
+struct keyed_journal : journal {
+  static std::int64_t key(const Write& write) { return write.writer; }
+};
+
 TEST_CASE("an embedded node restores an encrypted backup, and only with its key") {
   program p{1};
+  p.use_tls();
+  p.spec.keyspaces.push_back({"sharded", 2, 1, "services"});
+  const std::string admin = p.directory / "admin";
+  REQUIRE(!issue_certificate(p.directory / "ca", admin, {"spiffe://embedded/user/admin", {}}));
+  const auto start = [&](const node_options& options) {
+    p.nodes[1] = std::make_unique<embedded_node>(p.system, p.spec, options, journal_named("j"),
+                                                 replicate<keyed_journal, Write>("keyed"));
+  };
+  const auto write_to_keyspace = [&](std::int64_t value) {
+    const auto previous =
+        p.nodes[1]->call(p.nodes[1]->actor<keyed_journal, Write>("keyed", "sharded"), Write{1, value});
+    REQUIRE(previous);
+    return *previous;
+  };
   const auto backup_command = [&](std::vector<std::string> words) {
-    const auto endpoints = "--endpoints=127.0.0.1:" + std::to_string(p.spec.nodes[0].http_port);
-    words.insert(words.begin(), {QUORATE_COMMAND, endpoints, "backup"});
+    const auto endpoints = "--endpoints=https://127.0.0.1:" + std::to_string(p.spec.nodes[0].http_port);
+    words.insert(words.begin(), {QUORATE_COMMAND, endpoints, "--identity=" + admin, "backup"});
     const auto done = testing::run_program(words, p.directory.path(), 120s);
     REQUIRE_MESSAGE((done.end == testing::process_end{0, 0}), done.errors);
   };
   const std::string key = p.directory / "key";
-  p.start(1);
+  start(p.options(1));
   REQUIRE(p.call(1, Write{1, 5}) == "0");
+  REQUIRE(write_to_keyspace(15) == 0);
   backup_command({"key", key});
   backup_command({"create", p.directory / "backups", "--key-file=" + key});
+  REQUIRE(write_to_keyspace(16) == 15);
   REQUIRE(p.call(1, Write{1, 6}) == "5");
   p.nodes = {};
 
   auto restoring = p.options(1);
   restoring.data_dir = p.directory / "restored";
   restoring.restore = "s3://";
-  CHECK_THROWS_WITH(p.start(1, restoring), doctest::Contains("s3://BUCKET/PREFIX"));
+  CHECK_THROWS_WITH(start(restoring), doctest::Contains("s3://BUCKET/PREFIX"));
   restoring.restore = p.directory / "backups";
-  CHECK_THROWS_WITH(p.start(1, restoring), doctest::Contains("is encrypted"));
+  CHECK_THROWS_WITH(start(restoring), doctest::Contains("node_options::backup_key_file"));
   restoring.backup_key_file = key;
-  p.start(1, restoring);
+  start(restoring);
+  backup_command({"restore", p.directory / "backups", "--key-file=" + key});
+  CHECK(write_to_keyspace(18) == 15);
   CHECK(p.call(1, Write{1, 8}) == "5");
 }
 
