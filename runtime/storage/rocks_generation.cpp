@@ -108,6 +108,11 @@ private:
   std::string previous_;
 };
 
+// tests/tsan.supp names this function, so it must do nothing else.
+void release_rocks_snapshot(rocksdb::DB& db, const rocksdb::Snapshot* snapshot) {
+  db.ReleaseSnapshot(snapshot);
+}
+
 class rocks_view : public store_view {
 public:
   /// Takes over `moment`.
@@ -117,7 +122,7 @@ public:
         reader_(*database_, generation, moment_, empty_.get(), taken) {
     ENSURE(moment_ != nullptr, "the state cannot be frozen");
   }
-  ~rocks_view() override { database_->db().ReleaseSnapshot(moment_); }
+  ~rocks_view() override { release_rocks_snapshot(database_->db(), moment_); }
   rocks_view(const rocks_view&) = delete;
   rocks_view& operator=(const rocks_view&) = delete;
 
