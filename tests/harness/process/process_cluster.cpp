@@ -247,6 +247,11 @@ bool process_cluster::stop(std::size_t n, int signal, milliseconds within) {
   one.should_run = false;
   // The leak check at the exit can take seconds.
   const auto end = one.process.wait(sanitized ? 4 * within : within);
+  // A node whose shutdown hangs also exits with 0, after 5 s.
+  if (end && within <= milliseconds{5'000} && !log_lines(n, "shutdown timed out").empty()) {
+    trouble_ += one.name + " was asked to stop and its shutdown timed out\n";
+    return false;
+  }
   if (end == process_end{0, 0})
     return true;
   // It had not got as far as to take the signal, which it does before it says anything.
