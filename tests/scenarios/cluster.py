@@ -2,6 +2,7 @@
 """Runs real nodes on loopback for a test, with TLS unless the test asks otherwise."""
 import contextlib
 import http.client
+import io
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -224,6 +226,8 @@ class Cluster(contextlib.ExitStack):
         return reservation.getsockname()[1]
 
     def print_logs_on_failure(self, failure, *_):
-        if failure and not issubclass(failure, unittest.SkipTest):
+        # TestCase.enterContext hides the failure. unittest --buffer discards the output of a passing test.
+        buffered = isinstance(sys.stdout, io.StringIO)
+        if buffered or (failure and not issubclass(failure, unittest.SkipTest)):
             for path in sorted(self.path.glob("*.log")):
                 print(f"--- {path.name}\n{self.log(path.stem)[-3000:]}")

@@ -39,7 +39,7 @@ class Shop(Cluster):
 
     def kill(self, name):
         process = self.processes[name]
-        assert process.poll() is None, f"{name} has ended by itself: {self.log(name)[-3000:]}"
+        assert process.poll() is None, f"{name} has ended by itself"
         process.kill()
         process.wait()
 

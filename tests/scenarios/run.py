@@ -16,8 +16,8 @@ FILES_AT_A_TIME = 3
 
 def run_file(name, build):
     start = time.monotonic()
-    result = subprocess.run([sys.executable, "-m", "unittest", "--verbose", name], cwd=HERE, text=True,
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
+    result = subprocess.run([sys.executable, "-m", "unittest", "--verbose", "--buffer", name], cwd=HERE,
+                            text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
                             env=os.environ | {"QUORATE_BUILD": str(build)})
     passed = result.returncode == 0
     lines = [f"{name} {'passed' if passed else 'FAILED'} in {time.monotonic() - start:.1f} s"]
