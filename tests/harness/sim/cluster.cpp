@@ -8,6 +8,7 @@
 #include "protocols/quorum.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/replica/log_rows.hpp"
 #include "runtime/state/store_keys.hpp"
 #include "tests/harness/core/store_difference.hpp"
 #include "tests/harness/core/watched_machine.hpp"
@@ -316,10 +317,18 @@ void cluster::go_on_by_force(const fault& f) {
   log_index most;
   for (const auto& n : nodes_)
     most = std::max(most, n->furthest());
+  // The checkers assume that the recovery loses no executed batch. An executor thread writes a batch to the state
+  // before the replica logs it, and a crash in between may lose it.
+  const auto keeps_all_batches = [&](const sim_disk& disk) {
+    return disk.state().index() == most && (most == log_index{0} || disk.state().flushed() == most ||
+                                            disk.journal()
+                                                .view(lasting_role(role_kind::replica))
+                                                ->get(log_rows::key(log_index{most.value - 1})));
+  };
   // One of the founders: a spec that has only blank nodes founds a cluster of its own.
   const auto last = std::ranges::find_if(nodes_, [&](const auto& n) {
     return n->id().value <= around_.plan.members && n->alive() && !n->wiped() && !n->quarantined() &&
-           !n->died_of_disk() && n->was_founded() && n->disk().state().index() == most;
+           !n->died_of_disk() && n->was_founded() && keeps_all_batches(n->disk());
   });
   if (last == nodes_.end() || (around_.plan.members == 1 && last != nodes_.begin())) {
     around_.events.after(std::chrono::milliseconds(10), [this, &f] { go_on_by_force(f); });
