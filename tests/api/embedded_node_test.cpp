@@ -387,6 +387,7 @@ TEST_CASE("an embedded node restores an encrypted backup, and only with its key"
   restoring.restore = "s3://";
   CHECK_THROWS_WITH(start(restoring), doctest::Contains("s3://BUCKET/PREFIX"));
   restoring.restore = p.directory / "backups";
+  CHECK_THROWS_WITH(start(restoring), doctest::Contains("is encrypted"));
   CHECK_THROWS_WITH(start(restoring), doctest::Contains("node_options::backup_key_file"));
   restoring.backup_key_file = key;
   start(restoring);
