@@ -311,7 +311,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   point_ = {index.next(), epoch, at, hash};
   writes.put(std::string{store_keys::applied}, encode(point_));
   if (const auto failed = store_.write(writes, point_.next))
-    fatal_storage_error("the state cannot be written: " + failed->message);
+    fatal_storage_error(failed->message);
   once_.end_batch();
   return std::move(batch.results);
 }

@@ -409,9 +409,8 @@ void running_node::assembly::start_roles(const http_options& http) {
   };
   monitor_->instrument(h);
   connect_replies(h);
-  const auto failed = [this](const failure& f) {
-    failure_.fail("the state cannot be written: " + f.message);
-  };
+  // Reported like a failed read, because a write also fails after a compaction could not read its input.
+  const auto failed = [this](const failure& f) { failure_.fail(f.message); };
   const auto restored = [this] { request_restart("restarting with the restored state"); };
   state->when_failed(failed);
   if (state_restore::awaited_index(*state))

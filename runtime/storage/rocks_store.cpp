@@ -320,7 +320,7 @@ rocksdb::Status rocks_store::release_held(bool may_wait) const {
 void rocks_store::release_for_read() const {
   const std::lock_guard guard{holding_};
   if (const auto s = release_held(true); !s.ok())
-    fatal_storage_error("the state cannot be written: " + database_->describe(s).message);
+    fatal_storage_error(database_->describe(s).message);
 }
 
 status rocks_store::release_for_write() {

@@ -182,6 +182,28 @@ TEST_CASE("a running node reports a failed journal write to its owner and acknow
   CHECK(one.get("k") == "before");
 }
 
+TEST_CASE("a running node reports a failed flush of the state and keeps every acknowledged write") {
+  owner one;
+  one.start_and_wait();
+  REQUIRE(testing::break_writes_below(one.directory / "n1/state") > 0);
+  const std::string value(1u << 20, 'v');
+  std::vector<std::string> acknowledged;
+  for (auto i = 0; i < 500 && !one.saw("fatal: "); ++i) {
+    const auto key = std::to_string(i);
+    auto reply = one.send(request_kind::write, kvs::put(key, value));
+    const auto replied = [&] { return reply.wait_for(0s) == std::future_status::ready; };
+    REQUIRE(testing::eventually([&] { return replied() || one.saw("fatal: "); }));
+    if (replied() && reply.get().code == errc::ok)
+      acknowledged.push_back(key);
+  }
+  CHECK(one.saw("fatal: the state in " + (one.directory / "n1/state").string() + ": IO error"));
+
+  one.start_and_wait();
+  REQUIRE(!acknowledged.empty());
+  for (const auto& key : acknowledged)
+    CHECK_MESSAGE((one.get(key) == value), key);
+}
+
 TEST_CASE("a running node asks its owner whether to keep waiting for a join") {
   owner one{2};
   one.setup.join = "127.0.0.1:" + std::to_string(one.setup.spec.nodes[1].http_port);
