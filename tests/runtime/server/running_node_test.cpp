@@ -197,6 +197,9 @@ TEST_CASE("a running node reports a failed flush of the state and keeps every ac
       acknowledged.push_back(key);
   }
   CHECK(one.saw("fatal: the state in " + (one.directory / "n1/state").string() + ": IO error"));
+  // Both the store and the executor report it.
+  one.node.reset();
+  CHECK(!one.saw("cannot be written"));
 
   one.start_and_wait();
   REQUIRE(!acknowledged.empty());
