@@ -24,7 +24,8 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-cos
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
   typed      replicated actors: a handle compared with the byte API, messages, timers, and speed and compile time
-             against release 9d0d5fa. Select parts with -- --only=handle,messages,plain,timers,lateness,compiling
+             against release 9d0d5fa; fails if a goal of its table is missed.
+             Select parts with -- --only=handle,messages,plain,timers,lateness,compiling
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
   admission  a node's memory and a client's p99 beside a client without credentials that floods both ports; fails
              above 64 MiB or twice the p99 of the quiet phases

@@ -135,7 +135,8 @@ def main() -> None:
     if rows:
         report.table("actors", ["measure", "result", "baseline", "ratio"], rows)
         print("\nA smoke run measures nothing." if options.smoke else f"\nGoals missed: {report.missed}")
+    return 1 if report.missed and not options.smoke else 0
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())
