@@ -112,7 +112,7 @@ def compiling(options: argparse.Namespace, report: Report) -> Rows:
 PARTS = {part.__name__: part for part in (handle, messages, plain, timers, lateness, compiling)}
 
 
-def main() -> None:
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--smoke", action="store_true", help="use small sizes, and this tree as the release")
     parser.add_argument("--protocol", default="mencius")
