@@ -47,7 +47,7 @@ void check_splitting(std::string_view bytes) {
   using enum message_splitter::format;
   for (const auto format : {prefixed, json}) {
     const auto whole = split_in_pieces(bytes, format, bytes.size() + 1);
-    for (const std::size_t piece : {1, 7})
+    for (const std::size_t piece : {1U, 7U})
       expect(whole == split_in_pieces(bytes, format, piece), "the size of the pieces makes no difference");
     std::string again;
     for (const auto& message : whole.messages) {

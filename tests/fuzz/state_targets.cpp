@@ -74,7 +74,8 @@ void commands_bytes(std::string_view bytes) {
                      std::string{c.key},
                      payload{std::string{c.body}},
                      std::string{c.idempotency},
-                     {std::string{c.who.name}, c.who.generation, c.who.token, c.who.direct}});
+                     {std::string{c.who.name}, c.who.generation, c.who.token, c.who.direct},
+                     c.time_ms});
   expect(encode_commands(again).view() == bytes, "a batch has one form");
 }
 
