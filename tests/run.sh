@@ -140,7 +140,8 @@ if [[ $preset == tsan ]]; then
   # threads to the system.
   export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:report_thread_leaks=0:second_deadlock_stack=1:suppressions=$PWD/tests/tsan.supp}
 fi
-cmake --preset "$preset"
+# A cached CAF_DIR may name a CAF built without ThreadSanitizer, which causes false reports.
+cmake --preset "$preset" ${QUORATE_TSAN:+-U CAF_DIR}
 build=$PWD/build/$preset
 junit=$build/tests.xml
 failed=0
