@@ -68,18 +68,21 @@ void print(const char* what, const append_history& seen) {
 TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves") {
   // Under a sanitizer, the usual heartbeats of seven nodes alone can saturate two cores.
   const auto* timeouts = quorate::sanitized ? "timeouts { heartbeat = 500ms, suspect = 5s }\n" : "";
+  // With ThreadSanitizer, a write then takes most of the usual deadline even between reconfigurations.
+  const auto deadline = quorate::sanitized ? 10'000ms : client_habits{}.timeout;
   process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1}};
   INFO(cluster.report());
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   append_history all;
-  append_clients clients{"all-", {cluster.http_port(1)}, paced()};
+  append_clients clients{"all-", {cluster.http_port(1)}, paced({.timeout = deadline})};
   for (std::size_t n = 2; n <= 7; ++n) {
     cluster.join(n, n - 1);
     REQUIRE(wait_page(cluster, n, R"("member":true)"));
     REQUIRE(cluster.wait_healthy(n));
     const auto before = clients.acknowledged();
-    append_clients own{"of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1})};
+    append_clients own{
+        "of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1, .timeout = deadline})};
     std::this_thread::sleep_for(100ms);
     for (auto tries = 0; tries < 1'000 && (own.acknowledged() == 0 || clients.acknowledged() == before);
          ++tries)
