@@ -99,7 +99,7 @@ class KubeletTest(unittest.TestCase):
             release.lose_volumes(0, 2)
             epoch = json.loads(release.cli("--json", "status", endpoints=survivor))["epoch"]
             release.apply({"forceNewEpoch": f"quorate-1:{epoch}"}, wait=False)
-            release.kubectl("delete", "pod", "--selector=app=quorate")
+            release.delete_pods(list(release.pods()))
             release.wait_until_ready()
             release.cli("keyspace", "recover", "users", "--yes")
             with release.under_load("forced recovery"):

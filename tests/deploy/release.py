@@ -92,9 +92,16 @@ class Release:
         self.kubectl("wait", "--for=condition=Complete", "job/now", TIMEOUT)
         self.kubectl("delete", "job/now")
 
+    def delete_pods(self, names: list[str], *options: str) -> None:
+        """kubectl's own wait can hang on a replacement pod of the same name (Kubernetes issue 135562)."""
+        pods = self.pods()
+        deleted = {pods[name] for name in names}
+        self.kubectl("delete", "pod", "--wait=false", *options, *names)
+        wait_until("the deleted pods to end", lambda: deleted.isdisjoint(self.pods().values()))
+
     def lose_volumes(self, *numbers: int) -> None:
         self.kubectl("delete", "--wait=false", *(f"pvc/data-quorate-{number}" for number in numbers))
-        self.kubectl("delete", "--now", *(f"pod/quorate-{number}" for number in numbers))
+        self.delete_pods([f"quorate-{number}" for number in numbers], "--now")
 
     def write_until(self, stop: threading.Event, store: str, context: ssl.SSLContext) -> None:
         """Each write has a new connection to the Service, and is not retried."""
