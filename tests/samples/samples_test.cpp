@@ -2,6 +2,7 @@
 // The samples as people run them: whole programs beside real nodes, of which one is killed in the middle.
 #include "actors/hash.hpp"
 #include "actors/prng.hpp"
+#include "actors/sanitized.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/process_cluster.hpp"
@@ -231,8 +232,11 @@ TEST_CASE(
   stage s;
   const std::string program = QUORATE_SCHEDULER;
   // Of each block a row: policy, makespan, p99. Seeds that nobody has tuned with.
-  std::istringstream in{
-      run_program({program, "simulate", "--seeds=40", "--first=500000"}, s.files.path(), 60s).output};
+  const auto simulated = run_program({program, "simulate", "--seeds=40", "--first=500000"}, s.files.path(),
+                                     quorate::sanitized ? 240s : 60s);
+  REQUIRE_MESSAGE(simulated.end.has_value(), "the simulation timed out");
+  REQUIRE_MESSAGE(simulated.end == well, simulated.errors);
+  std::istringstream in{simulated.output};
   std::vector<std::map<std::string, std::pair<double, double>>> blocks;
   for (std::string line; std::getline(in, line);) {
     std::istringstream row{line};
