@@ -68,8 +68,12 @@ void print(const char* what, const append_history& seen) {
 TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves") {
   // Under a sanitizer, the usual heartbeats of seven nodes alone can saturate two cores.
   const auto* timeouts = quorate::sanitized ? "timeouts { heartbeat = 500ms, suspect = 5s }\n" : "";
-  // With ThreadSanitizer, a write then takes most of the usual deadline even between reconfigurations.
-  const auto deadline = quorate::sanitized ? 10'000ms : client_habits{}.timeout;
+#ifdef __SANITIZE_THREAD__
+  // A write takes most of the usual deadline even between reconfigurations.
+  const auto deadline = 10'000ms;
+#else
+  const auto deadline = client_habits{}.timeout;
+#endif
   process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1}};
   INFO(cluster.report());
   cluster.launch(1);
