@@ -167,7 +167,7 @@ spec:
           labelSelector: { matchLabels: { app: "quorate" } }
       containers:
         - name: node
-          image: "localhost/quorate:0.3.0"
+          image: "localhost/quorate:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -244,7 +244,7 @@ spec:
       terminationGracePeriodSeconds: 1
       initContainers:
         - name: wait
-          image: "localhost/quorate:0.3.0"
+          image: "localhost/quorate:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -254,7 +254,7 @@ spec:
           volumeMounts: [{ name: identity, mountPath: /identity }]
       containers:
         - name: add-backup
-          image: "localhost/quorate:0.3.0"
+          image: "localhost/quorate:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -263,7 +263,7 @@ spec:
           args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "backup", --if-absent, "--role=backup"]
           volumeMounts: [{ name: identity, mountPath: /identity }]
         - name: add-metrics
-          image: "localhost/quorate:0.3.0"
+          image: "localhost/quorate:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -314,7 +314,7 @@ spec:
           automountServiceAccountToken: false
           containers:
             - name: backup
-              image: "localhost/quorate:0.3.0"
+              image: "localhost/quorate:0.4.0"
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -371,7 +371,7 @@ spec:
           serviceAccountName: quorate-renew
           containers:
             - name: certificates
-              image: "localhost/quorate:0.3.0"
+              image: "localhost/quorate:0.4.0"
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -481,7 +481,7 @@ spec:
       serviceAccountName: quorate-issue
       containers:
         - name: certificates
-          image: "localhost/quorate:0.3.0"
+          image: "localhost/quorate:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }

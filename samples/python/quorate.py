@@ -40,7 +40,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Any
 
 __all__ = ["Cluster", "Keyspace", "Lock", "LockLost", "Refused", "UnknownOutcome", "Unreachable"]
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()
