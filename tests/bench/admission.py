@@ -205,7 +205,8 @@ def main() -> int:
     connections = min(100 if arguments.smoke else 5000, files // 4)
 
     quiet, loaded = collections.defaultdict(list), collections.defaultdict(list)
-    with Cluster(1, tls=arguments.tls, etcd=True, settings='access = "open"') as cluster:
+    with Cluster(1, tls=arguments.tls, etcd=True, settings='access = "open"',
+                 product_timeouts=True) as cluster:
         node, = cluster.start()
         user = User(node, enable_access_control(node))
         user.run(seconds, quiet)

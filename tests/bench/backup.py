@@ -59,7 +59,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mib", type=int, default=2048, help="size of the stored values (default: 2048)")
     mib = parser.parse_args().mib
-    with Cluster(size=1) as cluster:
+    with Cluster(size=1, product_timeouts=True) as cluster:
         [node] = cluster.start()
         fill(node, mib)
         baseline = plain_download_seconds(node, cluster.path / "baseline")

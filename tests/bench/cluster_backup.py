@@ -60,7 +60,7 @@ def slowest_ms(writes: list[Write], began: float, ended: float) -> float:
 def measure_pause(report: Report, options: argparse.Namespace) -> None:
     quiet, busy, held = [], [], []
     stopped = threading.Event()
-    with Cluster() as cluster, ThreadPoolExecutor(4) as pool:
+    with Cluster(product_timeouts=True) as cluster, ThreadPoolExecutor(4) as pool:
         nodes = cluster.start()
         create_keyspace(nodes[0], "data", shards=options.shards, replicas=3)
         tasks = [pool.submit(write_until, stopped, node, "/keyspaces/data") for node in nodes]
@@ -105,7 +105,7 @@ def fill_keyspace(node: Node, mib: int) -> None:
 
 def measure_memory(report: Report, options: argparse.Namespace) -> None:
     rows = []
-    with Cluster(1) as cluster:
+    with Cluster(1, product_timeouts=True) as cluster:
         def run(label: str, action: str, target: str) -> None:
             seconds, peak = measure(cluster, "--timeout=60s", "backup", action, target, "--key-file=key")
             size = json.loads(cluster.cli("--json", "backup", "list", target).stdout)["backups"][0]["bytes"]

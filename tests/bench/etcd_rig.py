@@ -65,7 +65,7 @@ class Rig(Cluster):
     """A running cluster. etcd gets the ports, directories and certificates that Quorate would."""
 
     def __init__(self, system, size=3, tls=False, protocol="mencius"):
-        super().__init__(size, protocol, tls=tls, etcd=True)
+        super().__init__(size, protocol, tls=tls, etcd=True, product_timeouts=True)
         self.system = system
 
     def __enter__(self):

@@ -98,7 +98,7 @@ class Server:
 
 @contextlib.contextmanager
 def fresh_server() -> Iterator[Server]:
-    with Cluster(size=1, tls=False) as cluster:
+    with Cluster(size=1, tls=False, product_timeouts=True) as cluster:
         yield Server(cluster)
 
 

@@ -213,7 +213,7 @@ class Bench:
 
 @contextlib.contextmanager
 def fresh_bench(options: argparse.Namespace) -> Iterator[Bench]:
-    with Cluster(VOTERS, protocol=options.protocol, tls=False) as cluster:
+    with Cluster(VOTERS, protocol=options.protocol, tls=False, product_timeouts=True) as cluster:
         yield Bench(cluster, options)
 
 

@@ -151,7 +151,7 @@ def main():
         sys.exit(__doc__)
     old, new = (Path(argument).resolve() for argument in sys.argv[1:])
     for protocol in ("mencius", "paxos", "raft"):
-        with Cluster(protocol=protocol) as cluster:
+        with Cluster(protocol=protocol, product_timeouts=True) as cluster:
             print(f"{protocol}: {check(cluster, old, new)} writes, no failed request", flush=True)
 
 

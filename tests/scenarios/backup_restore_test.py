@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from backup_rig import KEYS, WAIT, BackupCase, add_backup_user, create_keyspace, flip_byte, load_balancer
-from cluster import BUILD, STALL_TOLERANT, TIMEOUT_SECONDS, Cluster, Node, wait_until
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until
 
 SCOPES = ["", "/keyspaces/users", "/keyspaces/orders"]
 
@@ -48,7 +48,7 @@ def numbers_in(folder: Path) -> list[int]:
 
 class Restore(BackupCase):
     def start(self, size: int) -> list[Node]:
-        self.cluster = self.enterContext(Cluster(size, settings=STALL_TOLERANT))
+        self.cluster = self.enterContext(Cluster(size))
         self.target = self.cluster.path / "backups"
         nodes = self.cluster.start()
         add_backup_user(self.cluster)

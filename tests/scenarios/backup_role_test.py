@@ -6,7 +6,7 @@ import unittest
 
 from backup_rig import WAIT
 from cluster import BUILD, ROOT, Cluster, wait_until
-from etcd_json import PATIENT, Gateway
+from etcd_json import Gateway
 from etcd_mode import EtcdCluster, needs_etcdctl
 from grpc_client import Channel
 
@@ -24,7 +24,7 @@ BUILT_IN_RIGHTS, CUSTOM_RIGHTS, NO_RIGHTS = [200, 200, 403], [403, 403, 200], [4
 class BackupRoleTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True))
         [cls.node] = cls.cluster.start()
         cls.cluster.run_cert("user", "demo", "job")
 

@@ -82,6 +82,8 @@ class CatchUp(unittest.TestCase):
         n1.ok("PUT", "/history", {"bytes_max": 1 << 20})
         n3.stop()
         values = fill(n1, "/kv/k", count)
+        # A stop flushes the state, and the next start truncates the log.
+        restart(cluster.nodes[:2])
         for node in cluster.nodes[:2]:
             wait_until("the log to be truncated", lambda: metric(node, "log_first_index") > 20)
         restart(cluster.nodes[:2], **slow)

@@ -7,7 +7,7 @@ import socket
 import unittest
 
 from cluster import TIMEOUT_SECONDS, wait_until
-from etcd_json import PATIENT, Gateway
+from etcd_json import Gateway
 from grpc_client import GrpcError
 from outside_ca import OutsideCaCluster
 
@@ -33,7 +33,7 @@ class CertificateGateTest(unittest.TestCase):
                 self.assertRaisesRegex(OSError, "CERTIFICATE_REQUIRED", peer.recv, 1)
 
     def test_an_open_store_with_users_ca_needs_a_certificate(self):
-        with OutsideCaCluster(f'access = "open"\n{PATIENT}') as cluster:
+        with OutsideCaCluster('access = "open"') as cluster:
             cluster.issue("client", "/CN=client")
             cluster.issue("operator", "/CN=operator", "subjectAltName=URI:spiffe://demo/user/operator")
             node = cluster.nodes[0].start()
@@ -67,7 +67,7 @@ class CertificateGateTest(unittest.TestCase):
         return False
 
     def test_the_setting_requires_a_certificate_beside_a_token(self):
-        with OutsideCaCluster(f'access = "open"\n{PATIENT}', "require-client-certificate = true") as cluster:
+        with OutsideCaCluster('access = "open"', "require-client-certificate = true") as cluster:
             cluster.issue("client", "/CN=client")
             node = cluster.nodes[0].start()
             wait_until("readiness", lambda: node.request("GET", "/readyz", identity=None).status == 200)

@@ -10,7 +10,7 @@ import time
 import unittest
 
 from cli_support import QUORATE, Terminal, environment, error, quorate, response, scripted_server, sign_again
-from cluster import TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
+from cluster import TIMEOUT_SECONDS, Cluster, full_run_only, timed, wait_until
 
 WRITTEN = response(200, {"revision": 7})
 STREAM = b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
@@ -150,6 +150,7 @@ class WithNode(Case):
         self.assertEqual((folder / "b").read_bytes(), self.snapshot)
 
     @full_run_only
+    @timed
     def test_a_backup_may_take_longer_than_the_timeout(self):
         whole = response(200, self.snapshot)
 

@@ -5,7 +5,7 @@ import unittest
 
 from cli_support import CommandLine
 from cluster import TIMEOUT_SECONDS, Cluster, wait_until
-from etcd_json import PATIENT, Gateway, decoded
+from etcd_json import Gateway, decoded
 from etcdctl_test import ETCDCTL
 
 # Says that it runs, and ends once the test has created a file.
@@ -15,7 +15,7 @@ PROGRAM = 'echo "running $QUORATE_LOCK_KEY $QUORATE_FENCING_TOKEN"; until [ -e $
 class EtcdLocks(CommandLine, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True, tls=False, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True, tls=False))
         [cls.node] = cls.cluster.start()
         cls.etcd = cls.enterClassContext(Gateway(cls.node))
 

@@ -7,7 +7,7 @@ import time
 import unittest
 
 from cli_support import QUORATE, Terminal, is_running
-from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
+from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, full_run_only, timed, wait_until
 
 # Three processes that ignore SIGTERM: the program, a child, and a child in another process group.
 STUBBORN = """trap '' TERM; sleep 300 & one=$!
@@ -160,6 +160,7 @@ class Locks(unittest.TestCase):
         self.assertFalse((self.cluster.path / "overlap").exists())
 
     @full_run_only
+    @timed
     def test_a_holder_survives_a_frozen_node_but_not_a_lost_majority(self):
         holder, processes, _, _ = self.hold("long", "8s")
         for node in self.nodes:

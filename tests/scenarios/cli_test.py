@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The plain and the JSON output of every subcommand of `quorate`, against one cluster."""
+"""The plain and the JSON output of every subcommand of `quorate`."""
 import base64
 import json
+import os
+import subprocess
 import unittest
 
-from cli_support import CommandLine, Terminal
+from cli_support import QUORATE, CommandLine, Terminal
 from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, wait_until
 
 
@@ -13,6 +15,10 @@ class Subcommands(CommandLine, unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster())
         cls.nodes = cls.cluster.start()
+
+    def fails_with_line(self, code, message, *arguments):
+        result = self.run_cli(*arguments, code=code)
+        self.assertEqual((result.stdout, result.stderr.decode()), (b"", f"quorate: {message}\n"))
 
     def test_put_get_incr_del(self):
         revision = self.number("put", "k/a", "1")
@@ -26,7 +32,18 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertEqual(self.json("incr", "k/a", "--", "-5")["value"], -2)
         self.assertEqual(self.number("del", "k/a"), 1)
         self.assertEqual(self.json("del", "k/a", code=3)["deleted"], 0)
-        self.fails(3, "not found", "get", "k/a")
+        self.assertEqual(self.number("del", "k/a", code=3), 0)
+        self.fails_with_line(3, "Key not found.", "get", "k/a")
+        self.assertEqual(self.number("incr", "k/a", "5"), 5)
+        self.assertEqual(self.number("incr", "k/a", "--", "-7"), -2)
+
+    def test_a_closed_output_or_a_dead_endpoint_is_a_failure(self):
+        self.number("put", "unprinted", "x")
+        closed = subprocess.run(["sh", "-c", '"$0" get unprinted >&-', QUORATE], capture_output=True,
+                                env=os.environ | self.cluster.client_environment(), timeout=TIMEOUT_SECONDS)
+        self.assertNotEqual(closed.returncode, 0)
+        dead = f"127.0.0.1:{self.cluster.reserve_port()}"
+        self.assertEqual(self.cluster.cli("--timeout=300", "get", "a", QUORATE_ENDPOINTS=dead).returncode, 1)
 
     def test_values_pass_byte_for_byte(self):
         every_byte = bytes(range(256)) * 300
@@ -99,6 +116,10 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertEqual(self.lines("follow", 3)[2], f"{first + 3}\ttext\t[1]")
         self.assertEqual(self.number("trim", str(first + 1)), first + 1)
         self.assertEqual(self.json("trim", str(first + 1)), {"first": first + 1})
+        self.fails_with_line(1, f"The log has only {first + 4} entries.", "trim", str(first + 9))
+        self.assertEqual(self.plain("log")[0][0], str(first + 1))
+        self.assertEqual(self.nodes[1].request("GET", f"/log?from={first}").status, 410)
+        self.nodes[1].ok("GET", f"/log?from={first + 1}")
         self.assertEqual(self.number("log", "trim", str(first + 2)), first + 2)
         self.assertEqual(self.json("log", "trim", str(first + 3)), {"first": first + 3})
         self.assertEqual(self.json("log")["value"], [1])
@@ -114,6 +135,7 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertIn(int(one), [lease["id"] for lease in self.json("lease", "list")["leases"]])
         self.number("put", "leased", "x", "--lease", one)
         self.assertEqual(self.number("lease", "revoke", one), 1)
+        self.fails_with_line(3, "Key not found.", "get", "leased")
         self.assertEqual(self.json("lease", "revoke", other)["deleted"], 0)
         self.fails(3, "lease", "lease", "ttl", one)
 
@@ -327,3 +349,29 @@ class Subcommands(CommandLine, unittest.TestCase):
                  ("UTF-8", "append", b"\xff", "1")]
         for message, *arguments in cases:
             self.fails(2, message, *arguments)
+        self.fails_with_line(2, 'unknown subcommand "boil" (see --help)', "boil")
+        self.fails_with_line(2, '"nowhere" is not a valid endpoint: it must be host:port',
+                             "--endpoints=nowhere", "get", "a")
+        for amount in ("99999999999999999999", "010", "0x10", "1.5"):
+            self.run_cli("incr", "n", amount, code=2)
+        for arguments in ([], ["put", "z", "v", "--ttl=0"], ["put", "z", "v", "--lease=0"],
+                          ["get", "n", "--revision=0"], ["get", ""], ["put", "", "x"]):
+            self.run_cli(*arguments, code=2)
+
+
+class WholeStore(CommandLine, unittest.TestCase):
+    def test_scans_binary_keys_and_a_short_history(self):
+        self.cluster = self.enterContext(Cluster(1, tls=False))
+        node, = self.cluster.start()
+        self.assertEqual([self.number("put", key, "x") for key in ("a/b", "n")], [2, 3])
+        self.assertEqual(self.plain("scan"), [["a/b", "x"], ["n", "x"]])
+        for number in range(5):
+            node.ok("PUT", f"/kv/many%2F%ff{number}", "x")
+        self.assertEqual(self.number("del", "--prefix", "many/"), 5)
+        self.assertEqual(self.number("del", "--prefix", "many/", code=3), 0)
+        self.assertEqual(self.plain("scan", "--keys-only"), [["a/b"], ["n"]])
+        self.assertEqual(self.plain("scan", "--keys-only", "a"), [["a/b"]])
+        self.assertIn(["revisions_max", "3"], self.plain("history", "--revisions=3"))
+        self.fails(1, "is compacted", "get", "n", "--revision=2")
+        self.assertEqual(self.run_cli("lock", "job", "--", "sh", "-c", "exit 7", code=7).stderr, b"")
+        self.assertIn("requests/s", self.plain("bench", "put", "--clients=4", "--seconds=1")[0][0])

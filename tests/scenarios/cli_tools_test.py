@@ -13,7 +13,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 from cli_support import QUORATE, Terminal, environment, is_running, quorate
-from cluster import wait_until
+from cluster import ROOT, wait_until
 
 
 def subcommands(*words):
@@ -32,6 +32,13 @@ class Offline(unittest.TestCase):
         for words, text in subcommands():
             self.assertRegex(text, r"Example:\n  .*quorate " + " ".join(words))
             self.assertTrue(", ".join(f'"{word}"' for word in words) in source, words)
+
+    def test_the_manual_page_has_every_subcommand(self):
+        page = (ROOT / "runtime/cli/quorate.1").read_text()
+        names = quorate("completion").stdout.decode().partition('words="')[2].partition('"')[0].split()
+        self.assertGreater(len(names), 20)
+        for name in names:
+            self.assertRegex(page, rf"\n\.B[IR]? .*\b{name}\b")
 
     def check_completion(self, complete):
         self.assertEqual(complete("--timeout", "5", "member", ""),

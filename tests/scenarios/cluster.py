@@ -30,6 +30,12 @@ def full_run_only(test):
     return test if FULL_RUN else None
 
 
+def timed(test):
+    """Marks a test method that depends on failure detection or on elapsed time. run.py runs it alone."""
+    test.timed = True
+    return test
+
+
 def wait_until(goal, reached):
     """Returns the first true result of `reached`. A connection that fails counts as not yet."""
     start = time.monotonic()
@@ -142,10 +148,15 @@ class Node:
 class Cluster(contextlib.ExitStack):
     """Use in a `with` block: it ends all processes, and prints their logs if the block fails."""
 
-    def __init__(self, size=3, protocol="mencius", settings="", tls=True, etcd=False, parent=None):
-        """With `etcd`, each node serves the etcd API at its `etcd_address`. `parent` holds the directory."""
+    def __init__(self, size=3, protocol="mencius", settings="", tls=True, etcd=False, parent=None,
+                 product_timeouts=False):
+        """With `etcd`, each node serves the etcd API at its `etcd_address`. `parent` holds the directory.
+
+        The timeouts are STALL_TOLERANT, unless `product_timeouts` is set or `settings` has its own.
+        """
         super().__init__()
         self.etcd = etcd
+        self.product_timeouts = product_timeouts
         self.protocol = protocol
         self.settings = settings
         self.tls = tls
@@ -174,8 +185,9 @@ class Cluster(contextlib.ExitStack):
     def config(self):
         tls = 'tls { ca = "certs/ca.pem", certificate = "certs/{node}.pem", key = "certs/{node}.key" }'
         rows = ",\n".join(node.row() for node in self.nodes)
+        timeouts = "" if self.product_timeouts or "timeouts" in self.settings else STALL_TOLERANT
         return (f'cluster {{\nname = "demo"\nprotocol = "{self.protocol}"\n{self.settings}\n'
-                f'nodes = [{rows}]\n{tls if self.tls else ""}\n}}\n')
+                f'nodes = [{rows}]\n{tls if self.tls else ""}\n{timeouts}\n}}\n')
 
     def start(self, *options, **settings):
         """Starts all nodes and returns them once they are ready."""

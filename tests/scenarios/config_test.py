@@ -4,7 +4,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import BUILD, STALL_TOLERANT, TIMEOUT_SECONDS, Cluster, Node, wait_until
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until
 from etcd_mode import EtcdCluster
 
 PROGRAM = BUILD / "runtime/node_runtime"
@@ -120,7 +120,7 @@ class RunningTest(unittest.TestCase):
             wait_until("the fourth node", lambda: zones_of(first, "observers") == {"q-3.db": "d"})
 
     def test_nodes_with_host_names_bootstrap_join_restart_and_leave(self) -> None:
-        with Cluster(0, tls=False, settings=STALL_TOLERANT) as cluster:
+        with Cluster(0, tls=False) as cluster:
             # The certificate of the first name has an escaped file name. The second name is the longest.
             first, second = Node(cluster, "ca.example"), Node(cluster, ("a" * 63 + ".") * 3 + "internal")
             cluster.run_cert("init", "demo", first.name, second.name)

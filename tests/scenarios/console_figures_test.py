@@ -5,7 +5,7 @@ import os
 import re
 import unittest
 
-from cluster import STALL_TOLERANT, Cluster, wait_until
+from cluster import Cluster, wait_until
 
 BACKUP_TIME = "backup_last_success_timestamp_seconds"
 
@@ -24,7 +24,7 @@ def metric(node, name):
 
 class ConsoleFiguresTest(unittest.TestCase):
     def test_a_voter_shows_the_traffic_of_a_non_voting_node(self):
-        with Cluster(size=1, etcd=True, settings=STALL_TOLERANT) as cluster:
+        with Cluster(size=1, etcd=True) as cluster:
             voter, = cluster.start()
             other = cluster.join()
             voter.ok("PUT", "/kv/a", "1")

@@ -9,7 +9,7 @@ from delayed_links import DelayedLinks
 
 class DistantNodesTest(unittest.TestCase):
     def test_nodes_and_clients_connect_with_tls_and_default_settings(self):
-        with Cluster(size=2) as cluster:
+        with Cluster(size=2, product_timeouts=True) as cluster:
             DelayedLinks(cluster, lambda _, listener: 500 if listener == "n2" else 0)
             near, far = cluster.start()
             tail = None
@@ -27,7 +27,7 @@ class DistantNodesTest(unittest.TestCase):
             wait_until("the client to see a write", client_sees_a_write)
 
     def test_a_failing_dial_is_logged_with_its_reason(self):
-        with Cluster(size=3) as cluster:
+        with Cluster(size=3, product_timeouts=True) as cluster:
             dialler, absent, silent = cluster.nodes
             with socket.create_server(("127.0.0.1", silent.peer_port)):
                 dialler.start()

@@ -5,7 +5,6 @@ import socket
 import unittest
 
 from cluster import Cluster, wait_until
-from etcd_json import PATIENT
 from grpc_client import Channel, GrpcError, prefixed
 
 PUT = "/etcdserverpb.KV/Put"
@@ -16,7 +15,7 @@ INVALID_ARGUMENT, RESOURCE_EXHAUSTED, UNAUTHENTICATED = 3, 8, 16
 class Admission(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True))
         cls.node, = cls.cluster.start()
 
     def channel(self, identity=None):

@@ -4,7 +4,7 @@ import json
 import unittest
 
 from cluster import Cluster, wait_until
-from etcd_json import PATIENT, Gateway, encoded
+from etcd_json import Gateway, encoded
 from grpc_client import Channel
 
 DENIED = (7, "permission denied")
@@ -13,7 +13,7 @@ INVALID_TOKEN = (16, "invalid auth token")
 
 class AuthTest(unittest.TestCase):
     def test_users_from_open_access_to_revocation(self):
-        settings = f'access = "open"\naudit {{ writes = true }}\n{PATIENT}'
+        settings = 'access = "open"\naudit { writes = true }'
         with Cluster(etcd=True, settings=settings) as self.cluster:
             self.n1, self.n2, _ = self.cluster.start()
             self.anonymous = self.connect(self.n1)

@@ -7,9 +7,6 @@ import json
 from cluster import wait_until
 from grpc_client import GrpcError
 
-# Deadlines cannot be sent over JSON, and no test should depend on the default one.
-PATIENT = "timeouts { request = 60s }"
-
 
 def encoded(request):
     """Bytes become base64, as in Protobuf's JSON."""

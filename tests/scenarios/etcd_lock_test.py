@@ -6,7 +6,7 @@ import time
 import unittest
 
 from cluster import Cluster, full_run_only, wait_until
-from etcd_json import PATIENT, Gateway, decoded
+from etcd_json import Gateway, decoded
 from grpc_client import Channel
 
 LOCK, CAMPAIGN = "/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"
@@ -62,7 +62,7 @@ class Contention:
 class SharedKeyTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(etcd=True, tls=False, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(etcd=True, tls=False))
         cls.nodes = cls.cluster.start()
         cls.etcd = cls.enterClassContext(Gateway(cls.nodes[0]))
         cls.first, cls.second, cls.third = (cls.enterClassContext(Channel(node)) for node in cls.nodes)

@@ -5,7 +5,7 @@ import unittest
 
 import grpc_client
 from cluster import Cluster, full_run_only, wait_until
-from etcd_json import PATIENT, Gateway, encoded
+from etcd_json import Gateway, encoded
 from grpc_client import Channel, GrpcError, Stream, encode, header_block, prefixed
 
 PUT = "/etcdserverpb.KV/Put"
@@ -20,7 +20,7 @@ FORBIDDEN_PUT = {1: b"never"}
 class OneNode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, tls=False, etcd=True, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(1, tls=False, etcd=True))
         cls.node, = cls.cluster.start()
 
     def setUp(self):

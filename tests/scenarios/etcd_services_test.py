@@ -6,8 +6,8 @@ import json
 import sys
 import unittest
 
-from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
-from etcd_json import PATIENT, Gateway, decoded, revision
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, full_run_only, timed, wait_until
+from etcd_json import Gateway, decoded, revision
 from grpc_client import Channel, GrpcError
 
 sys.path.append(str(ROOT / "tests/released"))
@@ -20,7 +20,7 @@ LEASE = "/etcdserverpb.Lease/"
 class ServicesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(etcd=True, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(etcd=True))
         cls.nodes = cls.cluster.start()
         cls.all = [cls.enterClassContext(Gateway(node)) for node in cls.nodes]
         cls.etcd, cls.other, _ = cls.all
@@ -189,8 +189,9 @@ class ServicesTest(unittest.TestCase):
 
 
 class FailureTest(unittest.TestCase):
+    @timed
     def test_removal_loss_of_the_majority_and_restore(self):
-        with Cluster(etcd=True, settings=PATIENT) as cluster:
+        with Cluster(etcd=True, product_timeouts=True) as cluster:
             n1, n2, n3 = cluster.start()
             etcd = self.enterContext(Gateway(n1))
             channel = self.enterContext(Channel(n1))
@@ -223,7 +224,7 @@ class FailureTest(unittest.TestCase):
 
     @full_run_only
     def test_a_stopping_node_withdraws_its_contenders(self):
-        with Cluster(etcd=True, settings=PATIENT) as cluster:
+        with Cluster(etcd=True) as cluster:
             n1, n2, _ = cluster.start()
             etcd = self.enterContext(Gateway(n1))
             for lease in 1, 2:

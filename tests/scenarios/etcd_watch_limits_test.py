@@ -3,7 +3,7 @@
 import unittest
 
 from cluster import Cluster, full_run_only, wait_until
-from etcd_json import PATIENT, Gateway, decoded
+from etcd_json import Gateway, decoded
 from etcd_watch_test import KEY, RANGE_END, Watch
 from grpc_client import Channel, prefixed
 
@@ -14,7 +14,7 @@ PERMISSION_DENIED, UNAUTHENTICATED = 7, 16
 class LimitsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True, settings=PATIENT))
+        cls.cluster = cls.enterClassContext(Cluster(1, etcd=True))
         [cls.node] = cls.cluster.start()
         cls.etcd = cls.enterClassContext(Gateway(cls.node))
 

@@ -5,7 +5,7 @@ import contextlib
 import json
 import unittest
 
-from cluster import FULL_RUN, Cluster
+from cluster import FULL_RUN, Cluster, timed
 from grpc_client import Channel
 
 KEY, RANGE_END, START, PROGRESS_NOTIFY, FILTERS, PREV_KV, WATCH_ID, FRAGMENT = range(1, 9)
@@ -251,8 +251,9 @@ class OneNodeTest(unittest.TestCase):
 
 
 class ThreeNodesTest(unittest.TestCase):
+    @timed
     def test_watches_outlast_killed_nodes_unless_they_require_a_leader(self):
-        with Cluster(3, etcd=True) as cluster:
+        with Cluster(3, etcd=True, product_timeouts=True) as cluster:
             first, second, third = cluster.start()
             survivor = cluster.enter_context(Channel(first))
             lost = Watch(cluster.enter_context(Channel(third)))

@@ -4,12 +4,12 @@ import os
 import unittest
 
 from catch_up_test import steady_writes
-from cluster import STALL_TOLERANT, Cluster, wait_until
+from cluster import Cluster, wait_until
 
 
 class FileCopy(unittest.TestCase):
     def test_a_new_node_copies_files_under_writes_and_survives_kills(self):
-        with Cluster(1, settings=STALL_TOLERANT + "\nlimits { log-bytes = 8MiB }") as cluster:
+        with Cluster(1, settings="limits { log-bytes = 8MiB }") as cluster:
             n1, = cluster.start()
             value = os.urandom(1_500_000)
             for number in range(210):

@@ -12,7 +12,7 @@ import unittest
 
 from cli_support import CommandLine, error, response
 from cluster import Cluster
-from etcd_json import PATIENT, Gateway, encoded
+from etcd_json import Gateway, encoded
 
 
 @contextlib.contextmanager
@@ -78,7 +78,7 @@ class Source:
 
 class ImportFaults(CommandLine, unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(1, etcd=True, tls=False, settings=PATIENT))
+        self.cluster = self.enterContext(Cluster(1, etcd=True, tls=False))
         [self.node] = self.cluster.start()
 
     def assert_imported(self, source):

@@ -3,7 +3,7 @@
 import unittest
 
 from cluster import Cluster
-from etcd_json import PATIENT, Gateway, revision
+from etcd_json import Gateway, revision
 from grpc_client import Channel, GrpcError, encode
 
 FLOOD = {"key": b"flood/", "range_end": b"flood0"}
@@ -12,7 +12,7 @@ KEYS = 100_352
 
 class LimitsTest(unittest.TestCase):
     def setUp(self):
-        self.node, = self.enterContext(Cluster(size=1, tls=False, etcd=True, settings=PATIENT)).start()
+        self.node, = self.enterContext(Cluster(size=1, tls=False, etcd=True)).start()
         self.etcd = self.enterContext(Gateway(self.node))
 
     def test_invalid_commands_are_not_replicated(self):

@@ -5,7 +5,7 @@ import sys
 import unittest
 
 from cluster import BUILD, ROOT, Cluster
-from etcd_json import PATIENT, Gateway
+from etcd_json import Gateway
 from grpc_client import encode
 
 sys.path.append(str(ROOT / "tests/released"))
@@ -20,7 +20,7 @@ ASCENDING, DESCENDING = 1, 2
 class TenantsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        settings = f'access = "open"\naudit {{ writes = true }}\n{PATIENT}'
+        settings = 'access = "open"\naudit { writes = true }'
         cluster = cls.enterClassContext(Cluster(size=1, etcd=True, settings=settings))
         cls.node, = cluster.start()
         # Leases from before access control have no owner.

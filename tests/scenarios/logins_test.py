@@ -4,7 +4,7 @@ import json
 import unittest
 
 from cluster import Cluster, wait_until
-from etcd_json import PATIENT, Gateway
+from etcd_json import Gateway
 from grpc_client import Channel, GrpcError
 
 AUTHENTICATE = "/etcdserverpb.Auth/Authenticate"
@@ -14,7 +14,7 @@ LOGINS_MAX = 4096
 
 class LoginsTest(unittest.TestCase):
     def test_logins(self):
-        with Cluster(2, etcd=True, settings=PATIENT) as cluster:
+        with Cluster(2, etcd=True) as cluster:
             self.n1, self.n2 = cluster.start()
             self.admin = cluster.enter_context(Gateway(self.n1))
             self.channel = cluster.enter_context(Channel(self.n1, None))

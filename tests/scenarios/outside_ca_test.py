@@ -14,7 +14,7 @@ import unittest
 from urllib.parse import quote
 
 from cluster import ROOT, TIMEOUT_SECONDS, Cluster
-from etcd_json import PATIENT, Gateway
+from etcd_json import Gateway
 from outside_ca import OutsideCaCluster, make_certificate
 
 sys.path.insert(0, str(ROOT / "samples/python"))
@@ -29,7 +29,7 @@ NAMES = ["node-master1.example.com", "system:Node a@b", "admin#0", "node/n1", ".
 @unittest.skipUnless(shutil.which("openssl"), "needs openssl")
 class OutsideCaTest(unittest.TestCase):
     def test_names_and_versions(self):
-        with OutsideCaCluster(PATIENT) as self.cluster:
+        with OutsideCaCluster() as self.cluster:
             self.certs = self.cluster.path / "certs"
             self.node, = self.cluster.start()
             self.check_common_names()

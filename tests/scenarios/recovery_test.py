@@ -2,9 +2,10 @@
 """Operator mistakes around backups and recovery neither split a cluster nor roll it back."""
 import shutil
 import subprocess
+import time
 import unittest
 
-from cluster import BUILD, Cluster, wait_until
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until
 
 
 def wait_until_fenced(node, cause):
@@ -14,9 +15,13 @@ def wait_until_fenced(node, cause):
         assert response.status == 503 and cause in response.body.decode(), response.body
 
 
+def run_offline(node, option, answer=b""):
+    return subprocess.run([BUILD / "runtime/node_runtime", option, f"--data-dir={node.directory}"],
+                          input=answer, capture_output=True, timeout=TIMEOUT_SECONDS)
+
+
 def force_new_epoch(node):
-    subprocess.run([BUILD / "runtime/node_runtime", "--force-new-epoch", f"--data-dir={node.directory}"],
-                   input=b"demo\n", check=True, capture_output=True)
+    run_offline(node, "--force-new-epoch", b"demo\n").check_returncode()
 
 
 def put(node, value):
@@ -54,10 +59,34 @@ class RecoveryTest(unittest.TestCase):
                        lambda: n1.request("POST", "/cluster/nodes/n2/replace").status == 200)
             self.assertEqual(n2.wait_until_ready().ok("GET", "/kv/k?timeout_ms=60000").body, b"acknowledged")
 
+    def test_running_members_refuse_an_old_copy_in_one_line_and_keep_serving(self):
+        with Cluster(tls=False) as cluster:
+            n1, n2, n3 = cluster.start()
+            shutil.copytree(n1.stop().directory, cluster.path / "copy")
+            n1.start().wait_until_ready().stop().start().wait_until_ready()
+            for node in (n2, n3):
+                wait_until("the restart to be seen", lambda: "connected to n1 (boot 3)" in node.log())
+            put(n2, "newer")
+            shutil.move(cluster.path / "copy", n1.stop().wipe().directory)
+            n1.start()
+            refusal = 'refused a connection from "n1": its data directory is an old copy'
+            for node in (n2, n3):
+                wait_until("the refusal", lambda: refusal in node.log())
+            reason = "this node has stopped serving because its data directory is an old copy"
+            wait_until("the reason", lambda: reason in n1.log())
+            time.sleep(3)  # Further attempts to connect must not be logged.
+            self.assertEqual(n2.log().count(refusal), 1)
+            self.assertEqual(n1.request("GET", "/healthz").status, 503)
+            put(n2, "without n1")
+            self.assertIsNone(n3.process.poll())
+
     def test_one_backup_restored_everywhere_stops_all_and_revisions_never_repeat(self):
         with Cluster() as cluster:
             n1, n2, n3 = nodes = cluster.start()
             revision = put(n1, "saved")
+            for node in nodes:
+                node.ok("POST", "/append_log", {"key": "k", "value": node.name})
+            entries = n1.ok("GET", "/log").json()["entries"]
             backup = n2.ok("GET", "/snapshot?timeout_ms=60000")
             self.assertEqual(backup.headers["X-Quorate-Revision"], str(revision))
             self.assertEqual(backup.headers["X-Quorate-Consistency"], "linearizable")
@@ -65,6 +94,8 @@ class RecoveryTest(unittest.TestCase):
             for node in nodes:
                 node.wipe()
             first = put(n1.start("--restore=backup").wait_until_ready(), "lost")
+            self.assertGreater(first, 10 ** 9)
+            self.assertEqual(n1.ok("GET", "/log").json()["entries"], entries)
             lineage = n1.ok("GET", "/kv/k").headers["X-Quorate-Lineage"]
             n2.start("--restore=backup")
             n3.start("--restore=backup")
@@ -78,12 +109,21 @@ class RecoveryTest(unittest.TestCase):
             self.assertNotEqual(restored.headers["X-Quorate-Lineage"], lineage)
             self.assertGreater(put(n1, "new"), first)
             n2.start(f"--join={n1.address}").wait_until_ready()
+            wait_until("n2 to be a member", lambda: n2.ok("GET", "/cluster").json()["member"])
+            n2.stop()
+            n1.stop()
+
+            (cluster.path / "backup").write_bytes(backup.body[:-9])
+            self.assertEqual(n3.start("--restore=backup").process.wait(TIMEOUT_SECONDS), 2)
+            self.assertEqual(n3.log().count("is truncated"), 1)
 
     def test_old_members_stop_after_a_forced_recovery(self):
         with Cluster() as cluster:
             n1, n2, n3 = cluster.start()
             put(n1, "kept")
-            force_new_epoch(n1.stop())
+            self.assertIn(b"members n1", run_offline(n1.stop(), "--show").stdout)
+            self.assertEqual(run_offline(n1, "--force-new-epoch", b"no\n").returncode, 2)
+            force_new_epoch(n1)
             n1.start().wait_until_ready()
             for node in (n2, n3):
                 wait_until_fenced(node, "forcibly reconfigured")

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A cluster works over delayed and broken links, and shows its round trips."""
+"""A cluster works over delayed and broken links, and shows its round trips.
+
+The default timeouts must suffice on such links. Requests wait for a majority, so a stall fails no test.
+"""
 import base64
 import json
 import re
@@ -31,7 +34,7 @@ def write_and_read(test, writer, reader):
 class RegionsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(etcd=True))
+        cls.cluster = cls.enterClassContext(Cluster(etcd=True, product_timeouts=True))
         cls.links = DelayedLinks(cls.cluster, distance)
         cls.n1, cls.n2, cls.n3 = cls.cluster.start()
         # It falls asleep while the other tests run.
@@ -86,7 +89,7 @@ class RegionsTest(unittest.TestCase):
 
 class BrokenLinkTest(unittest.TestCase):
     def test_a_raft_follower_without_a_link_to_the_leader_serves_clients(self):
-        with Cluster(protocol="raft", tls=False) as cluster:
+        with Cluster(protocol="raft", tls=False, product_timeouts=True) as cluster:
             links = DelayedLinks(cluster, lambda *_: 10)
             nodes = cluster.start()
             leader = wait_until("a leader", lambda: next(

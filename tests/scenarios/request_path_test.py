@@ -9,7 +9,6 @@ import socket
 import unittest
 
 from cluster import TIMEOUT_SECONDS, Cluster, wait_until
-from etcd_json import PATIENT
 from grpc_client import Channel, encode
 
 CONNECTIONS = 32
@@ -20,7 +19,7 @@ class RequestPathTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         limits = f"limits {{ connections = {CONNECTIONS}, streams = {STREAMS}, requests-in-flight = 160 }}"
-        cluster = cls.enterClassContext(Cluster(size=1, etcd=True, settings=f"{limits}\n{PATIENT}"))
+        cluster = cls.enterClassContext(Cluster(size=1, etcd=True, settings=limits))
         cls.node, = cluster.start()
         cls.bearers = {}
         for name in ("alice", "bob"):

@@ -10,7 +10,6 @@ from full_disk_test import in_private_mounts, write
 
 KEYSPACE = "/keyspaces/k"
 VALUE = os.urandom(250_000)
-PATIENT = "timeouts { suspect = 3s }"
 REPLICAS_OF_NODE_MAX = 256
 
 
@@ -70,7 +69,7 @@ def doctor(cluster: Cluster) -> str:
 
 class ShardCapacity(unittest.TestCase):
     def cluster(self, size: int) -> Cluster:
-        return self.enterContext(Cluster(size=size, settings=PATIENT, tls=False))
+        return self.enterContext(Cluster(size=size, tls=False))
 
     def check_never_restarted(self, cluster: Cluster) -> None:
         for node in cluster.nodes:

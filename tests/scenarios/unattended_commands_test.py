@@ -4,12 +4,12 @@ import json
 import subprocess
 import unittest
 
-from cluster import STALL_TOLERANT, Cluster, wait_until
+from cluster import Cluster, wait_until
 
 
 class UnattendedCommandsTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster(settings=STALL_TOLERANT))
+        self.cluster = self.enterContext(Cluster())
 
     def cli(self, *words: str) -> dict:
         done = self.cluster.cli("--json", "--timeout=60s", *words)

@@ -4,7 +4,7 @@ import json
 import signal
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import Cluster, timed, wait_until
 
 
 class Watch:
@@ -45,8 +45,9 @@ def append(node, value):
 
 
 class WatchTest(unittest.TestCase):
+    @timed
     def test_watches_end_on_a_node_without_a_majority_and_resume_without_a_gap(self):
-        with Cluster() as cluster:
+        with Cluster(product_timeouts=True) as cluster:
             first, second, isolated = cluster.start()
             keys = Watch(isolated, "/watch?key=config")
             self.assertEqual(keys.read_block(), {"id": "1"})
