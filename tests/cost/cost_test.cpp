@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares the work of five operations with costs.txt.
+#include "actors/sanitized.hpp"
+#include "quorate/replicate.hpp"
+#include "runtime/embed/local_cluster.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/machines/kv/requests.hpp"
+#include "tests/cost/allocations.hpp"
+#include "tests/cost/cost_table.hpp"
+#include "tests/cost/counted_cluster.hpp"
+#include "tests/source_dir.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <sstream>
+
+namespace quorate::testing::cost {
+
+namespace {
+
+constexpr std::size_t rounds = 100;
+constexpr std::size_t key_count = 64;
+constexpr std::size_t value_bytes = 100;
+constexpr std::chrono::seconds request_timeout{5};
+/// Within this time, the other nodes hear of a decision and execute it.
+constexpr std::chrono::milliseconds deferred_work_time{40};
+
+enum class mutant : std::uint8_t { none, extra_message, extra_read, extra_row, extra_allocation };
+
+struct visit_counter {
+  mutant waste = mutant::none;
+
+  static std::string key(const std::string& page) { return page; }
+
+  [[nodiscard]] int on(const std::string& page, quorate::state& state) const {
+    auto visits = state.map<std::string, int>("visits");
+    const auto total = visits.get_or(page) + 1;
+    visits.put(page, total);
+    if (waste == mutant::extra_read)
+      static_cast<void>(visits.get("other"));
+    if (waste == mutant::extra_row)
+      visits.put("other", total);
+    if (waste == mutant::extra_allocation) {
+      void* volatile block = ::operator new(1);
+      ::operator delete(block);
+    }
+    return total;
+  }
+};
+
+client_request put_request(const std::string& key) {
+  const auto command = kvs::put(key, std::string(value_bytes, 'v'));
+  return {token{}, request_kind::write, key, to_service(key_value_service, command), request_timeout};
+}
+
+client_request get_request(const std::string& key) {
+  return {token{}, request_kind::read, key, to_service(key_value_service, kvs::get(key)), request_timeout};
+}
+
+client_request visit_request(const std::string& key) {
+  const auto encoded = encode_request<visit_counter>("visits", key);
+  return {token{}, request_kind::write, encoded.key, encoded.body, request_timeout};
+}
+
+client_request keyspace_request(const std::string& key) {
+  auto request = put_request(key);
+  request.body = payload{kvs::put(key, std::string(value_bytes, 'v'))};
+  request.shards.keyspace = "cost";
+  return request;
+}
+
+struct operation {
+  const char* name;
+  client_request (*request)(const std::string& key);
+  std::size_t requests_per_round = 1;
+};
+
+constexpr operation batch_of_puts{"batch", put_request, key_count};
+constexpr operation actor_command{"actor", visit_request};
+constexpr std::array operations{operation{"put", put_request}, batch_of_puts, operation{"get", get_request},
+                                actor_command, operation{"keyspace", keyspace_request}};
+
+void run_round(counted_cluster& cluster, const operation& what, std::size_t round) {
+  std::vector<client_request> requests;
+  for (std::size_t i = 0; i < what.requests_per_round; ++i)
+    requests.push_back(what.request("k" + std::to_string(10'000 + (round + i) % key_count)));
+  const auto replies = cluster.submit(std::move(requests));
+  REQUIRE(replies.size() == what.requests_per_round);
+  for (const auto& reply : replies) {
+    REQUIRE_MESSAGE(reply.code == errc::ok, std::string{reply.body.view()});
+    if (replies.size() > 1)
+      REQUIRE_MESSAGE((reply.batch != batch_id{} && reply.batch == replies.front().batch),
+                      "the requests of a round must share one batch");
+  }
+}
+
+/// Counts the operation on a new cluster, after all its keys have been written.
+cost_table measure(const std::string& protocol, const operation& what, mutant waste = mutant::none) {
+  const auto name = protocol + "/" + what.name;
+  INFO(name);
+  auto spec = local_spec(std::string{actor_machine_name}, 3);
+  spec.protocol = protocol;
+  if (const auto keyspace = what.request("k").shards.keyspace; !keyspace.empty())
+    spec.keyspaces = {{.name = keyspace, .shards = 1}};
+  counted_cluster cluster{spec, actor_machine({replicate<visit_counter, std::string>("visits", {waste})})};
+  cluster.run_for(std::chrono::seconds{3});
+  run_round(cluster, batch_of_puts, 0);
+  for (std::size_t round = 0; round < key_count; ++round)
+    run_round(cluster, what, round);
+  cluster.run_for(deferred_work_time);
+  static_cast<void>(cluster.take_counts());
+  for (std::size_t round = 0; round < rounds; ++round) {
+    if (waste == mutant::extra_message)
+      cluster.send_needless_message();
+    run_round(cluster, what, round);
+  }
+  cluster.run_for(deferred_work_time);
+  cost_table table{toolchain(), {}};
+  const auto work = cluster.take_counts();
+  for (std::size_t node = 0; node < work.size(); ++node)
+    table.rows[name + "/" + spec.nodes[node].name] = {work[node]};
+  return table;
+}
+
+cost_table measure_all() {
+  cost_table table{toolchain(), {}};
+  for (const auto* protocol : {"mencius", "paxos", "raft"})
+    for (const auto& what : operations)
+      table.rows.merge(measure(protocol, what).rows);
+  return table;
+}
+
+}  // namespace
+
+TEST_CASE("each operation costs exactly what the table records") {
+  const auto path = source_dir() + "/tests/cost/costs.txt";
+  std::ostringstream content;
+  content << std::ifstream{path}.rdbuf();
+  auto recorded = parse_table(content.str());
+  const auto measured = measure_all();
+  if (std::getenv("QUORATE_WRITE_COSTS") != nullptr) {
+    const auto* reason = std::getenv("QUORATE_COST_REASON");
+    recorded = updated(recorded, measured, reason != nullptr ? reason : "");
+    std::ofstream file{path};
+    file << format_table(recorded) << std::flush;
+    REQUIRE_MESSAGE(file.good(), "cannot write ", path);
+    if (recorded.toolchain != measured.toolchain)
+      MESSAGE("The recorded allocations were kept, because this toolchain is: ", measured.toolchain);
+  }
+  if (const auto changes = differences(recorded, measured); !changes.empty())
+    FAIL("The work of ", rounds, " rounds differs from tests/cost/costs.txt:\n", changes,
+         "If counts only fell, record them:\n"
+         "  QUORATE_WRITE_COSTS=1 build/release/tests/cost_test\n"
+         "If one rose, remove the extra work, or record why it is needed:\n"
+         "  QUORATE_WRITE_COSTS=1 QUORATE_COST_REASON='...' build/release/tests/cost_test\n"
+         "Then commit the table with your change.");
+}
+
+TEST_CASE("the counts do not depend on what the process has run before") {
+  const auto changes = differences(measure_all(), measure_all());
+  CHECK_MESSAGE(changes.empty(), changes);
+}
+
+TEST_CASE("one extra message, row or allocation per command is caught") {
+  const auto plain = measure("mencius", actor_command);
+  const auto check_caught = [&](mutant waste, const std::string& row, std::uint64_t counts::*count) {
+    const auto wasteful = measure("mencius", actor_command, waste);
+    CHECK(wasteful.rows.at(row).work.*count == plain.rows.at(row).work.*count + rounds);
+    CHECK(differences(plain, wasteful).find(row) != std::string::npos);
+    CHECK_THROWS_AS(static_cast<void>(updated(plain, wasteful, "")), std::runtime_error);
+  };
+  check_caught(mutant::extra_message, "mencius/actor/n1", &counts::peer_messages);
+  check_caught(mutant::extra_message, "mencius/actor/n2", &counts::actor_messages);
+  check_caught(mutant::extra_read, "mencius/actor/n3", &counts::rows_read);
+  check_caught(mutant::extra_row, "mencius/actor/n3", &counts::rows_written);
+  if (!sanitized)
+    check_caught(mutant::extra_allocation, "mencius/actor/n3", &counts::allocations);
+}
+
+}  // namespace quorate::testing::cost
