@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -15,7 +16,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "scenarios"))
-from cluster import Cluster  # noqa: E402
+from cluster import FULL_RUN, Cluster, wait_until  # noqa: E402
 
 MEMORY = "/dev/shm"
 PATIENCE_SECONDS = 90
@@ -25,11 +26,17 @@ def archive_names() -> list[str]:
     return sorted(str(path.relative_to(HERE)).removesuffix(".tar.xz") for path in HERE.glob("*/*.tar.xz"))
 
 
+def newest_level(program: Path) -> int:
+    """Returns the highest feature level that a node program supports."""
+    version = subprocess.check_output([program, "--version"], text=True)
+    return int(re.findall(r"^feature levels: \d+ to (\d+)$", version, re.M)[0])
+
+
 class ArchivedCluster(Cluster):
     """A copy of an archive in a temporary directory, with free ports in place of the archive's."""
 
-    def __init__(self, build: Path, name: str, in_memory: bool = False) -> None:
-        """`in_memory` is for tests that start so many nodes that they would wait mostly for the disk."""
+    def __init__(self, build: Path, name: str, in_memory: bool = not FULL_RUN) -> None:
+        """`in_memory` saves the wait for the disk: an archive unpacks to about 100 MB."""
         self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
         self.program = build / self.expected.get("program", "runtime/node_runtime")
         self.cli = build / "runtime/quorate"
@@ -40,10 +47,18 @@ class ArchivedCluster(Cluster):
         self.path = self.path.resolve()
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.reserved: dict[int, int] = {}
-        subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner"], cwd=self.path, check=True)
+        subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner", "--warning=no-timestamp"],
+                       cwd=self.path, check=True)
         self.config = self.path / "cluster.conf"
         text = self.config.read_text()
         self.config.write_text(re.sub(r"\b22\d{3}\b", lambda old: str(self.port(int(old[0]))), text))
+        if "peer_urls" in self.expected:
+            self.reserve_peer_urls()
+
+    def reserve_peer_urls(self) -> None:
+        """In etcd mode the peer URLs are stored data and cannot move, so concurrent tests take turns."""
+        lock = self.enter_context(socket.socket(socket.AF_UNIX))
+        wait_until("the archive's peer URLs", lambda: lock.bind("\0quorate-archived-peers") is None)
 
     def port(self, archived: int) -> int:
         if archived not in self.reserved:
@@ -53,8 +68,20 @@ class ArchivedCluster(Cluster):
     def http_address(self, node: str) -> str:
         return f"127.0.0.1:{self.port(22100 + int(node[1:]))}"
 
+    def etcd_address(self, node: str) -> str:
+        return f"127.0.0.1:{self.port(22150 + int(node[1:]))}"
+
+    def arguments(self, node: str) -> list[str]:
+        if "peer_urls" not in self.expected:
+            return ["--config-file", str(self.config), "--node", node]
+        peers, url = self.expected["peer_urls"], f"http://{self.etcd_address(node)}"
+        return ["etcd", f"--name={node}", f"--quorate-config={self.config}",
+                f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                f"--listen-peer-urls={peers[node]}", f"--initial-advertise-peer-urls={peers[node]}",
+                "--initial-cluster=" + ",".join(f"{name}={peers[name]}" for name in peers)]
+
     def launch(self, node: str, *options: str, **environment: str) -> subprocess.Popen[bytes]:
-        command = [self.program, "--config-file", self.config, "--node", node, "--data-dir", self.path / node]
+        command = [self.program, *self.arguments(node), "--data-dir", self.path / node]
         (self.path / f"{node}.log").write_text("")
         self.running[node] = self.spawn(node, *command, *options,
                                         **self.expected.get("environment", {}) | environment)
@@ -67,16 +94,29 @@ class ArchivedCluster(Cluster):
 
     def open(self) -> None:
         """Starts the nodes, restores the archive's backups, and logs in if it has users."""
-        self.start(*(["--restore=snapshot"] if (self.path / "snapshot").exists() else []))
+        if (self.path / "target").exists():
+            self.start("--restore-if-empty=target", "--backup-key-file=backup.key")
+            self.run_cli("backup", "restore", "target", "--key-file=backup.key", "--wait=60s")
+        else:
+            self.start(*(["--restore=snapshot"] if (self.path / "snapshot").exists() else []))
         for backup in sorted(self.path.glob("backups/*")):
-            subprocess.run([self.cli, f"--endpoints=http://{self.http_address(self.members[0])}",
-                            "--timeout=60s", "keyspace", "restore", backup.name, backup, "--wait=60s"],
-                           check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+            self.run_cli("keyspace", "restore", backup.name, str(backup), "--wait=60s")
         if "login" in self.expected:
             status, answer = self.request(self.members[0], "/access/login?timeout_ms=60000", "POST",
                                           json.dumps(self.expected["login"]))
             assert status == 200, answer
             self.token = answer["token"]
+
+    def run_cli(self, *arguments: str) -> None:
+        endpoint = f"--endpoints=http://{self.http_address(self.members[0])}"
+        subprocess.run([self.cli, endpoint, "--timeout=60s", *arguments], cwd=self.path, check=True,
+                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
+    def raise_level(self) -> None:
+        """Raises the feature level to the newest one."""
+        body = json.dumps({"level": newest_level(self.program)})
+        self.wait_until("all nodes to report their version", lambda: self.request(
+            self.members[0], "/cluster/level?timeout_ms=60000", "PUT", body)[0] == 200)
 
     def join(self, node: str) -> None:
         entry = (f'{{ name = "{node}", host = "127.0.0.1", port = {self.port(22000 + int(node[1:]))}, '
@@ -99,10 +139,10 @@ class ArchivedCluster(Cluster):
 
     def request(self, node: str, path: str, method: str = "GET", body: str | None = None,
                 headers: dict[str, str] | None = None, port: str = "http", sha256: str | None = None,
-                **_: object) -> list[Any]:
+                as_json: bool = False, **_: object) -> list[Any]:
         """Returns the status and the body: its digest with `sha256`, parsed if it is JSON, or Latin-1."""
         is_etcd = port == "etcd"
-        address = f"127.0.0.1:{self.port(22150 + int(node[1:]))}" if is_etcd else self.http_address(node)
+        address = self.etcd_address(node) if is_etcd else self.http_address(node)
         login = {"Authorization": ("" if is_etcd else "Bearer ") + self.token} if self.token else {}
         connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
         try:
@@ -110,7 +150,7 @@ class ArchivedCluster(Cluster):
             response = connection.getresponse()
             if sha256:
                 return [response.status, hashlib.sha256(response.read()).hexdigest()]
-            if "json" in response.getheader("Content-Type", ""):
+            if as_json or "json" in response.getheader("Content-Type", ""):
                 return [response.status, json.load(response)]
             return [response.status, response.read().decode("latin-1")]
         finally:

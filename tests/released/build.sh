@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Builds a release's CLI and actor node from git, once per machine, and prints their directory, which is laid out like a build.
+# Builds a release's node, CLI and actor node from git, once per machine, and prints their directory, which is laid out like a build.
+# Benchmarks compare against these programs, so they keep the release's own optimization.
 # Exits with 77 if the checkout lacks the commit.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -16,7 +17,7 @@ programs=$(cmake/setup.sh --cache-dir)/releases/$1-$system
 mkdir -p "$(dirname "$programs")"
 exec 9>"$programs.lock"
 flock 9
-if [[ ! -d $programs ]]; then
+if [[ ! -x $programs/runtime/node_runtime ]]; then
   if ! commit=$(git rev-parse --quiet --verify "$1^{commit}" 2>/dev/null); then
     echo "tests/released/build.sh: this checkout lacks the commit $1; fetch the whole history" >&2
     exit 77
@@ -31,12 +32,13 @@ if [[ ! -d $programs ]]; then
     unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
     . cmake/setup.sh
     cmake --preset release >/dev/null
-    cmake --build --preset release --target quorate_command actor_node
+    cmake --build --preset release --target node_runtime quorate_command actor_node
     rm -rf "$programs.new"
     mkdir "$programs.new"
     cd build/release
-    cp --parents runtime/quorate tests/scenarios/actor_node/actor_node "$programs.new"
+    cp --parents runtime/node_runtime runtime/quorate tests/scenarios/actor_node/actor_node "$programs.new"
   ) >&2
+  rm -rf "$programs"
   mv "$programs.new" "$programs"
 fi
 echo "$programs"

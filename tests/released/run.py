@@ -11,6 +11,7 @@ import sys
 import time
 import unittest
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -18,11 +19,15 @@ sys.dont_write_bytecode = True
 
 import disk_faults  # noqa: E402
 from archived_cluster import PATIENCE_SECONDS, ArchivedCluster, archive_names  # noqa: E402
+from bank_client import GROUP_0, Bank, Group  # noqa: E402
+from etcd_json import decoded, encoded, revision  # noqa: E402
+from etcd_mode import fingerprint  # noqa: E402
 
 FULL = os.environ.get("QUORATE_FULL") == "1"
 SINGLE_NODE = "22c6551/mencius-single"
 BOTH_FORMATS = (SINGLE_NODE, "4716c50/raft-killed")
 OTHER_USER = 54321
+PAUSED_GROUPS = (GROUP_0, Group("misc", 0), Group("misc", 1))
 
 
 def file_states(directory: Path) -> dict[Path, tuple[int, int]]:
@@ -74,7 +79,9 @@ class ReleasedData(unittest.TestCase):
             if time.time() >= request.get("until", float("inf")):
                 continue
             expected = [request["status"], request.get("sha256") or request["answer"]]
-            self.assert_includes(cluster.request(node, **request), expected, f"{node} {request['path']} ")
+            # A value is served as bytes, but recorded as the JSON that it holds.
+            found = cluster.request(node, as_json="/kv/" in request["path"], **request)
+            self.assert_includes(found, expected, f"{node} {request['path']} ")
 
     def assert_states_agree(self, cluster: ArchivedCluster) -> None:
         logs = []
@@ -143,26 +150,100 @@ class ReleasedData(unittest.TestCase):
             self.assertEqual(phases, {False, True}, "faults must strike before and after the commit")
 
     def test_every_archive_opens_whole_and_accepts_writes(self) -> None:
-        self.assertIn(SINGLE_NODE, archive_names())
-        for name in archive_names():
-            # Each protocol also has an archive of killed nodes, which is the harder case.
-            if name.endswith(("paxos-stopped", "raft-stopped")) and not FULL:
-                continue
-            with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
+        def check(name: str) -> None:
+            with ArchivedCluster(self.build, name) as cluster:
                 cluster.open()
                 self.assert_contents(cluster)
                 self.assert_states_agree(cluster)
                 if cluster.expected.get("has_log", True):
                     self.assert_appends_survive_a_crash(cluster)
 
+        def has_harder_case(name: str) -> bool:
+            killed = name.replace("-stopped", "-killed")
+            return name.endswith(("paxos-stopped", "raft-stopped")) and killed in names
+
+        names = archive_names()
+        self.assertIn(SINGLE_NODE, names)
+        # A cluster spends much of its time waiting for connections and elections.
+        pool = ThreadPoolExecutor(2)
+        self.addCleanup(pool.shutdown, cancel_futures=True)
+        checks = {name: pool.submit(check, name) for name in names if FULL or not has_harder_case(name)}
+        for name, outcome in checks.items():
+            with self.subTest(name):
+                outcome.result()
+
     def test_actors_and_keyspaces_keep_their_data_at_the_newest_level(self) -> None:
         with ArchivedCluster(self.build, "9d0d5fa/actors-killed") as cluster:
             cluster.open()
-            cluster.wait_until("all nodes to report their version", lambda: cluster.request(
-                "n1", "/cluster/level?timeout_ms=60000", "PUT", '{"level": 6}')[0] == 200)
+            cluster.raise_level()
             self.assert_contents(cluster)
             self.assert_appends_survive_a_crash(cluster)
             self.assert_contents(cluster)
+            self.assert_states_agree(cluster)
+
+    def test_pending_work_of_actors_takes_effect_once(self) -> None:
+        with ArchivedCluster(self.build, "154213a/effects-killed") as cluster:
+            cluster.open()
+            cluster.raise_level()
+            self.assert_contents(cluster)
+            bank = Bank(cluster.http_address("n2"))
+            balances = dict(cluster.expected["balances_after_resume"])
+            # This timer is the only one that needs the clock. The others are overdue in their group's time.
+            if time.time() * 1000 > cluster.expected["unpaused_timer_due_ms"]:
+                balances["unpaused"] = 1
+            for base in ("", "/keyspaces/misc"):
+                self.assertEqual(bank.cancel_reminder(base, "distant"), 1)
+            for group in PAUSED_GROUPS:
+                self.assertEqual(bank.repair(group, "resume"), 1)
+            cluster.wait_until("the pending deposits", lambda: bank.balances(balances) == balances)
+
+            bank.deposit("overdrawn", 100)
+            self.assertEqual(bank.repair(GROUP_0, "retry", all="true"), 2)
+            balances["overdrawn"] = 100 - 5 - 7
+            failing = cluster.expected["failing_dead_letter"]
+            shard = Group("misc", failing["shard"])
+            self.assertEqual(bank.repair(shard, "retry", id=failing["id"]), 1)
+            cluster.kill()
+            cluster.start()
+            cluster.wait_until("an empty backlog", lambda: bank.is_idle(PAUSED_GROUPS))
+            for node in cluster.members:
+                self.assertEqual(Bank(cluster.http_address(node)).balances(balances), balances, node)
+            self.assertEqual(bank.listing(GROUP_0, "dead_letters"), [])
+            self.assert_includes(bank.listing(shard, "dead_letters"),
+                                 [{"id": failing["id"] + 1, "key": "broken"}], "the failed retry")
+            for group, waiting in zip(PAUSED_GROUPS, cluster.expected["unconsumed_keys"], strict=True):
+                self.assertEqual(bank.consume(group), waiting, group)
+            self.assert_states_agree(cluster)
+
+    def test_a_cluster_moved_in_from_etcd_continues_with_and_without_etcds_files(self) -> None:
+        with ArchivedCluster(self.build, "154213a/etcd-mode-killed") as cluster:
+            def call(path: str, status: int = 200, token: str | None = None, **request: Any) -> Any:
+                headers = {"Authorization": token} if token else {}
+                found = cluster.request("n2", f"/v3/{path}", "POST", encoded(request), headers, port="etcd")
+                self.assertEqual(found[0], status, found)
+                return found[1]
+
+            originals = {path: fingerprint(path) for path in cluster.path.glob("*/member")}
+            self.assertEqual(len(originals), 3)
+            cluster.open()
+            cluster.raise_level()
+            self.assert_contents(cluster)
+            newest = cluster.expected["revision"]
+            for name in ("imported", "added"):
+                call("auth/authenticate", 400, name=name, password="wrong")
+                token = call("auth/authenticate", name=name, password=f"{name}-password")["token"]
+                call("kv/put", 403, token, key=b"other")
+                newest += 1
+                self.assertEqual(revision(call("kv/put", token=token, key=f"{name}/new".encode())), newest)
+            # Lease 7 was imported, and has a key from before the move and one from after it.
+            call("lease/revoke", ID=7)
+            cluster.kill()
+            self.assertEqual({path: fingerprint(path) for path in originals}, originals)
+            shutil.rmtree(cluster.path / "n2/member")
+            cluster.start()
+            leased = call("kv/range", key=b"leased/", range_end=b"leased0")
+            self.assertEqual([decoded(pair["key"]) for pair in leased["kvs"]], [b"leased/8"])
+            self.assertEqual(revision(leased), newest + 1)
             self.assert_states_agree(cluster)
 
     def test_replaying_the_log_gives_the_state_hash_of_the_release(self) -> None:
