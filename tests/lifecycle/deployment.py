@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 
+from archived_cluster import newest_level
 from cluster import BUILD, FULL_RUN, Cluster, Node, wait_until
 
 KEYSPACE = "shop"
@@ -19,6 +20,10 @@ SETTINGS = f"""limits {{ log-entries = 1000, log-bytes = 2MiB, store-memory = 24
                         disk-reserve = {RESERVE_BYTES}, move-bytes = {32 if FULL_RUN else 4}MiB }}
 timeouts {{ request = 30s }}
 audit {{ writes = true }}"""
+
+
+def level_of(build):
+    return newest_level(build / ACTOR_NODE)
 
 
 class Machine(Node):
@@ -64,7 +69,7 @@ class Machine(Node):
             assert response.status in (200, 503), response.body
             return response.status == 200
 
-        if self.build == BUILD:
+        if self.build == BUILD or level_of(self.build) >= 6:
             wait_until(f"{self.name} and its shards to be ready", ready)
         else:
             self.wait_until_ready().wait_until_stable(KEYSPACE)
@@ -112,10 +117,10 @@ class Deployment(Cluster):
                 wait_until("the actors to be enabled", lambda: first.request(
                     "POST", f"{path}/Deposit", {"account": f"probe{number}"}).status == 200)
 
-    def admin(self, *arguments, through=None):
+    def admin(self, *arguments, through=None, build=BUILD):
         """Runs a `quorate` command that must succeed, and returns its JSON output."""
         nodes = [through] if through else [node for node in self.nodes if node.running]
         endpoints = ",".join(node.address for node in nodes)
-        result = self.cli("--timeout=60s", "--json", *arguments, QUORATE_ENDPOINTS=endpoints)
+        result = self.cli("--timeout=60s", "--json", *arguments, build=build, QUORATE_ENDPOINTS=endpoints)
         assert result.returncode == 0, f"quorate {arguments}: {result.returncode} {result.stderr.decode()}"
         return json.loads(result.stdout)

@@ -8,11 +8,12 @@ from dataclasses import dataclass
 
 from cluster import BUILD, TIMEOUT_SECONDS, wait_until
 from damaged_state_test import flip_bit
-from deployment import ACTOR_NODE, IN_KEYSPACE, KEYSPACE, RESERVE_BYTES, SHARDS, Deployment
+from deployment import ACTOR_NODE, IN_KEYSPACE, KEYSPACE, RESERVE_BYTES, SHARDS, Deployment, level_of
 from reports import check_degraded, check_replicas_of, has_replica, serves, shards_of, wait_for_doctor
+from tenant import Tenant
+from upgrades import level_6_features, raise_level, rollout
 from workload import Workload
 
-NEWEST_LEVEL = 6
 WAIT = "--wait=80s"
 
 
@@ -20,6 +21,7 @@ WAIT = "--wait=80s"
 class Life:
     cluster: Deployment
     load: Workload
+    tenant: Tenant
     chance: random.Random
 
     def any_voter(self):
@@ -42,20 +44,19 @@ def admit(cluster, member, nodes):
 
 
 def upgrade(life):
-    def install(node, build):
-        node.stop().build = build
-        node.start().wait_until_serving()
-        life.load.wait_for_progress()
-
-    first = life.cluster.nodes[0]
-    earlier = first.build
+    cluster = life.cluster
+    earlier = cluster.nodes[0].build
     with life.load.running():
-        install(first, BUILD)
-        install(first, earlier)
-        for node in life.cluster.nodes:
-            install(node, BUILD)
-        assert first.ok("GET", "/cluster").json()["level"] == 5
-        life.cluster.admin("level", str(NEWEST_LEVEL))
+        checks = [life.tenant.check, *level_6_features(cluster, earlier)] if level_of(earlier) >= 6 else []
+        for node, build in rollout(cluster.nodes, earlier):
+            for check in checks:
+                check()
+            node.stop().build = build
+            node.start().wait_until_serving()
+            life.load.wait_for_progress()
+        raise_level(cluster, earlier)
+        for check in checks:
+            check()
 
 
 def restart(life):

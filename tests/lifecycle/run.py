@@ -4,7 +4,7 @@
 
 After each event, every node must return all acknowledged data, and the health reports must agree with what
 serves. By default each event happens once. With QUORATE_FULL=1, a seed chooses their order, and the state is
-large. QUORATE_SEEDS then adds a run for each of the other protocols.
+large. QUORATE_SEEDS then adds a run for each of the other protocols. Only --from needs the git history.
 """
 import argparse
 import os
@@ -16,24 +16,22 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-EARLIER_RELEASE = "9d0d5fa"
 PROTOCOLS = ("mencius", "paxos", "raft")
 SKIPPED = 77
 
 
-def earlier_build():
-    """Returns None if the checkout lacks the release's commit."""
-    result = subprocess.run([HERE.parent / "released/build.sh", EARLIER_RELEASE], stdout=subprocess.PIPE,
-                            text=True)
+def build_release(commit):
+    """Returns the directory of the release's programs, or exits if the checkout lacks its commit."""
+    result = subprocess.run([HERE.parent / "released/build.sh", commit], stdout=subprocess.PIPE, text=True)
     if result.returncode == SKIPPED:
-        print(f"SKIPPED: rolling upgrade: this checkout lacks the git history of {EARLIER_RELEASE}")
-        return None
+        print(f"SKIPPED: rolling upgrade: this checkout lacks the git history of {commit}")
+        sys.exit(SKIPPED)
     result.check_returncode()
     return Path(result.stdout.strip())
 
 
-def live(seed, names):
-    """Runs one cluster through the named events. An upgrade comes first: it needs the earlier release."""
+def live(seed, names, earlier):
+    """Runs one cluster through the named events. With an earlier build, the upgrade comes first."""
     from cluster import BUILD
     from deployment import Deployment
     from events import EVENTS, Life
@@ -41,15 +39,13 @@ def live(seed, names):
     from tenant import Tenant
     from workload import Workload
 
-    earlier = earlier_build() if "upgrade" in names else None
     names = ["upgrade"] * bool(earlier) + [name for name in names if name != "upgrade"]
     protocol = PROTOCOLS[seed % len(PROTOCOLS)]
     print(f"seed {seed}, {protocol}: {' '.join(names)}", flush=True)
     with Deployment(protocol, earlier or BUILD) as cluster:
         cluster.bootstrap()
-        life = Life(cluster, Workload(cluster), random.Random(seed))
+        life = Life(cluster, Workload(cluster), Tenant(cluster), random.Random(seed))
         life.load.fill()
-        tenant = Tenant(cluster)
         for name in names:
             start = time.monotonic()
             print(f"  {name}: ", end="", flush=True)
@@ -58,7 +54,7 @@ def live(seed, names):
                 check_healthy(cluster)
                 life.load.check()
                 life.load.check_expiry()
-                tenant.check()
+                life.tenant.check()
             except Exception:
                 print("FAILED")
                 print_reports(cluster)
@@ -85,17 +81,23 @@ def main():
     parser.add_argument("build", metavar="BUILD_DIR", type=Path)
     parser.add_argument("events", metavar="EVENT", nargs="*", help="run only these, in this order")
     parser.add_argument("--seed", type=int, help="repeat the run of this seed")
+    parser.add_argument("--from", dest="release", metavar="COMMIT",
+                        help="build this release, start on it, and upgrade first (154213a or 9d0d5fa)")
     arguments = parser.parse_intermixed_args()
     # The modules of the scenarios read the build directory when they are imported.
     os.environ["QUORATE_BUILD"] = str(arguments.build.resolve())
-    sys.path.insert(1, str(HERE.parent / "scenarios"))
+    sys.path[1:1] = [str(HERE.parent / "scenarios"), str(HERE.parent / "released")]
     sys.dont_write_bytecode = True
     from cluster import FULL_RUN
     from events import EVENTS
+    from upgrades import upgrade_other_clusters
 
     if unknown := set(arguments.events) - set(EVENTS):
         parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
+    if "upgrade" in arguments.events and not arguments.release:
+        parser.error("the event upgrade needs --from=COMMIT")
     enter_private_mounts()
+    earlier = build_release(arguments.release) if arguments.release else None
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
     seeds = [0]
     if FULL_RUN:
@@ -106,7 +108,9 @@ def main():
             order = random.Random(seed)
             names += order.sample(names, 3)
             order.shuffle(names)
-        live(seed, arguments.events or names)
+        live(seed, arguments.events or names, earlier)
+    if earlier:
+        upgrade_other_clusters(earlier)
 
 
 if __name__ == "__main__":

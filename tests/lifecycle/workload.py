@@ -83,6 +83,7 @@ class Writes:
     def __init__(self, name):
         self.name = name
         self.acknowledged = 0
+        self.awaited = 0  # Up to this count, the writer takes only the shortest pause.
 
     def expected(self, count):
         return {slot: len(range(slot, count, self.slots)) for slot in range(min(count, self.slots))}
@@ -228,9 +229,12 @@ class Workload:
     def write_until(self, stop, kind):
         try:
             with Client(self.cluster) as client:
-                while not stop.wait(kind.pause):
-                    kind.write(client, kind.acknowledged)
-                    kind.acknowledged += 1
+                due = 0
+                while not stop.wait(Writes.pause):
+                    if time.monotonic() >= due or kind.acknowledged < kind.awaited:
+                        kind.write(client, kind.acknowledged)
+                        kind.acknowledged += 1
+                        due = time.monotonic() + kind.pause
         except Exception as error:
             self.failure = self.failure or f"{kind.name}: {error!r}"
 
@@ -255,10 +259,11 @@ class Workload:
         return {kind.name: kind.acknowledged for kind in self.kinds}
 
     def wait_for_progress(self):
-        before = self.marks()
         # The first acknowledgement may belong to a write that began earlier.
+        for kind in self.kinds:
+            kind.awaited = kind.acknowledged + 2
         wait_until("writes of every kind", lambda: self.failure or all(
-            kind.acknowledged > before[kind.name] + 1 for kind in self.kinds))
+            kind.acknowledged >= kind.awaited for kind in self.kinds))
         assert not self.failure, self.failure
 
     def outrun_the_log(self):

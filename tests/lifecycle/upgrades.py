@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The steps of a rolling upgrade, and the upgrades of features that the main cluster cannot have."""
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from bank_client import GROUP_0, Bank, Group
+from cluster import BUILD, STALL_TOLERANT, Cluster, Node, wait_until
+from deployment import ACTOR_NODE, Deployment, level_of
+from etcd_mode import EtcdCluster
+from workload import Client
+
+COUNTED_KEYS = 5_000  # A store keeps a count index from 4,096 keys on.
+
+
+def rollout(nodes: list[Node], earlier: Path) -> list[tuple[Node, Path]]:
+    """Returns the builds to install in turn. The first node is rolled back once."""
+    return [(nodes[0], BUILD), (nodes[0], earlier), *((node, BUILD) for node in nodes)]
+
+
+def raise_level(cluster: Cluster, earlier: Path) -> None:
+    """Checks that the upgrade has kept the earlier build's feature level, and then raises it."""
+    def level() -> int:
+        return cluster.nodes[0].ok("GET", "/cluster").json()["level"]
+
+    def is_accepted() -> bool:
+        result = cluster.cli("--timeout=60s", "level", str(level_of(BUILD)))
+        # As the manual says, a member may not have reported its new version yet.
+        assert result.returncode == 0 or b"update it first" in result.stderr, result.stderr
+        return result.returncode == 0
+
+    assert level() == level_of(earlier), level()
+    wait_until("all nodes to report their version", is_accepted)
+    wait_until("the newest level", lambda: level() == level_of(BUILD))
+
+
+def level_6_features(cluster: Deployment, earlier: Path) -> list[Callable[[], None]]:
+    """Prepares the count index and encrypted backups. Returns checks that hold at each step of an upgrade."""
+    def check_count() -> None:
+        request = {"key": b"counted/", "range_end": b"counted0", "count_only": True}
+        for node in cluster.nodes:
+            with Client(cluster, node) as reader:
+                count = int(reader.send("POST", "/v3/kv/range", request, etcd=True).json()["count"])
+            assert count == COUNTED_KEYS, f"{node.name} counts {count} keys"
+
+    def check_backup() -> None:
+        cluster.admin("backup", "create", "upgrade", "--key-file=backup.key", "--keep=1", build=earlier)
+        cluster.admin("backup", "verify", "upgrade", "--key-file=backup.key")
+
+    with Client(cluster) as client:
+        for first in range(0, COUNTED_KEYS, 100):
+            puts = [{"request_put": {"key": b"counted/%d" % number}} for number in range(first, first + 100)]
+            client.send("POST", "/v3/kv/txn", {"success": puts}, etcd=True)
+    cluster.admin("backup", "key", "backup.key", build=earlier)
+    return [check_count, check_backup]
+
+
+def check_no_divergence(cluster: Cluster) -> None:
+    def states() -> set[tuple[int, str, int]]:
+        logs = [node.ok("GET", "/cluster").json()["log"] for node in cluster.nodes]
+        return {(log["applied"], log["state_hash"], log["divergences"]) for log in logs}
+
+    wait_until("equal states", lambda: [divergences for _, _, divergences in states()] == [0])
+
+
+def upgrade_actor_effects(earlier: Path) -> None:
+    """Timers and messages run during each restart. Consumers and a dead letter last through all of them."""
+    places = {GROUP_0: ("", "local_orders"), Group("orders", 0): ("/keyspaces/orders", "orders")}
+    with Cluster(tls=False, settings=STALL_TOLERANT) as cluster:
+        first = cluster.start(program=earlier / ACTOR_NODE, BANK_TIMERS="1")[0]
+        first.ok("PUT", "/keyspaces/orders", {"shards": 1, "machine": "services"})
+        first.wait_until_stable("orders")
+        bank = Bank(first.address)
+        bank.remind("", "overdrawn", -5)
+        assert bank.consume(GROUP_0) == ["overdrawn"] * 2
+        balances = {"overdrawn": 2}
+        for step, (node, build) in enumerate(rollout(cluster.nodes, earlier)):
+            for base, actor in places.values():
+                bank.call("POST", f"{base}/actors/{actor}/Drip", account=f"{actor}-{step}", left=100)
+                balances[f"{actor}-{step}"] = 100
+                bank.remind(base, f"step-{step}", 0)
+            node.stop().start(program=build / ACTOR_NODE, BANK_TIMERS="1")
+            wait_until("the node's shards", lambda: node.request("GET", "/readyz?shards").status == 200)
+            for group in places:
+                assert Bank(node.address).consume(group) == [f"step-{step}"] * 2, group
+        raise_level(cluster, earlier)
+        bank.deposit("overdrawn", 7)
+        assert bank.repair(GROUP_0, "retry", all="true") == 1
+        wait_until("an empty backlog", lambda: bank.is_idle(places))
+        for node in cluster.nodes:
+            found = Bank(node.address).balances(balances)
+            assert found == balances, f"{node.name}: {found}"
+        check_no_divergence(cluster)
+
+
+def upgrade_etcd_mode(earlier: Path) -> None:
+    """No request fails at a running member, and the members keep their IDs."""
+    def install(build: Path) -> None:
+        cluster.program.unlink()
+        cluster.program.symlink_to(build / "runtime/node_runtime")
+
+    with EtcdCluster(http=True) as cluster:
+        install(earlier)
+        first, second, _ = cluster.start()
+        ids = [first.id_of(node) for node in cluster.nodes]
+        for node, build in rollout(cluster.nodes, earlier):
+            install(build)
+            with (second if node is first else first).under_load() as written:
+                node.stop().start().wait_until_ready()
+                goal = len(written) + 20
+                wait_until("more writes", lambda: len(written) >= goal)
+            assert int(node("kv/deleterange", key=b"load/", range_end=b"load0")["deleted"]) == len(written)
+        raise_level(cluster, earlier)
+        assert [first.id_of(node) for node in cluster.nodes] == ids
+        check_no_divergence(cluster)
+
+
+def upgrade_other_clusters(earlier: Path) -> None:
+    """Does nothing for a release below feature level 6, which has neither feature."""
+    if level_of(earlier) < 6:
+        return
+    for upgrade in (upgrade_actor_effects, upgrade_etcd_mode):
+        start = time.monotonic()
+        upgrade(earlier)
+        print(f"{upgrade.__name__}: {time.monotonic() - start:.1f} s", flush=True)
