@@ -13,15 +13,17 @@ trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 fail() { echo "test.sh: $1" >&2; tail -n 5 "$place"/*.log >&2 || true; exit 1; }
 
 pack() { (cd "$build" && cpack -B "$place/$1" -D CPACK_PACKAGE_VERSION="$1") >"$place/cpack.log" 2>&1 || { cat "$place/cpack.log"; exit 1; }; }
-pack 0.3.0
+current=$(sed -n 's/^CMAKE_PROJECT_VERSION:[A-Z]*=//p' "$build/CMakeCache.txt")
+next=${current%.*}.$((${current##*.} + 1))
+pack "$current"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
-  pack 0.2.1
+  pack "$next"
 else
   # The same files under the next version, in a tenth of the time.
-  mkdir "$place/0.2.1"
-  dpkg-deb --raw-extract "$place"/0.3.0/quorate_0.3.0_*.deb "$place/unpacked"
-  sed -i 's/^Version: .*/Version: 0.2.1/' "$place/unpacked/DEBIAN/control"
-  dpkg-deb -Znone --build "$place/unpacked" "$place/0.2.1" >/dev/null
+  mkdir "$place/$next"
+  dpkg-deb --raw-extract "$place/$current"/quorate_*.deb "$place/unpacked"
+  sed -i "s/^Version: .*/Version: $next/" "$place/unpacked/DEBIAN/control"
+  dpkg-deb -Znone --build "$place/unpacked" "$place/$next" >/dev/null
 fi
 root=$place/root
 mkdir -p "$root"/var/lib/dpkg/{info,updates}
@@ -29,14 +31,16 @@ touch "$root/var/lib/dpkg/status"
 # The maintainer scripts get the root in DPKG_ROOT, and change nothing outside it.
 dpkg_in_root() { dpkg --root="$root" --log=/dev/null --force-script-chrootless "$@"; }
 install_version() { dpkg_in_root --force-depends --force-confold --install "$place/$1"/quorate_"$1"_*.deb >"$place/dpkg.log" 2>&1 || { cat "$place/dpkg.log"; exit 1; }; }
+installed_version() { dpkg-query --admindir="$root/var/lib/dpkg" --show --showformat='${Version}' quorate; }
 
-install_version 0.3.0
+install_version "$current"
+[[ $("$root/usr/bin/node_runtime" --version) == "node_runtime $(installed_version)"$'\n'* ]] || fail "the package and its program have different versions"
 for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,node_runtime}.1.gz usr/share/doc/quorate/copyright \
   usr/lib/systemd/system/quorate{@.service,-backup.service,-backup.timer} etc/quorate/cluster.conf; do
   compgen -G "$root/$file" >/dev/null || fail "the package has no $file"
 done
 [[ $("$root/usr/libexec/quorate/etcd" --version) == "etcd Version: "* ]] || fail "the package has no working etcd link"
-tar -xOf "$place/0.3.0/quorate-image.tar" ./usr/bin/quorate >/dev/null || fail "cpack has not packed the image's files"
+tar -xOf "$place/$current/quorate-image.tar" ./usr/bin/quorate >/dev/null || fail "cpack has not packed the image's files"
 [[ ! -e $root/usr/include ]] || fail "the package has headers"
 user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/quorate@.service")
 grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the unit's user"
@@ -44,7 +48,7 @@ for option in $("$root/usr/bin/node_runtime" --help | grep -oE '^  --[a-z-]+'); 
   zgrep -qF -e "${option//-/\\-}" "$root/usr/share/man/man1/node_runtime.1.gz" || fail "the man page lacks $option"
 done
 if command -v lintian >/dev/null; then
-  lintian --allow-root --fail-on error "$place"/0.3.0/quorate_*.deb || fail "lintian reports an error"
+  lintian --allow-root --fail-on error "$place/$current"/quorate_*.deb || fail "lintian reports an error"
 else
   echo "SKIPPED: lintian: it is not installed"
 fi
@@ -100,7 +104,8 @@ sed -nE "s#=/(usr|etc|var)/#=$root/\1/#; s/:8101/:${ports[1]}/; s/^Environment=/
 ask backup verify "$root/var/lib/quorate-backups" >/dev/null || fail "the backup unit has left no valid backup"
 
 cp "$conf" "$place/before"
-install_version 0.2.1
+install_version "$next"
+dpkg --compare-versions "$(installed_version)" gt "$current" || fail "version $(installed_version) is not an upgrade from $current"
 cmp -s "$conf" "$place/before" || fail "the upgrade has changed the configuration"
 for n in 1 2 3; do
   kill "${pids[n]}"
