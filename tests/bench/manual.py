@@ -27,6 +27,7 @@ RUNS = {
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
     "backup": ("backup -- --update-docs", []),
+    "cost": ("cost -- --update-docs", []),
     "shard-cost": ("scale -- --only=cost", [
         Table("shard-cost", ["nodes", "CPU µs", "journal B", "sent B", "CPU", "journal", "sent"])]),
     "shard-quota": ("scale -- --only=quota", [Table("shard-quota", ["nodes", "commands/s", "speedup"])]),

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|backup|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
@@ -32,6 +32,8 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-cos
   scale      a keyspace on 3, 6 and 12 nodes: cost per node, throughput under a CPU quota, idle shards, growth and
              failures under load; fails if a goal is missed. Select parts with -- --only=cost,quota,idle,faults
   backup     the pause of writes with 96 shards, and the client's memory for 2 GiB; fails above 100 ms or 64 MiB
+  cost       each node's instructions, allocations, messages and rows per request, counted with valgrind.
+             -- --against=BUILD compares with a build directory or a commit, and -- --top=N lists the largest functions
   micro      microbenchmarks of the actor shell, journal and batches (Google Benchmark)
   versus     check for a regression against REV by running compare and client on both builds in alternating pairs
              (Quorate protocols only). REV is built in a worktree under build/versus/. Reports the median ratio of
@@ -64,7 +66,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    docs | etcd | wan | compare | failover | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | backup | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | wan | compare | failover | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -174,6 +176,7 @@ case "$what" in
   typed) programs=(typed_load effects_load actor_node) ;;
   growth | admission | backup) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;
+  cost) programs=(actor_node manual_clock) ;;
   sync) programs=(sync_load) ;;
   sync-costs) programs=(sync_costs) ;;
   versus) programs=(compare client_load) ;;
@@ -200,6 +203,8 @@ elif [[ $what == wan ]]; then
   QUORATE_BUILD=$built tests/bench/wan.py $smoke --output="$output" "$@" | tee "$output/wan.md"
 elif [[ $what == backup ]]; then
   QUORATE_BUILD=$built tests/bench/cluster_backup.py $smoke --output="$output" "$@" | tee "$output/backup.md"
+elif [[ $what == cost ]]; then
+  QUORATE_BUILD=$built tests/bench/cost/run.py $smoke --output="$output" "$@" | tee "$output/cost.md"
 elif [[ $what == typed ]]; then
   QUORATE_BUILD=$built tests/bench/typed.py $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth || $what == admission || $what == scale ]]; then
