@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Uses the web console as people do, in a headless Chromium, while nodes are killed and started. One line per check; exit code 1 where one has failed.
 //
-//   QUORATE_CONSOLE_NODES     addresses of three nodes, n1 to n3: https://127.0.0.1:8101,… Not set: the made-up ones of mock.mjs
-//   QUORATE_CONSOLE_CONTROL   a program that is called with "kill n2", "start n2", "stop n1", "wipe n3", "start n4" (non-voting), and comes back when that is done
+//   QUORATE_CONSOLE_NODES     addresses of three nodes, n1 to n3: https://127.0.0.1:8101,…
+//   QUORATE_CONSOLE_CONTROL   a URL that takes POST /kill/n2, /start/n2, /stop/n1, /wipe/n3, /start/n4 (non-voting), and responds when that is done
 //   QUORATE_CONSOLE_USER, QUORATE_CONSOLE_PASSWORD   an administrator
 //   QUORATE_CONSOLE_PICTURE   a file for a picture of the page (PNG)
 //   QUORATE_CHROMIUM          the browser (/usr/bin/chromium)
-import {execFile} from "node:child_process";
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
-import {promisify} from "node:util";
 import {checkActorTables} from "./actors_test.mjs";
 import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
-import {MockCluster} from "./mock.mjs";
 import {checkOutages} from "./outages_test.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
@@ -23,20 +20,20 @@ const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 
 const {
   QUORATE_CONSOLE_NODES: given,
-  QUORATE_CONSOLE_CONTROL: program,
+  QUORATE_CONSOLE_CONTROL: controlUrl,
   QUORATE_CONSOLE_PICTURE: picture,
   QUORATE_CHROMIUM: browserPath = "/usr/bin/chromium",
 } = process.env;
 const {QUORATE_CONSOLE_USER: user = "alice", QUORATE_CONSOLE_PASSWORD: password = "correct horse"} = process.env;
-if (given && !program) {
-  console.log("FAILED: QUORATE_CONSOLE_NODES needs QUORATE_CONSOLE_CONTROL: a program that kills and starts them");
+if (!given || !controlUrl) {
+  console.log("FAILED: there are no nodes; run tests/console/nodes.py BUILD_DIR tests/console/run.sh");
   process.exit(1);
 }
-const mock = given ? null : new MockCluster(0);
-const [home] = mock ? await mock.start() : given.split(",");
-const control = mock
-  ? (what, node) => mock.control(what, node)
-  : (what, node) => promisify(execFile)(program, [what, node], {timeout: 120_000});
+const [home] = given.split(",");
+async function control(what, node) {
+  const response = await fetch(`${controlUrl}/${what}/${node}`, {method: "POST"});
+  expect(response.ok, `${what} ${node}: status ${response.status}`);
+}
 const fullRun = process.env.QUORATE_FULL === "1";
 const attack = "<img src=x onerror=alert(1)>";
 const sleep = ms => new Promise(done => setTimeout(done, ms));
@@ -200,7 +197,7 @@ const tools = {page, check, expect, ask, control, press, show, logIn, refusing, 
 // --- what is checked ---
 
 try {
-  await page.goto(mock ? `${home}/console/` : home);
+  await page.goto(home);
   await check("a wrong password is answered with a sentence", async () => {
     await logIn("not the password");
     await untilSeen(15, ".login [role=alert]", "Invalid user name or password");
@@ -226,51 +223,50 @@ try {
     await ask("PUT", `/kv/${encodeURIComponent(attack)}`, attack);
     await ask("POST", "/append_log", JSON.stringify({key: attack, value: attack}));
     await show("data");
-    await untilSeen(10, "section[aria-labelledby=entries] td", attack);
+    await untilSeen(30, "section[aria-labelledby=entries] td", attack);
     await fill("input[name=key]", "<img");
     await press("List");
-    await untilSeen(10, "section[aria-labelledby=keys] th", attack);
+    await untilSeen(30, "section[aria-labelledby=keys] th", attack);
     await press("Read this key");
-    await untilSeen(10, "article", "no such key");
-    await untilSeen(10, ".keys th", attack);
+    await untilSeen(30, "article", "no such key");
+    await untilSeen(30, ".keys th", attack);
     await page.click(".keys th a");
-    await untilSeen(10, "article pre", attack);
+    await untilSeen(30, "article pre", attack);
     expect(!(await has("img")), "an element was made of it");
     await show("cluster");
   });
   await check("a new keyspace appears with its replicas", async () => {
     await show("keyspaces");
-    await untilSeen(10, "h2", "No keyspaces");
+    await untilSeen(30, "h2", "No keyspaces");
     await ask("PUT", "/keyspaces/users?timeout_ms=60000", JSON.stringify({shards: 2}));
     await untilSeen(15, "[data-keyspace=users] .summary", "stable");
-    for (const node of ["n1", "n2", "n3"]) await untilSeen(5, `[data-holder=${node}] td`, "2");
+    for (const node of ["n1", "n2", "n3"]) await untilSeen(30, `[data-holder=${node}] td`, "2");
     await press("List all shards of users");
-    await untilSeen(5, '[data-shard="1"]', "n3");
+    await untilSeen(30, '[data-shard="1"]', "n3");
     await show("cluster");
   });
-  if (!mock) await checkKeys(tools);
-  if (!mock)
-    await check("keys, leases and the missing backup are counted, and idle latency is not zero", async () => {
-      await untilSeen(30, "#stored", "1,022");
-      await untilSeen(30, "#watches", "1 lease");
-      await untilSeen(30, "#backup", "never");
-      await untilSeen(30, "#latency b", "–");
-    });
+  await checkKeys(tools);
+  await check("keys, leases and the missing backup are counted, and idle latency is not zero", async () => {
+    await untilSeen(30, "#stored", "1,022");
+    await untilSeen(30, "#watches", "1 lease");
+    await untilSeen(30, "#backup", "never");
+    await untilSeen(30, "#latency b", "–");
+  });
   await check("a node that is killed is shown as unreachable within 15 s, and on its time line", async () => {
     await control("kill", "n2");
     await untilState(15, "n2", "unreachable");
-    await untilSeen(5, ".lane[data-node=n2] .bar");
+    await untilSeen(30, ".lane[data-node=n2] .bar");
     await untilSeen(15, ".round-trips tr[data-from=n2] .limit", "–");
-    await untilSeen(5, "#verdict", "n2 is unreachable");
+    await untilSeen(30, "#verdict", "n2 is unreachable");
     await show("keyspaces");
-    await untilSeen(5, "[data-keyspace=users] .summary", "2 degraded");
-    await untilSeen(5, "[data-holder=n2] path[data-state=down]");
+    await untilSeen(30, "[data-keyspace=users] .summary", "2 degraded");
+    await untilSeen(30, "[data-holder=n2] path[data-state=down]");
     await show("cluster");
   });
   await check("it is up again once it is started", async () => {
     await control("start", "n2");
     await untilState(60, "n2", "up");
-    await untilSeen(5, "#verdict", "Healthy");
+    await untilSeen(30, "#verdict", "Healthy");
   });
   await check("the balancer is changed through the dialog, and back", async () => {
     const now = () => page.$eval("#balancer b", e => e.textContent);
@@ -279,8 +275,8 @@ try {
       await press("Change…", "section[aria-labelledby=balancer]");
       await page.click(`dialog input[value=${policy}]`);
       await press("Change", "dialog");
-      await untilSeen(10, "#balancer b", policy);
-      await untilGone(5, "dialog");
+      await untilSeen(30, "#balancer b", policy);
+      await untilGone(30, "dialog");
     }
   });
   await check("nothing is asked while the tab is hidden", async () => {
@@ -298,8 +294,7 @@ try {
     await sleep(2500);
     expect(asked === before, `it was asked ${asked - before} times`);
     await hide(false);
-    await sleep(1500);
-    expect(asked > before, "it is not asked again afterwards");
+    await page.waitForRequest(request => new URL(request.url()).pathname === "/console/state");
   });
   if (picture) await page.screenshot({path: picture, fullPage: true});
   await check("a banner says that the serving node is silent, and goes when it is back", async () => {
@@ -348,7 +343,7 @@ try {
     await untilSeen(15, "main section");
   });
   await show("cluster");
-  if (!mock) await checkOutages(tools);
+  await checkOutages(tools);
   await check("the browser has complained of nothing", async () => expect(!complaints.length, complaints.join("; ")));
   await check("no other host was asked", async () => expect(!foreign.size, [...foreign].join(", ")));
   await check("axe finds nothing serious", async () => {
@@ -358,12 +353,12 @@ try {
       await noFaults(`the tab ${tab}`);
     }
     await show("cluster");
-    await untilSeen(10, "#balancer");
+    await untilSeen(30, "#balancer");
     await press("Remove n2");
     await noFaults("a dialog");
     await press("Cancel", "dialog");
     await press("Log out");
-    await untilSeen(10, ".login");
+    await untilSeen(30, ".login");
     await noFaults("the form to log in");
   });
   await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
@@ -374,7 +369,6 @@ try {
   console.log(`FAILED  ${error.message}`);
 } finally {
   await browser.close();
-  mock?.close();
 }
 console.log(failures ? `${failures} failed` : "all passed");
 process.exit(failures ? 1 : 0);

@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks the tab "Keyspaces" with placements that three real nodes cannot have: 1,024 shards, moves and outages.
-import {stableKeyspace} from "./mock.mjs";
+
+/** Returns a keyspace of /console/state whose shards have up to three replicas, spread evenly over `nodes`. */
+function stableKeyspace(name, count, nodes) {
+  const replicas = Math.min(3, nodes.length);
+  const shards = Array.from({length: count}, (_, shard) => {
+    const members = Array.from({length: replicas}, (_, i) => nodes[(shard * 7 + i) % nodes.length].name);
+    return {shard, members, target: members, moving: false, available: true, why: ""};
+  });
+  return {name, machine: "key_value", protocol: "mencius", replicas, stable: true, dropping: false, shards};
+}
 
 /** Twelve nodes in three zones. n11 and n12 are down, and the first zone and a machine are named `markup`. */
 function troubledView(markup) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Tests the web console in a headless Chromium: against the nodes in QUORATE_CONSOLE_NODES, else against made-up ones
+# Tests the web console in a headless Chromium, against the nodes that nodes.py starts
 # (console_test.mjs says what it takes from the environment). Exits with 77 (skipped) if a tool is missing.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
