@@ -13,5 +13,6 @@ std::string quorate::testing::source_dir() {
 int main(int argc, char** argv) {
   // What replays a failing seed of ours.
   ::setenv("QUORATE_REPLAY", "./tests/run.sh", 0);
+  ::setenv("QUORATE_STALL_TOLERANT", "1", 0);
   return doctest::Context(argc, argv).run();
 }

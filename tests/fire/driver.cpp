@@ -42,7 +42,8 @@ cluster_plan fire::context() {
   cluster_plan plan{.nodes = options_.nodes,
                     .more_spec = "  limits { log-entries = 1000, log-bytes = 2097152 }",
                     .protocol = options_.protocol,
-                    .etcd = true};
+                    .etcd = true,
+                    .product_timeouts = true};
   for (std::size_t n = 1; n <= options_.nodes; ++n) {
     node_place p;
     disks_.emplace_back(place_ / ("slow" + std::to_string(n)));

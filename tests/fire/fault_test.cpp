@@ -31,7 +31,7 @@ TEST_CASE("a node that is cut off and the others miss each other until the links
   }
   private_network network{3};
   REQUIRE(network.trouble() == "");
-  cluster_plan plan;
+  cluster_plan plan{.product_timeouts = true};
   for (std::size_t n = 1; n <= 3; ++n)
     plan.places.push_back({network.host(n), {{}, network.descriptor(n)}, {}});
   process_cluster cluster{plan};

@@ -36,6 +36,7 @@ public:
     cluster_plan plan;
     plan.nodes = nodes;
     plan.protocol = protocol;
+    plan.product_timeouts = true;
     for (std::size_t n = 1; n <= nodes; ++n) {
       disks_.emplace_back(place_ / ("slow" + std::to_string(n)));
       plan.places.push_back({network_.host(n), {disks_.back().environment(), network_.descriptor(n)}, {}});

@@ -4,12 +4,12 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
 
 #include <cstdio>
-#include <thread>
 
 namespace availability_test {
 
@@ -18,12 +18,12 @@ namespace {
 using namespace quorate::testing;
 using namespace std::chrono_literals;
 
-// How long a node stays away. What is asserted is that the others go on without it, not how fast: the aim (100 ms
-// after a kill, 250 ms for a frozen node) is measured and printed, since machines that run tests are busy.
-constexpr auto outage = 2s;
+// The aim (100 ms after a kill, 250 ms for a frozen node) is only printed, since machines that run tests are busy.
+constexpr auto gap_max = 2s;
 
-TEST_CASE("while any one node is dead or frozen the others go on acknowledging") {
-  process_cluster cluster;
+TEST_CASE("while any one node is dead or frozen the others go on acknowledging" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
@@ -34,12 +34,17 @@ TEST_CASE("while any one node is dead or frozen the others go on acknowledging")
         continue;
       append_clients clients{(kill ? "kill" : "freeze") + std::to_string(n) + "-", cluster.http_ports(),
                              paced()};
-      std::this_thread::sleep_for(500ms);
+      REQUIRE(wait_for_appends(clients));
+      const auto losses = [&] {
+        return cluster.log_lines(n % 3 + 1, "lost the connection to n" + std::to_string(n)).size();
+      };
+      const auto losses_before = losses();
       if (kill)
         cluster.kill9(n);
       else
         cluster.freeze(n);
-      std::this_thread::sleep_for(outage);
+      REQUIRE(soon([&] { return losses() > losses_before; }));
+      REQUIRE(wait_for_appends(clients, 200));
       if (kill)
         cluster.launch(n);
       else
@@ -48,7 +53,7 @@ TEST_CASE("while any one node is dead or frozen the others go on acknowledging")
       const auto gap = std::chrono::ceil<std::chrono::milliseconds>(seen.longest_gap());
       gaps +=
           (kill ? " kill n" : " freeze n") + std::to_string(n) + " " + std::to_string(gap.count()) + " ms";
-      CHECK(gap < outage);
+      CHECK(gap < gap_max);
       all.add(std::move(seen));
       REQUIRE(cluster.wait_all_healthy());
     }

@@ -5,6 +5,7 @@
 #include "balancers/registry.hpp"
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -13,7 +14,6 @@
 
 #include <cstdio>
 #include <functional>
-#include <thread>
 
 namespace balancing_test {
 
@@ -29,13 +29,10 @@ nlohmann::json cluster_page_of(process_cluster& cluster, std::size_t n) {
 }
 
 bool settles(process_cluster& cluster, const std::function<bool(const nlohmann::json&)>& good) {
-  for (int i = 0; i < 500; ++i) {
+  return soon([&] {
     const auto page = cluster_page_of(cluster, 1);
-    if (page.is_object() && good(page))
-      return true;
-    std::this_thread::sleep_for(20ms);
-  }
-  return false;
+    return page.is_object() && good(page);
+  });
 }
 
 /// Whether node 1's balancer would pick any of the three, owes nobody anything, and has the policy.
@@ -71,14 +68,14 @@ TEST_CASE(
     REQUIRE(settles(cluster, [&](const auto& page) { return ready(page, name); }));
 
     append_clients clients{name + "-", {cluster.http_port(1)}, {.per_node = 6, .timeout = 1s}};
-    std::this_thread::sleep_for(500ms);
+    REQUIRE(wait_for_appends(clients, 200));
     cluster.kill9(victim);
-    std::this_thread::sleep_for(700ms);
+    REQUIRE(settles(cluster,
+                    [&](const auto& page) { return page["members"][victim - 1]["reachable"] == false; }));
+    REQUIRE(wait_for_appends(clients));
     cluster.launch(victim);
     REQUIRE(cluster.wait_healthy(victim));
-    std::this_thread::sleep_for(300ms);
-    for (int i = 0; i < 2'000 && clients.acknowledged() <= 50; ++i)
-      std::this_thread::sleep_for(10ms);
+    REQUIRE(wait_for_appends(clients, 200));
     auto history = clients.stop();
     CHECK(history.count(append_fate::acknowledged) > 50);
     seen += " " + name + " " + std::to_string(history.count(append_fate::acknowledged)) + "/" +

@@ -3,11 +3,10 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
-
-#include <thread>
 
 namespace catch_up_test {
 
@@ -16,21 +15,19 @@ namespace {
 using namespace quorate::testing;
 using namespace std::chrono_literals;
 
-template <class Condition>
-bool within_a_minute(const Condition& holds) {
-  for (int i = 0; i < 1'200 && !holds(); ++i)
-    std::this_thread::sleep_for(50ms);
-  return holds();
+void restart_n1_and_n2(process_cluster& cluster) {
+  for (std::size_t n = 1; n <= 2; ++n) {
+    CHECK(cluster.stop(n, SIGTERM, 30s));
+    cluster.launch(n);
+    REQUIRE(cluster.wait_healthy(n, wait_limit));
+  }
 }
 
 /// Appends through the first two nodes until `count` are acknowledged.
 void append_without_n3(process_cluster& cluster, std::uint64_t count, client_habits habits,
                        append_history& all) {
   append_clients clients{"away", {cluster.http_port(1), cluster.http_port(2)}, habits};
-  for (const auto end = std::chrono::steady_clock::now() + 60s;
-       clients.acknowledged() < count && std::chrono::steady_clock::now() < end;)
-    std::this_thread::sleep_for(10ms);
-  CHECK(clients.acknowledged() >= count);
+  CHECK(wait_for_appends(clients, count));
   all.add(clients.stop());
 }
 
@@ -52,21 +49,18 @@ TEST_CASE("a node for which the others' logs were cut gets a snapshot") {
   append_history all;
   append_without_n3(cluster, 200, {.per_node = 4, .timeout = 10s, .read_every = 0, .value_bytes = 50'000},
                     all);
-  // A log is cut only after a flush, which may come late on a busy machine.
+  // A stop flushes the state, and the next start truncates the log.
+  restart_n1_and_n2(cluster);
   const auto is_cut = [&](std::size_t n) {
     const auto view = cluster.client(n).get("/cluster");
     return view && nlohmann::json::parse(view->body).at("log").at("first") > 10;
   };
-  REQUIRE(within_a_minute([&] { return is_cut(1) && is_cut(2); }));
+  REQUIRE(soon([&] { return is_cut(1) && is_cut(2); }));
   // The protocol could still serve n3 from the others' memory.
-  for (std::size_t n = 1; n <= 2; ++n) {
-    CHECK(cluster.stop(n, SIGTERM, 30s));
-    cluster.launch(n);
-    REQUIRE(cluster.wait_healthy(n, 60s));
-  }
+  restart_n1_and_n2(cluster);
   REQUIRE(heal_and_check(cluster, all) == "");
   // The node serves the new state before it reports the end of the transfer.
-  CHECK(within_a_minute([&] { return !cluster.log_lines(3, "snapshot").empty(); }));
+  CHECK(soon([&] { return !cluster.log_lines(3, "snapshot").empty(); }));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -89,7 +90,8 @@ private:
 TEST_CASE(
     "what was acknowledged while nodes were killed, frozen and restarted stands at its index everywhere") {
   const auto seed = seed_of_this_run();
-  process_cluster cluster;
+  // The faults must outlast `suspect`. The checks accept requests that fail because of a stall.
+  process_cluster cluster{{.product_timeouts = true}};
   REQUIRE_MESSAGE(cluster.start(), cluster.report());
   nemesis bad_luck{cluster, seed};
   append_clients patient{"p", cluster.http_ports(), paced({.per_node = 3, .timeout = 2s})};
@@ -101,9 +103,7 @@ TEST_CASE(
   // A busy machine needs longer for the requests that are counted below, at every node.
   REQUIRE_MESSAGE(cluster.wait_all_healthy(), cluster.report());
   const auto enough = std::max<std::uint64_t>(1'200, patient.acknowledged() + 200);
-  for (const auto end = std::chrono::steady_clock::now() + 60s;
-       patient.acknowledged() < enough && std::chrono::steady_clock::now() < end;)
-    std::this_thread::sleep_for(10ms);
+  CHECK(soon([&] { return patient.acknowledged() >= enough; }));
   auto history = patient.stop();
   history.add(hasty.stop());
   const auto wrong = heal_and_check(cluster, history);

@@ -2,7 +2,9 @@
 // Access control on the port of the C++ client. tests/scenarios/access_test.py covers HTTP.
 #include "runtime/client/kv.hpp"
 #include "runtime/machines/append_log_format.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -14,7 +16,6 @@
 #include <future>
 #include <mutex>
 #include <set>
-#include <thread>
 
 namespace client_access_test {
 
@@ -57,12 +58,10 @@ struct secured_node {
   }
   /// Waits for such a line.
   [[nodiscard]] bool audits(const std::string& principal, const std::string& outcome) const {
-    for (int i = 0; i < 3'000 && audit(principal, outcome).empty(); ++i)
-      std::this_thread::sleep_for(20ms);
-    return !audit(principal, outcome).empty();
+    return testing::soon([&] { return !audit(principal, outcome).empty(); });
   }
 
-  testing::certificates certs{QUORATE_COMMAND};
+  testing::certificates certs{testing::cli_program()};
   testing::process_cluster cluster{
       {.nodes = 1, .more_spec = certs.spec(true, "  audit { writes = true }\n")}};
 };
@@ -202,8 +201,7 @@ void check_rate_limit(const secured_node& node) {
   CHECK(node.certs.curl(node.cluster, 1, "/kv/large", {}, "hasty").find("rate_limited") != std::string::npos);
   const auto before = node.audit("user/hasty", "rate_limited").size();
   through.submit("a", to_service(append_log_service, "1"), [](const client::answer&) {});
-  for (int i = 0; i < 3'000 && node.audit("user/hasty", "rate_limited").size() == before; ++i)
-    std::this_thread::sleep_for(20ms);
+  REQUIRE(testing::soon([&] { return node.audit("user/hasty", "rate_limited").size() > before; }));
   CHECK(node.audit("user/hasty", "rate_limited").back()["action"] == "command");
   CHECK(node.audit("user/hasty", "ok").size() == 1);
 }
@@ -265,9 +263,7 @@ void check_streams(const secured_node& node) {
       return line.contains("keys") && line.at("keys").at(0).at("service") == append_log_service;
     });
   };
-  for (int i = 0; i < 3'000 && !log_denied(); ++i)
-    std::this_thread::sleep_for(20ms);
-  CHECK(log_denied());
+  CHECK(testing::soon(log_denied));
 }
 
 }  // namespace

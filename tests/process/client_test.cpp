@@ -4,6 +4,7 @@
 #include "runtime/client/kv.hpp"
 
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/process/waiting.hpp"
 
 #include "actors/bytes.hpp"
 #include "runtime/machines/append_log_format.hpp"
@@ -14,7 +15,6 @@
 #include <future>
 #include <mutex>
 #include <set>
-#include <thread>
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -57,17 +57,6 @@ struct answers {
   std::map<errc, std::size_t> codes;
   std::set<std::uint64_t> places;  ///< in the log
 };
-
-/// Within 30 s.
-template <class F>
-bool wait_until(F holds) {
-  for (int i = 0; i < 3'000; ++i) {
-    if (holds())
-      return true;
-    std::this_thread::sleep_for(10ms);
-  }
-  return false;
-}
 
 }  // namespace
 
@@ -191,7 +180,7 @@ TEST_CASE("a client follows the log and the keys, each change once, while each n
   // Rows that are much longer than what may wait for a client: an old value stands beside the new one.
   for (int i = 0; i < 8; ++i)
     REQUIRE(store.put("long", std::string(1'500'000, static_cast<char>('a' + i))).ok());
-  REQUIRE(wait_until([&] { return count(entries) >= seen.places.size() && count(revisions) >= 308; }));
+  REQUIRE(soon([&] { return count(entries) >= seen.places.size() && count(revisions) >= 308; }));
   c.unfollow(stream);
   const std::lock_guard lock{mutex};
   CHECK(wrong == "");
@@ -215,7 +204,7 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
   for (const auto& m : {mistake{"other", cluster.peer_port(1), "this node belongs to cluster \"processes\""},
                         mistake{"processes", cluster.http_port(1), "is not a peer port"},
                         mistake{"processes", dead, "no response from 127.0.0.1:" + std::to_string(dead)}}) {
-    client c{{.cluster = m.cluster, .nodes = {{"127.0.0.1", m.port}}, .limits = {.deadline = 60s}}};
+    client c{{.cluster = m.cluster, .nodes = {{"127.0.0.1", m.port}}, .limits = {.deadline = wait_limit}}};
     const auto began = std::chrono::steady_clock::now();
     for (const auto reads : {false, true}) {
       std::promise<client::answer> told;
@@ -225,14 +214,16 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
       CHECK(answer.code == errc::no_quorum);
       CHECK_MESSAGE(answer.body.view().find(m.words) != std::string_view::npos, answer.body.view());
     }
-    CHECK(std::chrono::steady_clock::now() - began < 15s);
+    // Neither request has waited for its deadline.
+    CHECK(std::chrono::steady_clock::now() - began < wait_limit);
   }
   REQUIRE(cluster.wait_log(1, "rejected a client of cluster \"other\""));
   CHECK(cluster.log_lines(1, "rejected a client of cluster \"other\"").size() == 1);
 }
 
-TEST_CASE("without a majority a client says what it does not know, by the deadline") {
-  process_cluster cluster;
+TEST_CASE("without a majority a client says what it does not know, by the deadline" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   REQUIRE_MESSAGE(cluster.start(), cluster.report());
   answers seen;
   auto options = options_for(cluster);
@@ -247,7 +238,7 @@ TEST_CASE("without a majority a client says what it does not know, by the deadli
   REQUIRE(seen.wait(2));
   CHECK(seen.codes[errc::unknown_outcome] == 1);
   // Once the last node knows that nobody else is there, it takes nothing that it would have to be unsure of.
-  REQUIRE(wait_until([&] { return !cluster.log_lines(1, "no majority is reachable").empty(); }));
+  REQUIRE(soon([&] { return !cluster.log_lines(1, "no majority is reachable").empty(); }));
   c.submit("k", payload{"\"x\""}, seen.callback());
   REQUIRE(seen.wait(3));
   CHECK(seen.codes[errc::no_quorum] == 1);

@@ -3,10 +3,9 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
-
-#include <thread>
 
 namespace crash_all_test {
 
@@ -22,10 +21,7 @@ TEST_CASE("nothing acknowledged is missing after kill -9 of all nodes under load
   for (const std::string round : {"a", "b", "c"}) {
     REQUIRE(cluster.start());
     append_clients clients{round, cluster.http_ports(), {.per_node = 4, .timeout = 1s, .value_bytes = 200}};
-    const auto end = std::chrono::steady_clock::now() + 20s;
-    while (clients.acknowledged() < 300 && std::chrono::steady_clock::now() < end)
-      std::this_thread::sleep_for(10ms);
-    CHECK(clients.acknowledged() >= 300);
+    CHECK(wait_for_appends(clients, 300));
     for (std::size_t n = 1; n <= cluster.size(); ++n)
       cluster.kill9(n);
     all.add(clients.stop());

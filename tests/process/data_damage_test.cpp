@@ -3,6 +3,7 @@
 // is there, or it stops with one line and exit code 1. It never answers with anything else.
 
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -76,7 +77,7 @@ struct damaged_node {
   /// Starts on what is there now; what is wrong with what it does, empty where nothing is.
   std::string start(bool may_lose_its_end) {
     cluster.launch(1);
-    for (const auto end = std::chrono::steady_clock::now() + 15s; !cluster.healthy(1);) {
+    for (const auto end = std::chrono::steady_clock::now() + wait_limit; !cluster.healthy(1);) {
       if (!cluster.running(1))
         return stopped();
       if (std::chrono::steady_clock::now() > end) {

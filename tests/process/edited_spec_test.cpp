@@ -5,13 +5,13 @@
 #include "actors/messages.pb.h"
 #include "runtime/storage/segment_journal.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <fstream>
-#include <thread>
 
 namespace edited_spec_test {
 
@@ -175,11 +175,10 @@ TEST_CASE("a node that was added to the spec later says that the cluster was fou
   const auto explains = [&] {
     return health && health->body.find("bootstrapped without n1") != std::string::npos;
   };
-  for (auto tries = 0; tries < 1'000 && !explains(); ++tries) {
-    std::this_thread::sleep_for(10ms);
+  REQUIRE(soon([&] {
     health = cluster.client(1).get("/healthz");
-  }
-  REQUIRE(explains());
+    return explains();
+  }));
   CHECK(health->status == 503);
   append(cluster, 2, "a");
 }

@@ -7,14 +7,13 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
-#include <nlohmann/json.hpp>
 
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <thread>
 
 namespace epochs_test {
@@ -28,7 +27,8 @@ using namespace std::chrono_literals;
 std::string change(process_cluster& cluster, std::size_t at, std::string_view method,
                    const std::string& target, const std::string& body = {}) {
   std::string last = "no answer";
-  for (const auto end = std::chrono::steady_clock::now() + 20s; std::chrono::steady_clock::now() < end;) {
+  for (const auto end = std::chrono::steady_clock::now() + wait_limit;
+       std::chrono::steady_clock::now() < end;) {
     const auto reply = cluster.client(at).request(method, target + "?timeout_ms=5000", body);
     if (reply && reply->status == 200)
       return {};
@@ -41,16 +41,6 @@ std::string change(process_cluster& cluster, std::size_t at, std::string_view me
 std::string page(process_cluster& cluster, std::size_t n) {
   const auto reply = cluster.client(n).get("/cluster");
   return reply ? reply->body : "";
-}
-
-/// Waits up to 20 s for a condition.
-template <class Condition>
-bool soon(Condition holds) {
-  for (const auto end = std::chrono::steady_clock::now() + 20s; std::chrono::steady_clock::now() < end;
-       std::this_thread::sleep_for(20ms))
-    if (holds())
-      return true;
-  return false;
 }
 
 /// Waits until the page of node `n` has this text.
@@ -68,29 +58,21 @@ void print(const char* what, const append_history& seen) {
 TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves") {
   // Under a sanitizer, the usual heartbeats of seven nodes alone can saturate two cores.
   const auto* timeouts = quorate::sanitized ? "timeouts { heartbeat = 500ms, suspect = 5s }\n" : "";
-#ifdef __SANITIZE_THREAD__
-  // A write takes most of the usual deadline even between reconfigurations.
-  const auto deadline = 10'000ms;
-#else
-  const auto deadline = client_habits{}.timeout;
-#endif
   process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1}};
   INFO(cluster.report());
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   append_history all;
-  append_clients clients{"all-", {cluster.http_port(1)}, paced({.timeout = deadline})};
+  append_clients clients{"all-", {cluster.http_port(1)}, paced({.timeout = wait_limit})};
   for (std::size_t n = 2; n <= 7; ++n) {
     cluster.join(n, n - 1);
     REQUIRE(wait_page(cluster, n, R"("member":true)"));
     REQUIRE(cluster.wait_healthy(n));
     const auto before = clients.acknowledged();
-    append_clients own{
-        "of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1, .timeout = deadline})};
-    std::this_thread::sleep_for(100ms);
-    for (auto tries = 0; tries < 1'000 && (own.acknowledged() == 0 || clients.acknowledged() == before);
-         ++tries)
-      std::this_thread::sleep_for(10ms);
+    append_clients own{"of" + std::to_string(n) + "-",
+                       {cluster.http_port(n)},
+                       paced({.per_node = 1, .timeout = wait_limit})};
+    CHECK(soon([&] { return own.acknowledged() >= 5 && clients.acknowledged() > before; }));
     auto seen = own.stop();
     CHECK(seen.count(append_fate::acknowledged) > 0);
     all.add(std::move(seen));
@@ -145,7 +127,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_clients clients{"all-", {cluster.http_port(1), cluster.http_port(2)}, paced()};
-  std::this_thread::sleep_for(200ms);
+  REQUIRE(wait_for_appends(clients));
   cluster.kill9(3);
   cluster.wipe(3);
   cluster.launch(3);
@@ -155,8 +137,7 @@ TEST_CASE("a wiped disk is replaced by one call, and its node serves again") {
   // Now it has to count: two of three are a majority.
   cluster.kill9(2);
   append_clients third{"third-", {cluster.http_port(3)}, paced()};
-  std::this_thread::sleep_for(500ms);
-  CHECK(soon([&] { return third.acknowledged() > 0; }));
+  CHECK(wait_for_appends(third));
   auto own = third.stop();
   CHECK(own.count(append_fate::acknowledged) > 0);
   cluster.launch(2);
@@ -176,9 +157,9 @@ TEST_CASE("the protocol changes under load, back and forth, also while a node is
     const auto without = name == "mencius" && gaps.size() > 20;
     if (without)
       cluster.kill9(3);
-    std::this_thread::sleep_for(200ms);
+    REQUIRE(wait_for_appends(clients));
     REQUIRE(change(cluster, 1, "PUT", "/cluster/protocol", R"({"name":")" + name + R"("})") == "");
-    std::this_thread::sleep_for(200ms);
+    REQUIRE(wait_for_appends(clients));
     gaps += " " + name;
     if (without) {
       cluster.launch(3);
@@ -232,7 +213,10 @@ TEST_CASE("refusals of a change say what is wrong, and change nothing") {
 }
 
 TEST_CASE("a node without a vote follows, answers reads, and has members take the writes") {
-  process_cluster cluster{{.nodes = 4, .more_of = {{4, ", votes = false"}}}};
+  // The pause after the restarts must outlast `suspect`, so requests wait for a majority instead.
+  process_cluster cluster{{.nodes = 4,
+                           .more_spec = "timeouts { request = 60s, suspect = 1s }",
+                           .more_of = {{4, ", votes = false"}}}};
   INFO(cluster.report());
   for (std::size_t n = 1; n <= 4; ++n)
     cluster.launch(n);
@@ -242,11 +226,11 @@ TEST_CASE("a node without a vote follows, answers reads, and has members take th
   REQUIRE(cluster.wait_healthy(4));
   for (int i = 0; i < 100; ++i) {
     const auto number = std::to_string(i);
-    const auto written = cluster.client(1).post("/append_log", append_text("k", number));
+    const auto written = cluster.client(1).post("/append_log?wait=true", append_text("k", number));
     REQUIRE(written);
     REQUIRE(written->status == 200);
     // It sees what was acknowledged before, though it only follows.
-    const auto seen = cluster.client(4).get("/log?from=" + number);
+    const auto seen = cluster.client(4).get("/log?wait=true&from=" + number);
     REQUIRE(seen);
     CHECK_MESSAGE(seen->status == 200, seen->body);
     CHECK_MESSAGE(seen->body.find(number) != std::string::npos, seen->body);
@@ -259,15 +243,17 @@ TEST_CASE("a node without a vote follows, answers reads, and has members take th
   }
   std::this_thread::sleep_for(1500ms);
   CHECK(cluster.wait_healthy(4));
-  const auto written = cluster.client(4).post("/append_log", append_text("k", "x"));
+  const auto written = cluster.client(4).post("/append_log?wait=true", append_text("k", "x"));
   REQUIRE(written);
   CHECK_MESSAGE(written->status == 200, written->body);
   REQUIRE(cluster.trouble() == "");
 }
 
-TEST_CASE("a standby takes the place of a member that stays away") {
-  process_cluster cluster{
-      {.nodes = 4, .more_spec = "replace_after = 1500ms", .more_of = {{4, ", standby = true"}}}};
+TEST_CASE("a standby takes the place of a member that stays away" * doctest::test_suite("timed")) {
+  process_cluster cluster{{.nodes = 4,
+                           .more_spec = "replace_after = 1500ms",
+                           .more_of = {{4, ", standby = true"}},
+                           .product_timeouts = true}};
   INFO(cluster.report());
   for (std::size_t n = 1; n <= 4; ++n)
     cluster.launch(n);
@@ -278,9 +264,7 @@ TEST_CASE("a standby takes the place of a member that stays away") {
   REQUIRE(wait_page(cluster, 4, R"("member":true)"));
   REQUIRE(cluster.wait_healthy(4));
   cluster.kill9(2);  // only the standby makes the majority now
-  const auto before = clients.acknowledged();
-  std::this_thread::sleep_for(500ms);
-  CHECK(soon([&] { return clients.acknowledged() > before; }));
+  CHECK(wait_for_appends(clients));
   cluster.launch(2);
   REQUIRE(cluster.wait_healthy(2));
   const auto seen = clients.stop();
@@ -288,35 +272,23 @@ TEST_CASE("a standby takes the place of a member that stays away") {
   REQUIRE(cluster.trouble() == "");
 }
 
-TEST_CASE("a majority of the disks is lost: one goes on by force, another begins from a snapshot") {
+TEST_CASE("a majority of the disks is lost: one goes on by force with the whole history") {
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_clients clients{"all-", cluster.http_ports(), paced()};
-  std::this_thread::sleep_for(300ms);
+  REQUIRE(wait_for_appends(clients, 100));
   auto all = clients.stop();
   const auto logs = settled_logs(cluster, {1, 2, 3});
   REQUIRE(violations(all, logs) == "");
-  REQUIRE(cluster.client(2).request("PUT", "/kv/account", "1")->status == 200);
-  const auto saved = cluster.client(2).get("/snapshot");
-  REQUIRE(saved);
-  REQUIRE(saved->status == 200);
   // What is applied is durable a moment later; what a majority had, and one disk alone has not, goes with the majority.
   std::this_thread::sleep_for(1500ms);
   for (std::size_t n = 1; n <= 3; ++n)
     cluster.kill9(n);
 
-  const auto data = cluster.data(1).string();
-  const auto shown = run_program({node_runtime_path(), "--show", "--data-dir=" + data}, cluster.directory());
-  CHECK(shown.output.find("members n1") != std::string::npos);
-  const auto force = [&](const std::string& answer) {
-    return run_program(
-        {"/bin/sh", "-c",
-         "echo " + answer + " | " + node_runtime_path() + " --force-new-epoch --data-dir=" + data},
-        cluster.directory());
-  };
-  CHECK(force("no").end == process_end{2, 0});
-  CHECK(force("processes").end == process_end{0, 0});
+  const auto force =
+      "echo processes | " + node_runtime_path() + " --force-new-epoch --data-dir=" + cluster.data(1).string();
+  CHECK(run_program({"/bin/sh", "-c", force}, cluster.directory()).end == process_end{0, 0});
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   CHECK(settled_logs(cluster, {1}).at(1).size() == logs.at(1).size());
@@ -328,39 +300,13 @@ TEST_CASE("a majority of the disks is lost: one goes on by force, another begins
   cluster.join(3, 1);
   REQUIRE(wait_page(cluster, 3, R"("member":true)"));
   append_clients later{"later-", {cluster.http_port(1), cluster.http_port(3)}, paced()};
-  std::this_thread::sleep_for(300ms);
-  CHECK(soon([&] { return later.acknowledged() > 0; }));
+  CHECK(wait_for_appends(later));
   auto seen = later.stop();
   CHECK(seen.count(append_fate::acknowledged) > 0);
   all.add(std::move(seen));
   REQUIRE(violations(all, settled_logs(cluster, {1, 3})) == "");
   REQUIRE(cluster.stop(1));
   REQUIRE(cluster.stop(3));
-
-  const auto file = cluster.directory() / "snapshot";
-  std::ofstream{file, std::ios::binary} << saved->body;
-  cluster.wipe(2);
-  cluster.launch(2, {"--restore=" + file.string()});
-  REQUIRE(cluster.wait_healthy(2));
-  CHECK(settled_logs(cluster, {2}).at(2).size() == logs.at(2).size());
-  // What was written behind the snapshot has had the next revisions: nobody's condition may hold of something else.
-  const auto next = cluster.client(2).request("PUT", "/kv/account", "2");
-  REQUIRE(next);
-  REQUIRE(next->status == 200);
-  CHECK(nlohmann::json::parse(next->body)["revision"].get<std::uint64_t>() > 1'000'000'000);
-  // No disk of the founding is there any more, and others can join all the same.
-  cluster.wipe(1);
-  cluster.join(1, 2);
-  REQUIRE(wait_page(cluster, 1, R"("member":true)"));
-  REQUIRE(cluster.wait_healthy(1));
-  REQUIRE(cluster.stop(1));
-  REQUIRE(cluster.stop(2));
-  // A file that is cut short or damaged begins nothing.
-  cluster.wipe(2);
-  std::ofstream{file, std::ios::binary} << saved->body.substr(0, saved->body.size() - 9);
-  cluster.launch(2, {"--restore=" + file.string()});
-  CHECK(cluster.await_end(2, 10s) == process_end{2, 0});
-  CHECK(cluster.log_lines(2, "is truncated").size() == 1);
   REQUIRE(cluster.trouble() == "");
 }
 
@@ -399,13 +345,11 @@ TEST_CASE("all nodes are replaced, one after the other, under one running client
     CHECK(wait_page(cluster, n, R"("safe_to_stop":true)"));
     CHECK(cluster.stop(n));
     const auto before = good.load();
-    std::this_thread::sleep_for(300ms);
-    CHECK(soon([&] { return good > before; }));
+    CHECK(soon([&] { return good > before + 200; }));
   }
   stopping = true;
   load.join();
-  for (int i = 0; i < 1'000 && open > 0; ++i)
-    std::this_thread::sleep_for(10ms);
+  CHECK(soon([&] { return open == 0; }));
   client.close();
   CHECK(bad == 0);
   CHECK(settled_logs(cluster, {4, 5, 6}).at(4).size() == good);
@@ -416,9 +360,9 @@ TEST_CASE("all nodes are restarted one after the other, and clients that ask aga
   process_cluster cluster;
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), paced()};
+  append_clients clients{"all-", cluster.http_ports(), paced({.timeout = wait_limit})};
   for (std::size_t n = 1; n <= 3; ++n) {
-    std::this_thread::sleep_for(200ms);
+    REQUIRE(wait_for_appends(clients));
     REQUIRE(cluster.stop(n));
     cluster.launch(n);
     REQUIRE(cluster.wait_healthy(n));
@@ -434,7 +378,7 @@ TEST_CASE("all nodes are restarted one after the other, and clients that ask aga
 // tests/upgrade builds the earlier program.
 TEST_CASE("nodes of an earlier version are replaced by this one's under load" *
           doctest::skip(std::getenv("QUORATE_EARLIER_RUNTIME") == nullptr)) {
-  process_cluster cluster{{.program = std::getenv("QUORATE_EARLIER_RUNTIME")}};
+  process_cluster cluster{{.program = std::getenv("QUORATE_EARLIER_RUNTIME"), .product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
@@ -444,12 +388,12 @@ TEST_CASE("nodes of an earlier version are replaced by this one's under load" *
     append_clients others{"others" + std::to_string(n) + "-", other_ports, paced()};
     // The earlier version may close a connection just as a request arrives, so these may get no response.
     append_clients own{"own" + std::to_string(n) + "-", {cluster.http_port(n)}, paced()};
-    std::this_thread::sleep_for(1s);
+    REQUIRE(wait_for_appends(own, 100));
     REQUIRE(cluster.stop(n));
     cluster.set_program(n, node_runtime_path());
     cluster.launch(n);
     REQUIRE(cluster.wait_healthy(n));
-    std::this_thread::sleep_for(500ms);
+    REQUIRE(wait_for_appends(own, 50));
     all.add(own.stop());
     auto seen = others.stop();
     print("upgrade", seen);

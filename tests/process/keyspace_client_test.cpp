@@ -3,6 +3,7 @@
 #include "runtime/client/kv.hpp"
 #include "runtime/client/kv_txn.hpp"
 #include "runtime/shards/shard_scope.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 
 #include <doctest/doctest.h>
@@ -50,7 +51,7 @@ private:
 }  // namespace
 
 TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace while a node is killed") {
-  const testing::certificates certs{QUORATE_COMMAND};
+  const testing::certificates certs{testing::cli_program()};
   testing::process_cluster nodes{{.more_spec = certs.spec(true, "  audit { writes = true }\n")}};
   REQUIRE_MESSAGE(certs.start(nodes), nodes.report());
   const auto put = [&](const std::string& path, const std::string& body) {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The key-value store of real nodes: while they are killed one after the other, and from the command line.
+// The key-value store of real nodes, while they are killed one after the other.
 #include "runtime/client/kv_lease.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 #include "tests/process/paced_load.hpp"
-#include "tests/source_dir.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -12,13 +13,10 @@
 #include <array>
 #include <atomic>
 #include <cstdio>
-#include <regex>
 #include <set>
-#include <sstream>
 #include <thread>
 
 #include <signal.h>
-#include <sys/wait.h>
 
 namespace kv_test {
 
@@ -35,24 +33,6 @@ std::string endpoints_of(const process_cluster& cluster) {
   return out;
 }
 
-struct ended {
-  int code = 0;
-  std::string out;  ///< both streams
-};
-
-/// The program `quorate` with these words, as a shell reads them.
-ended quorate(const std::string& words, const std::string& endpoints) {
-  const auto command = std::string{QUORATE_COMMAND} + " --endpoints=" + endpoints + " " + words + " 2>&1";
-  auto* pipe = ::popen(command.c_str(), "r");
-  REQUIRE(pipe != nullptr);
-  ended e;
-  std::array<char, 4'096> part{};
-  while (const auto n = std::fread(part.data(), 1, part.size(), pipe))
-    e.out.append(part.data(), n);
-  e.code = WEXITSTATUS(::pclose(pipe));
-  return e;
-}
-
 }  // namespace
 
 TEST_CASE("counters keep every increment and a watch every revision, while each node is killed in turn") {
@@ -60,6 +40,10 @@ TEST_CASE("counters keep every increment and a watch every revision, while each 
   INFO(cluster.report());
   REQUIRE(cluster.start());
   std::atomic<bool> stop{false};
+  std::atomic<std::uint64_t> increments{0};
+  const auto wait_for_increments = [&] {
+    return soon([&, goal = increments + 150] { return increments >= goal; });
+  };
   struct counter {
     std::uint64_t good = 0;
     std::uint64_t open = 0;  ///< nobody knows
@@ -73,6 +57,7 @@ TEST_CASE("counters keep every increment and a watch every revision, while each 
         const auto reply = client.post("/kv/c" + std::to_string(i) + "/increment", "");
         if (reply && reply->status == 200) {
           ++counters[i].good;
+          ++increments;
           std::this_thread::sleep_for(client_pause());
           continue;
         }
@@ -84,8 +69,8 @@ TEST_CASE("counters keep every increment and a watch every revision, while each 
   // It goes on at another node by itself.
   std::vector<std::uint64_t> revisions;
   std::thread watcher{[&] {
-    const auto command = "echo $$; exec " + std::string{QUORATE_COMMAND} +
-                         " --endpoints=" + endpoints_of(cluster) + " --json watch --from=2 2>&1";
+    const auto command = "echo $$; exec " + cli_program() + " --endpoints=" + endpoints_of(cluster) +
+                         " --json watch --from=2 2>&1";
     auto* pipe = ::popen(command.c_str(), "r");
     std::array<char, 65'536> line{};
     REQUIRE(std::fgets(line.data(), line.size(), pipe) != nullptr);
@@ -101,9 +86,9 @@ TEST_CASE("counters keep every increment and a watch every revision, while each 
     ::pclose(pipe);
   }};
   for (std::size_t n = 1; n <= 3; ++n) {
-    std::this_thread::sleep_for(700ms);
+    CHECK(wait_for_increments());
     cluster.kill9(n);
-    std::this_thread::sleep_for(700ms);
+    CHECK(wait_for_increments());
     cluster.launch(n);
     REQUIRE(cluster.wait_healthy(n));
   }
@@ -186,83 +171,6 @@ TEST_CASE("a file goes in and comes out to the bit, and what a request may not b
   CHECK(cluster.trouble() == "");
 }
 
-TEST_CASE("the command line does what its verbs say, and says what is wrong in one line") {
-  process_cluster cluster;
-  INFO(cluster.report());
-  REQUIRE(cluster.start());
-  const auto at = endpoints_of(cluster);
-  const auto says = [&](const std::string& words, const std::string& out, int code = 0) {
-    const auto e = quorate(words, at);
-    CHECK_MESSAGE(e.out == out, words);
-    CHECK_MESSAGE(e.code == code, words);
-  };
-  says("put a/b hello", "2\n");
-  says("get a/b", "hello");
-  says("get none", "quorate: Key not found.\n", 3);
-  says("incr n 5", "5\n");
-  says("incr n -- -7", "-2\n");
-  // None of them may become another number, or nothing.
-  for (const auto* words :
-       {"incr n 99999999999999999999", "incr n 010", "incr n 0x10", "incr n 1.5", "put z v --ttl=0",
-        "put z v --lease=0", "get n --revision=0", "get ''", "put '' x"})
-    CHECK_MESSAGE(quorate(words, at).code == 2, words);
-  says("protocol", "mencius\n");
-  CHECK(quorate("balancer", at).code == 0);
-  says("scan", "a/b\thello\nn\t-2\n");
-  says("scan --keys-only a", "a/b\n");
-  says("del a/b", "1\n");
-  says("del a/b", "0\n", 3);
-  says(R"(append k '{"x": 1}')", "0\n");
-  says("log", "0\tk\t{\"x\":1}\n");
-  says(R"(append k 2)", "1\n");
-  says("trim 1", "1\n");
-  says("trim 9", "quorate: The log has only 2 entries.\n", 1);
-  says("log", "1\tk\t2\n");
-  CHECK(cluster.client(2).get("/log?from=0")->status == 410);
-  CHECK(cluster.client(2).get("/log?from=1")->status == 200);
-  const auto lease = std::to_string(std::stoull(quorate("lease grant 600000", at).out));
-  says("put held x --lease=" + lease, "6\n");
-  says("lease revoke " + lease, "1\n");
-  says("get held", "quorate: Key not found.\n", 3);
-  for (int i = 0; i < 5; ++i)
-    REQUIRE(cluster.client(1).request("PUT", "/kv/many%2F%ff" + std::to_string(i), "x")->status == 200);
-  says("del --prefix many/", "5\n");
-  says("del --prefix many/", "0\n", 3);
-  says("scan --keys-only", "n\n");
-  CHECK(quorate("history --revisions=3", at).out.find("revisions_max\t3\n") != std::string::npos);
-  CHECK(quorate("get n --revision=2", at).out.find("is compacted") != std::string::npos);
-  says("lock job -- sh -c 'exit 7'", "", 7);
-  // Whoever ends the lease lets the next one in: so the program ends.
-  const auto started = (cluster.directory() / "started").string();
-  const auto ended =
-      quorate("lock job --ttl=2000 -- sh -c 'touch " + started + "; exec sleep 30' & " +
-                  "for i in $(seq 400); do test -e " + started + " && break; sleep 0.05; done; quorate='" +
-                  std::string{QUORATE_COMMAND} + "'; $quorate --endpoints=" + at +
-                  " lease revoke $($quorate --endpoints=" + at +
-                  " --json lease list | grep -o '\"id\":[0-9]*' | cut -d: -f2); wait $!; echo $?",
-              at);
-  CHECK_MESSAGE(ended.out.ends_with("1\n"), ended.out);
-  CHECK(quorate("bench put --clients=4 --seconds=1", at).out.find("requests/s") != std::string::npos);
-  CHECK(quorate("boil", at).out == "quorate: unknown subcommand \"boil\" (see --help)\n");
-  CHECK(quorate("", at).code == 2);
-  CHECK(quorate("--timeout=300 get a", "127.0.0.1:1").code == 1);
-  CHECK(quorate("get a", "nowhere").out ==
-        "quorate: \"nowhere\" is not a valid endpoint: it must be host:port\n");
-  CHECK(quorate("get a >&-", at).code != 0);
-  CHECK(cluster.trouble() == "");
-}
-
-TEST_CASE("the manual page of the command line has every verb") {
-  const auto verbs = quorate("completion", "127.0.0.1:1").out;
-  const auto from = verbs.find("words=\"") + 7;
-  std::istringstream words{verbs.substr(from, verbs.find('"', from) - from)};
-  const auto page = file_text(source_dir() + "/runtime/cli/quorate.1");
-  std::size_t seen = 0;
-  for (std::string verb; words >> verb; ++seen)
-    CHECK_MESSAGE(std::regex_search(page, std::regex{R"(\n\.B[IR]? [^\n]*\b)" + verb + R"(\b)"}), verb);
-  CHECK(seen > 20);
-}
-
 TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on when its holder is gone") {
   process_cluster cluster;
   INFO(cluster.report());
@@ -287,7 +195,7 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
       }
     });
   for (std::size_t n = 1; n <= 3; ++n) {
-    std::this_thread::sleep_for(300ms);
+    CHECK(soon([&] { return turns >= static_cast<int>(3 * n); }));
     cluster.kill9(n);
     cluster.launch(n);
     REQUIRE(cluster.wait_healthy(n));
@@ -326,8 +234,7 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
     watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); });
   for (const auto filling : {'a', 'b'})
     REQUIRE(store.put("large", std::string(600'000, filling)).ok());
-  for (int tries = 0; told < 24 && tries < 6'000; ++tries)
-    std::this_thread::sleep_for(10ms);
+  CHECK(soon([&] { return told >= 24; }));
   CHECK(told == 24);
   CHECK(cluster.trouble() == "");
 }

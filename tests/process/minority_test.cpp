@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,26 +19,26 @@ namespace {
 using namespace quorate::testing;
 using namespace std::chrono_literals;
 
+constexpr auto timeout = 700ms;
 constexpr auto slack = 1s;
 
 TEST_CASE(
-    "a node alone never acknowledges, says so within the deadline, and goes on when another comes back") {
-  process_cluster cluster;
+    "a node alone never acknowledges, says so within the deadline, and goes on when another comes back" *
+    doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
-  append_clients before{"before", cluster.http_ports(), {.per_node = 2}};
-  while (before.acknowledged() < 100)
-    std::this_thread::sleep_for(10ms);
+  append_clients before{"before", cluster.http_ports(), {.per_node = 2, .timeout = timeout}};
+  REQUIRE(wait_for_appends(before, 100));
   // Under load, so that some commands are cut off half-way.
   cluster.kill9(2);
   cluster.kill9(3);
-  std::this_thread::sleep_for(100ms);
   all.add(before.stop());
 
-  const auto timeout = 700ms;
   append_clients alone{"alone", {cluster.http_port(1)}, {.per_node = 8, .timeout = timeout, .read_every = 4}};
-  std::this_thread::sleep_for(3s);
+  REQUIRE(cluster.wait_log(1, "no majority is reachable"));
+  std::this_thread::sleep_for(2 * timeout);
   auto seen = alone.stop();
   CHECK(seen.count(append_fate::acknowledged) == 0);
   CHECK(seen.appends.size() >= 16);
@@ -76,10 +77,7 @@ TEST_CASE(
   cluster.launch(2);
   REQUIRE(cluster.wait_healthy(1));
   append_clients again{"again", {cluster.http_port(1), cluster.http_port(2)}, {}};
-  for (const auto end = std::chrono::steady_clock::now() + 10s;
-       again.acknowledged() < 50 && std::chrono::steady_clock::now() < end;)
-    std::this_thread::sleep_for(10ms);
-  CHECK(again.acknowledged() >= 50);
+  CHECK(wait_for_appends(again, 50));
   all.add(again.stop());
   REQUIRE(heal_and_check(cluster, all) == "");
 }

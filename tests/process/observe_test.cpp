@@ -2,6 +2,7 @@
 // What real nodes say about themselves is true.
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -32,20 +33,11 @@ std::map<std::string, double> metrics_of(const process_cluster& cluster, std::si
   return out;
 }
 
-/// Waits until `holds`.
-template <class Condition>
-bool soon(Condition holds, std::chrono::milliseconds within = 15s) {
-  for (const auto until = std::chrono::steady_clock::now() + within; std::chrono::steady_clock::now() < until;
-       std::this_thread::sleep_for(50ms))
-    if (holds())
-      return true;
-  return false;
-}
-
 }  // namespace
 
-TEST_CASE("metrics count what clients count, and who dies is missed by the others") {
-  process_cluster cluster;
+TEST_CASE("metrics count what clients count, and who dies is missed by the others" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   constexpr int appends = 300;
@@ -89,30 +81,25 @@ TEST_CASE("metrics count what clients count, and who dies is missed by the other
   CHECK(soon([&] { return metrics_of(cluster, 1).at(R"(quorate_peer_reachable{peer="n3"})") == 1; }));
 }
 
-TEST_CASE("the longest write gap is what clients have seen") {
-  const auto difference = [] {
-    process_cluster cluster;
-    INFO(cluster.report());
-    REQUIRE(cluster.start());
-    append_clients clients{"gap", {cluster.http_port(1)}, {.per_node = 4, .read_every = 0}};
-    REQUIRE(soon([&] { return clients.acknowledged() > 100; }));
-    cluster.freeze(2);
-    cluster.freeze(3);
-    std::this_thread::sleep_for(400ms);
-    cluster.thaw(2);
-    cluster.thaw(3);
-    const auto before = clients.acknowledged();
-    REQUIRE(soon([&] { return clients.acknowledged() > before + 100; }));
-    const std::chrono::duration<double> seen = clients.stop().longest_gap();
-    CHECK(seen.count() > 0.3);
-    return std::abs(metrics_of(cluster, 1).at("quorate_write_gap_recent_seconds") - seen.count());
-  };
-  // Five times what they may differ by. A stall of the clients adds to it, so the best of three counts.
+TEST_CASE("the longest write gap is what clients have seen" * doctest::test_suite("timed")) {
+  process_cluster cluster;
+  INFO(cluster.report());
+  REQUIRE(cluster.start());
+  append_clients clients{"gap", {cluster.http_port(1)}, {.per_node = 4, .read_every = 0}};
+  REQUIRE(soon([&] { return clients.acknowledged() > 100; }));
+  cluster.freeze(2);
+  cluster.freeze(3);
+  std::this_thread::sleep_for(400ms);
+  cluster.thaw(2);
+  cluster.thaw(3);
+  const auto before = clients.acknowledged();
+  REQUIRE(soon([&] { return clients.acknowledged() > before + 100; }));
+  const std::chrono::duration<double> seen = clients.stop().longest_gap();
+  CHECK(seen.count() > 0.3);
+  // Five times what they may differ by.
   constexpr double allowed_seconds = 0.025;
-  auto seconds = difference();
-  for (int more = 0; more < 2 && seconds >= allowed_seconds; ++more)
-    seconds = difference();
-  CHECK(seconds < allowed_seconds);
+  CHECK(std::abs(metrics_of(cluster, 1).at("quorate_write_gap_recent_seconds") - seen.count()) <
+        allowed_seconds);
 }
 
 TEST_CASE("a node without a majority is alive and not ready, and says for how long writes have waited") {
@@ -174,7 +161,7 @@ TEST_CASE("any node's console shows all nodes, and what happened to which") {
 
 TEST_CASE(
     "a node's log can be a file of objects, which is moved away while it runs, and says more for a while") {
-  process_cluster cluster{{.nodes = 1, .more_spec = "observe { shutdown-delay = 1s }"}};
+  process_cluster cluster{{.nodes = 1}};
   INFO(cluster.report());
   const auto file = cluster.directory() / "own.log";
   cluster.launch(1, {"--log-format=json", "--log-file=" + file.string()});
@@ -195,18 +182,26 @@ TEST_CASE(
   CHECK(soon([&] { return text(file).find("SIGHUP") != std::string::npos; }));
 
   const auto asked =
-      cluster.client(1).request("PUT", "/log_level", R"({"level":"trace","area":"replica","for_s":2})");
+      cluster.client(1).request("PUT", "/log_level", R"({"level":"trace","area":"replica","for_s":600})");
   REQUIRE(asked);
   CHECK(asked->body == R"({"status":"success","level":"info","areas":{"replica":"trace"}})");
   CHECK(cluster.client(1).post("/append_log", entry)->status == 200);
   CHECK(soon([&] { return text(file).find(R"("level":"trace")") != std::string::npos; }));
+  CHECK(cluster.client(1)
+            .request("PUT", "/log_level", R"({"level":"trace","area":"replica","for_s":1})")
+            ->status == 200);
   CHECK(soon([&] {
     return cluster.client(1).get("/log_level")->body == R"({"status":"success","level":"info","areas":{}})";
   }));
   CHECK(cluster.client(1).request("PUT", "/log_level", R"({"level":"loud"})")->status == 400);
   CHECK(cluster.client(1).request("PUT", "/log_level", R"({"level":"info","area":"x"})")->status == 400);
+  CHECK(cluster.stop(1));
+}
 
-  // It says that it stops, and serves on, before it does.
+TEST_CASE("during its shutdown delay a node is alive and not ready" * doctest::test_suite("timed")) {
+  process_cluster cluster{{.nodes = 1, .more_spec = "observe { shutdown-delay = 1s }"}};
+  INFO(cluster.report());
+  REQUIRE(cluster.start());
   cluster.signal(1, SIGTERM);
   CHECK(
       soon([&] { return cluster.client(1).get("/readyz")->body.find("stopping") != std::string::npos; }, 1s));
@@ -257,7 +252,7 @@ TEST_CASE("a slow request says where its time went, and a traced one has spans a
              std::stod(line.substr(at + 9)) > 100;
     });
   };
-  CHECK(soon([&] { return write_without_majority() && soon(logged, 1s); }, 60s));
+  CHECK(soon([&] { return write_without_majority() && soon(logged, 1s); }));
 }
 
 TEST_CASE("a node traces requests by itself where it is told to, but none that its caller leaves out") {

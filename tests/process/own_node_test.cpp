@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // samples/own_node: a program with a state machine of its own, as three processes.
+#include "tests/built_files.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 
 #include <doctest/doctest.h>
@@ -11,7 +12,8 @@ namespace own_node_test {
 namespace {
 
 struct bank_cluster {
-  process_cluster cluster{cluster_plan{.more_spec = "  machine = \"bank\"\n", .program = QUORATE_OWN_NODE}};
+  process_cluster cluster{cluster_plan{.more_spec = "  machine = \"bank\"\n",
+                                       .program = built_file("samples/own_node/own_node")}};
 
   std::string say(std::size_t node, const std::string& page, const std::string& body) {
     const auto reply = cluster.client(node).post(page, body);

@@ -4,6 +4,7 @@
 
 #include "actors/sanitized.hpp"
 #include "runtime/tls/tls_context.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/harness/process/plain_socket.hpp"
@@ -27,8 +28,6 @@ namespace {
 
 using namespace quorate::testing;
 using namespace std::chrono_literals;
-
-namespace fs = std::filesystem;
 
 constexpr std::size_t growth_max = 64ULL << 20;
 
@@ -90,10 +89,11 @@ std::string handshake_of(const std::string& node) {
 
 /// A cluster whose node 2 is bothered.
 struct bothered {
-  bothered() = default;
+  explicit bothered(cluster_plan plan = {}) : cluster{std::move(plan)} {}
   /// By somebody who has a certificate, of a user.
-  explicit bothered(const certificates& all)
-      : cluster{{.more_spec = all.spec(false, "  access = \"open\"\n")}} {
+  explicit bothered(const certificates& all, bool product_timeouts = false)
+      : cluster{
+            {.more_spec = all.spec(false, "  access = \"open\"\n"), .product_timeouts = product_timeouts}} {
     auto made = quorate::tls_context::load({all.file("ca.pem"), all.file("admin.pem"), all.file("admin.key")},
                                            "processes");
     REQUIRE(std::holds_alternative<std::shared_ptr<quorate::tls_context>>(made));
@@ -171,20 +171,25 @@ TEST_CASE("a frame's head that announces too much is refused before it gets its 
     CHECK(socket.closed_within(5s));
     b.expect_said_once("it announced a frame of 4294967295 bytes, but at most 134217728 are allowed");
   }
-  SUBCASE("as much as is allowed, which never comes") {
-    std::vector<plain_socket> sockets;
-    for (std::uint32_t i = 0; i < 10; ++i) {
-      sockets.push_back(b.connect());
-      CHECK(sockets.back().send(handshake(i + 1) + frame(2, 128U << 20, 1) + std::string(1'000, 'x')));
-    }
-    b.append();
-    // Ended since it has not been heard for so long.
-    for (auto& socket : sockets)
-      CHECK(socket.closed_within(15s));
-    b.append();
-    CHECK(b.cluster.memory_of(2).peak < b.resident + growth_max);
-    REQUIRE(b.cluster.trouble() == "");
+}
+
+TEST_CASE("a frame of the largest size that never comes gets no memory, and its connection ends" *
+          doctest::test_suite("timed")) {
+  bothered b{cluster_plan{.product_timeouts = true}};
+  INFO(b.cluster.report());
+  b.start();
+  std::vector<plain_socket> sockets;
+  for (std::uint32_t i = 0; i < 10; ++i) {
+    sockets.push_back(b.connect());
+    CHECK(sockets.back().send(handshake(i + 1) + frame(2, 128U << 20, 1) + std::string(1'000, 'x')));
   }
+  b.append();
+  // Ended since it has not been heard for so long.
+  for (auto& socket : sockets)
+    CHECK(socket.closed_within(15s));
+  b.append();
+  CHECK(b.cluster.memory_of(2).peak < b.resident + growth_max);
+  REQUIRE(b.cluster.trouble() == "");
 }
 
 TEST_CASE("frames that would make CAF read what is not there are refused") {
@@ -291,16 +296,17 @@ TEST_CASE("who shakes hands cannot end a node's actors, nor speak for others") {
 }
 
 TEST_CASE("nor can who has a good certificate, of a user") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   REQUIRE(all.made());
   bothered b{all};
   attack(b);
 }
 
-TEST_CASE("nobody but a node gets its id, also while it is away, and comes before it") {
-  const certificates all{QUORATE_COMMAND};
+TEST_CASE("nobody but a node gets its id, also while it is away, and comes before it" *
+          doctest::test_suite("timed")) {
+  const certificates all{cli_program()};
   REQUIRE(all.made());
-  bothered b{all};
+  bothered b{all, /*product_timeouts=*/true};
   INFO(b.cluster.report());
   b.start();
   const auto id = node_at(b.cluster.peer_port(3), b.streams);
@@ -317,8 +323,9 @@ TEST_CASE("nobody but a node gets its id, also while it is away, and comes befor
   REQUIRE(b.cluster.trouble() == "");
 }
 
-TEST_CASE("a long frame that takes longer than `suspect` to arrive is taken while its bytes flow") {
-  bothered b;
+TEST_CASE("a long frame that takes longer than `suspect` to arrive is taken while its bytes flow" *
+          doctest::test_suite("timed")) {
+  bothered b{cluster_plan{.product_timeouts = true}};
   INFO(b.cluster.report());
   b.start();
   auto socket = b.connect();
@@ -413,47 +420,6 @@ TEST_CASE("a node of another cluster is refused by name") {
   std::this_thread::sleep_for(3s);  // it dials again and again
   CHECK_FALSE(foreign.healthy(1));
   b.expect_said_once(line);
-}
-
-TEST_CASE("a data directory that was put back from an old copy does not vote") {
-  process_cluster cluster;
-  INFO(cluster.report());
-  REQUIRE(cluster.start());
-  const auto copy = cluster.directory() / "copy";
-  const auto restart = [&] {
-    REQUIRE(cluster.stop(1));
-    cluster.launch(1);
-    REQUIRE(cluster.wait_healthy(1));
-  };
-  REQUIRE(cluster.stop(1));
-  fs::copy(cluster.data(1), copy, fs::copy_options::recursive);
-  cluster.launch(1);
-  REQUIRE(cluster.wait_healthy(1));
-  restart();
-  // One peer is enough to be healthy, but both must have seen the later state.
-  REQUIRE(cluster.wait_log(1, "n2 is reachable"));
-  REQUIRE(cluster.wait_log(1, "n3 is reachable"));
-  auto n2 = cluster.client(2);
-  for (int i = 0; i < 20; ++i) {
-    const auto reply = n2.post("/append_log", append_text("k", std::to_string(i)));
-    REQUIRE(reply);
-    REQUIRE(reply->status == 200);
-  }
-  REQUIRE(cluster.stop(1));
-  fs::remove_all(cluster.data(1));
-  fs::copy(copy, cluster.data(1), fs::copy_options::recursive);
-  cluster.launch(1);
-  const std::string line = R"(refused a connection from "n1": its data directory is an old copy)";
-  REQUIRE(cluster.wait_log(2, line));
-  REQUIRE(cluster.wait_log(3, line));
-  REQUIRE(cluster.wait_log(1, "this node has stopped serving because its data directory is an old copy"));
-  std::this_thread::sleep_for(3s);
-  CHECK(cluster.log_lines(2, line).size() == 1);
-  CHECK_FALSE(cluster.healthy(1));
-  const auto reply = n2.post("/append_log", append_text("k", "without it"));
-  REQUIRE(reply);
-  CHECK(reply->status == 200);
-  REQUIRE(cluster.trouble() == "");
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/process/wrapped_node.hpp"
 #include "tests/tier.hpp"
 
@@ -20,8 +21,9 @@ using namespace std::chrono_literals;
 
 using clock = std::chrono::steady_clock;
 
-TEST_CASE("SIGTERM and SIGINT stop a node cleanly, with idle clients connected, and it is soon back") {
-  process_cluster cluster;
+TEST_CASE("SIGTERM and SIGINT stop a node cleanly, with idle clients connected, and it is soon back" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   for (const auto signal : {SIGTERM, SIGINT}) {
@@ -67,8 +69,8 @@ TEST_CASE("a node stops in time before its cluster is founded") {
   CHECK(cluster.stop(1));
 }
 
-TEST_CASE("a node stops in time while nobody else is up") {
-  process_cluster cluster;
+TEST_CASE("a node stops in time while nobody else is up" * doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   cluster.kill9(2);
@@ -82,18 +84,19 @@ TEST_CASE("a node stops in time while nobody else is up") {
   REQUIRE(heal_and_check(cluster, history) == "");
 }
 
-TEST_CASE("all nodes stop cleanly under load, also while another one is frozen, and nothing is lost") {
-  process_cluster cluster;
+TEST_CASE("all nodes stop cleanly under load, also while another one is frozen, and nothing is lost" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
   append_clients clients{"c", cluster.http_ports(), paced({.per_node = full_run() ? 8U : 2U})};
-  while (clients.acknowledged() < 200)
-    std::this_thread::sleep_for(10ms);
+  REQUIRE(wait_for_appends(clients, 200));
   cluster.freeze(3);
   CHECK(cluster.stop(1));
   cluster.launch(1);
-  std::this_thread::sleep_for(1'500ms);
+  REQUIRE(cluster.wait_log(2, "lost the connection to n3"));
+  REQUIRE(wait_for_appends(clients));
   CHECK(cluster.stop(2, SIGINT));
   cluster.thaw(3);
   cluster.launch(2);

@@ -4,6 +4,7 @@
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -11,7 +12,6 @@
 
 #include <cstdio>
 #include <map>
-#include <thread>
 
 namespace sync_test {
 
@@ -28,13 +28,12 @@ nlohmann::json page_of(process_cluster& cluster, std::size_t n, const std::strin
   return page.is_object() ? page : nlohmann::json::object();
 }
 
-/// Whether the node has so many entries within some seconds, as a local read tells.
+/// Waits until the node has so many entries, as a local read tells.
 bool comes_to(process_cluster& cluster, std::size_t n, std::uint64_t entries) {
-  for (const auto end = std::chrono::steady_clock::now() + 20s; std::chrono::steady_clock::now() < end;
-       std::this_thread::sleep_for(10ms))
-    if (page_of(cluster, n, "/log?consistency=local&from=1000000").value("end", std::uint64_t{0}) >= entries)
-      return true;
-  return false;
+  return soon([&] {
+    return page_of(cluster, n, "/log?consistency=local&from=1000000").value("end", std::uint64_t{0}) >=
+           entries;
+  });
 }
 
 std::uint64_t append(process_cluster& cluster, std::size_t at, std::uint64_t value) {
@@ -82,9 +81,7 @@ TEST_CASE("with each sync strategy a node without a vote follows, reads what was
       append_clients clients{"away",
                              {cluster.http_port(1), cluster.http_port(2)},
                              {.per_node = 4, .timeout = 10s, .read_every = 0, .value_bytes = 50'000}};
-      for (const auto end = std::chrono::steady_clock::now() + 60s;
-           clients.acknowledged() < 100 && std::chrono::steady_clock::now() < end;)
-        std::this_thread::sleep_for(10ms);
+      CHECK(wait_for_appends(clients, 100));
       all.add(clients.stop());
     }
     cluster.launch(observer);

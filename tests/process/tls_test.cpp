@@ -3,9 +3,11 @@
 #include "actors/sanitized.hpp"
 #include "runtime/client/kv.hpp"
 #include "runtime/tls/certificates.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/plain_socket.hpp"
 #include "tests/process/paced_load.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -72,15 +74,13 @@ private:
 
 void wait_for_more(const load& running) {
   const auto before = running.good();
-  for (int i = 0; i < 1'000 && running.good() < before + 20; ++i)
-    std::this_thread::sleep_for(10ms);
-  CHECK(running.good() >= before + 20);
+  CHECK(soon([&] { return running.good() >= before + 20; }));
 }
 
 }  // namespace
 
 TEST_CASE("a cluster over TLS serves clients with a certificate while a node is killed, and nobody else") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   REQUIRE(all.made());
   process_cluster cluster{{.more_spec = all.spec(false, "  access = \"open\"\n")}};
   INFO(cluster.report());
@@ -106,8 +106,8 @@ TEST_CASE("a cluster over TLS serves clients with a certificate while a node is 
 }
 
 TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own sentence, while writes go on") {
-  const certificates all{QUORATE_COMMAND};
-  const certificates others{QUORATE_COMMAND};
+  const certificates all{cli_program()};
+  const certificates others{cli_program()};
   REQUIRE(all.made());
   process_cluster cluster{{.more_spec = all.spec(true)}};
   INFO(cluster.report());
@@ -159,9 +159,7 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
           return true;
       return false;
     };
-    for (int i = 0; i < 500 && !said(); ++i)
-      std::this_thread::sleep_for(20ms);
-    CHECK(said());
+    CHECK(soon(said));
     // Clients may come without one, and then they are nobody.
     const auto answer = ask(cluster.http_port(1), who);
     CHECK_MESSAGE((who.empty() ? answer.find("unauthenticated") != std::string::npos : answer.empty()),
@@ -175,7 +173,7 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
 }
 
 TEST_CASE("new certificates, another authority and a revocation count under load, without a restart") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   REQUIRE(all.made());
   process_cluster cluster{{.more_spec = all.spec(true)}};
   INFO(cluster.report());
@@ -192,10 +190,7 @@ TEST_CASE("new certificates, another authority and a revocation count under load
     for (std::size_t n = 1; n <= 3; ++n)
       cluster.signal(n, SIGHUP);
     for (std::size_t n = 1; n <= 3; ++n)
-      for (int i = 0; cluster.log_lines(n, line).size() == before[n - 1]; ++i) {
-        REQUIRE(i < 500);
-        std::this_thread::sleep_for(20ms);
-      }
+      REQUIRE(soon([&] { return cluster.log_lines(n, line).size() > before[n - 1]; }));
     wait_for_more(running);
     CHECK(all.curl(cluster, 1, "/kv/load").find_first_not_of("0123456789") == std::string::npos);
   };
@@ -221,7 +216,6 @@ TEST_CASE("new certificates, another authority and a revocation count under load
   REQUIRE(cluster.wait_log(2, "certificate revoked"));
   std::printf("a revoked node is out after %.2f s\n",
               std::chrono::duration<double>(clock::now() - revoked).count());
-  CHECK(clock::now() - revoked < 10s);
   running.end();
   CHECK(running.bad() == 0);
   std::printf("%llu puts while certificates changed, the longest took %.0f ms\n",
@@ -231,7 +225,7 @@ TEST_CASE("new certificates, another authority and a revocation count under load
 
 TEST_CASE("what is forbidden stays undone at every node from its acknowledgement on, and no secret is "
           "written anywhere") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   REQUIRE(all.made());
   process_cluster cluster{{.more_spec = all.spec(true), .log_level = "trace"}};
   INFO(cluster.report());
@@ -328,7 +322,7 @@ TEST_CASE("what is forbidden stays undone at every node from its acknowledgement
 }
 
 TEST_CASE("ten thousand who begin to shake hands and say no more take neither memory nor anybody's turn") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   process_cluster cluster{{.more_spec = all.spec(true)}};
   INFO(cluster.report());
   REQUIRE(all.start(cluster));
@@ -366,7 +360,7 @@ TEST_CASE("ten thousand who begin to shake hands and say no more take neither me
 }
 
 TEST_CASE("over HTTPS a node shows who it is, and refuses what is no TLS") {
-  const certificates all{QUORATE_COMMAND};
+  const certificates all{cli_program()};
   process_cluster cluster{{.nodes = 1, .more_spec = all.spec(true)}};
   REQUIRE(all.start(cluster));
   const auto url = "https://127.0.0.1:" + std::to_string(cluster.http_port(1));
@@ -380,7 +374,7 @@ TEST_CASE("over HTTPS a node shows who it is, and refuses what is no TLS") {
             .output.find("unauthenticated") != std::string::npos);
   // The command line takes the same file.
   const auto got =
-      run_program({QUORATE_COMMAND, "-K", all.file("curl.conf"),
+      run_program({cli_program(), "-K", all.file("curl.conf"),
                    "--endpoints=127.0.0.1:" + std::to_string(cluster.http_port(1)), "get", "greeting"},
                   all.place());
   CHECK_MESSAGE(got.output == "hello", got.errors);

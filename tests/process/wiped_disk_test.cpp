@@ -3,6 +3,7 @@
 
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
+#include "tests/process/waiting.hpp"
 
 #include <doctest/doctest.h>
 
@@ -17,15 +18,13 @@ using namespace std::chrono_literals;
 
 void append_some(const std::string& name, std::vector<std::uint16_t> ports, append_history& all) {
   append_clients clients{name, std::move(ports), {}};
-  for (const auto end = std::chrono::steady_clock::now() + 10s;
-       clients.acknowledged() < 50 && std::chrono::steady_clock::now() < end;)
-    std::this_thread::sleep_for(10ms);
-  CHECK(clients.acknowledged() >= 50);
+  CHECK(wait_for_appends(clients, 50));
   all.add(clients.stop());
 }
 
 TEST_CASE("a wiped disk says so in one line and does not vote") {
-  process_cluster cluster;
+  // The time without a majority must outlast `suspect`. The clients accept failed requests.
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
   append_history all;
@@ -36,13 +35,8 @@ TEST_CASE("a wiped disk says so in one line and does not vote") {
   REQUIRE(cluster.wait_log(3, "wiped"));
   append_some("two", {cluster.http_port(1), cluster.http_port(2)}, all);
 
-  std::this_thread::sleep_for(2s);
   REQUIRE(cluster.wait_log(1, "n3 connected with an unknown disk ID"));
   REQUIRE(cluster.wait_log(2, "n3 connected with an unknown disk ID"));
-  CHECK(cluster.log_lines(3, "wiped").size() == 1);
-  CHECK(cluster.log_lines(3, "cannot vote until it is replaced").size() == 1);
-  CHECK(cluster.log_lines(1, "n3 connected with an unknown disk ID").size() == 1);
-  CHECK(cluster.log_lines(2, "n3 connected with an unknown disk ID").size() == 1);
   auto n3 = cluster.client(3);
   const auto health = n3.get("/healthz");
   REQUIRE(health);
@@ -60,7 +54,11 @@ TEST_CASE("a wiped disk says so in one line and does not vote") {
   CHECK(seen.count(append_fate::acknowledged) == 0);
   CHECK(seen.appends.size() > 4);
   all.add(std::move(seen));
-  CHECK_FALSE(cluster.healthy(1));
+  CHECK(soon([&] { return !cluster.healthy(1); }));
+  CHECK(cluster.log_lines(3, "wiped").size() == 1);
+  CHECK(cluster.log_lines(3, "cannot vote until it is replaced").size() == 1);
+  CHECK(cluster.log_lines(1, "n3 connected with an unknown disk ID").size() == 1);
+  CHECK(cluster.log_lines(2, "n3 connected with an unknown disk ID").size() == 1);
 
   cluster.launch(2);
   REQUIRE(cluster.wait_healthy(1));

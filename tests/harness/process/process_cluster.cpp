@@ -60,6 +60,15 @@ int claim_port_block(int lowest, int beyond) {
   return 0;
 }
 
+/// By default, a node rejects requests once the peers that it needs for a majority have stalled for 2 s.
+constexpr std::string_view stall_tolerant_timeouts = "\n  timeouts { request = 60s, suspect = 5s }";
+
+bool tolerates_stalls(const cluster_plan& plan) {
+  const auto* setting = std::getenv("QUORATE_STALL_TOLERANT");
+  return setting != nullptr && std::string_view{setting} == "1" && !plan.product_timeouts &&
+         plan.more_spec.find("timeouts") == std::string::npos;
+}
+
 template <class Done>
 bool wait_until(std::chrono::milliseconds within, Done done) {
   const auto deadline = clock::now() + within;
@@ -114,6 +123,8 @@ process_cluster::process_cluster(cluster_plan plan) : plan_(std::move(plan)) {
     const auto* asked = std::getenv("QUORATE_PROTOCOL");
     plan_.protocol = asked != nullptr ? asked : "mencius";
   }
+  if (tolerates_stalls(plan_))
+    plan_.more_spec += stall_tolerant_timeouts;
   auto name = (fs::temp_directory_path() / "quorate-process-XXXXXX").string();
   if (::mkdtemp(name.data()) == nullptr)
     trouble_ += "no temporary directory could be made\n";

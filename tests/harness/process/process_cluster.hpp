@@ -39,6 +39,9 @@ struct cluster_plan {
       0;  ///< only so many nodes stand in the spec of the first ones, and found the cluster; 0: all
   std::map<std::size_t, std::string> more_of = {};  ///< behind a node's keys in the spec: ", standby = true"
   bool etcd = false;                                ///< the nodes also serve the etcd API
+  /// With QUORATE_STALL_TOLERANT=1 in the environment, nodes get timeouts that outlast the stalls of a busy machine,
+  /// unless this is set or `more_spec` has its own `timeouts`.
+  bool product_timeouts = false;
 };
 
 /// Nodes 1, 2, …, each a node_runtime with its data directory and its log file, from one spec file. All of it

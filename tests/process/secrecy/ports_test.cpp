@@ -3,6 +3,7 @@
 #include "runtime/client/keyspace_client.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/shards/shard_scope.hpp"
+#include "tests/built_files.hpp"
 #include "tests/process/secrecy/etcd_calls.hpp"
 #include "tests/process/secrecy/exceptions.hpp"
 #include "tests/process/secrecy/http_calls.hpp"
@@ -99,7 +100,7 @@ std::string compare_client_requests(twin_stores& twins, twin_nodes& nodes, const
 }  // namespace
 
 TEST_CASE("secrecy: no port shows or changes other users' data") {
-  const certificates certs{QUORATE_COMMAND};
+  const certificates certs{cli_program()};
   REQUIRE(certs.change({"user", "processes", "alice"}));
   const twin_options options{true,
                              bank_messages{"bank.Deposit", "bank.GetBalance", "bank.Count", "bank.Wipe"}};
