@@ -21,8 +21,12 @@ quietly() {
 
 options=(-G Ninja -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_COMPILER="$(cached CMAKE_CXX_COMPILER)"
   -DCMAKE_CXX_FLAGS="$(cached CMAKE_CXX_FLAGS)" "-DCMAKE_CXX_FLAGS_${type^^}=-O0 -DNDEBUG" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+# Copying the libraries' debug information is a large part of each link.
+options+=("-DCMAKE_EXE_LINKER_FLAGS_${type^^}=-Wl,--strip-debug")
 if command -v ccache >/dev/null; then
   options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
+  # With relative paths, a clone in another folder finds the same objects.
+  export CCACHE_BASEDIR=$work
 fi
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
@@ -94,7 +98,7 @@ configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
 quietly cmake --build "$work/subproject" --target build.ninja
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
-  for release in 22c6551 4716c50 9d0d5fa; do
+  for release in 22c6551 4716c50 9d0d5fa 154213a; do
     if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
       build_release "$release"
     fi

@@ -19,6 +19,13 @@ nodes=()
 trap 'kill "${nodes[@]}" 2>/dev/null || true; wait; rm -rf "$place"' EXIT
 trap 'echo "$0:$LINENO: failed: $BASH_COMMAND"' ERR
 
+# ccache keeps no failed compilation, so these run beside the other checks.
+for script in wrong_message.sh wrong_types.sh; do
+  "$here/$script" -isystem "$work/moved/include/quorate" \
+    -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
+done &
+diagnostics=$!
+
 # Another user can start a moved copy of the installed program, without the builder's home.
 chmod 755 "$place"
 mkdir -m 755 "$place/moved"
@@ -79,11 +86,6 @@ kill -9 "${nodes[0]}"
 [[ $(curl -fsS "http://127.0.0.1:${ports[3]}/actors/seats/Refund?wait=true" -d '{"seat":7}') == '"bob"' ]]
 [[ $(buy carol) == "seat 7 belongs to carol" ]]
 
-for script in wrong_message.sh wrong_types.sh; do
-  "$here/$script" -isystem "$work/moved/include/quorate" \
-    -isystem "$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")/../../../include"
-done
-
 # What is missing of a message type is one sentence, which names the type.
 nameless() {
   cat >"$place/nameless.cpp" <<END
@@ -117,6 +119,7 @@ if env -u CMAKE_PREFIX_PATH cmake -S "$here/subproject" -B "$work/without-caf" -
   exit 1
 fi
 grep -q "cmake/setup.sh" "$place/configure.log" || { cat "$place/configure.log"; exit 1; }
+wait "$diagnostics"
 
 [[ ${QUORATE_FULL:-} == 1 ]] || exit 0
 
@@ -132,13 +135,14 @@ require fetched "FetchContent and the samples of earlier releases"
 "$work/fetched/compose" | grep "n1 is back and counts 31"
 "$work/fetched/cluster"
 
-for release in 9d0d5fa 4716c50 22c6551; do
+for release in 154213a 9d0d5fa 4716c50 22c6551; do
   require "$release" "the samples of release $release"
   "$work/$release/samples/compose" | grep "n1 is back and counts 31"
   "$work/$release/samples/balancing"
   "$work/$release/samples/testing_kit/testing_kit"
   "$work/$release/outside/outside_test"
 done
+"$work/154213a/samples/orders/orders_test"
 "$work/22c6551/own_protocol"
 "$work/4716c50/samples/afternoon/afternoon_test"
 for sample in afternoon/afternoon_node own_node/own_node blobs/blob_node blobs/blob map_reduce/map_reduce stream/stream \
