@@ -25,7 +25,10 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
   find_program(QUORATE_CCACHE ccache)
   if(QUORATE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    set(CMAKE_CXX_COMPILER_LAUNCHER "${QUORATE_CCACHE}")
+    # With a base directory, ccache passes relative paths to the compiler, so that checkouts share their objects.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${QUORATE_CCACHE}")
+    cmake_path(RELATIVE_PATH PROJECT_SOURCE_DIR BASE_DIRECTORY "${PROJECT_BINARY_DIR}" OUTPUT_VARIABLE relative_source)
+    add_compile_options("-ffile-prefix-map=${relative_source}=.")
   endif()
 endif()
 
@@ -38,7 +41,7 @@ find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
 # runtime/storage/checked_iterator.hpp detects failed reads by counters whose meaning RocksDB does not promise.
 if(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10)[.]")
-  message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh, "
+  message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh --system, "
     "which includes the tests of damaged files and power losses.")
 endif()
 find_package(nlohmann_json REQUIRED)

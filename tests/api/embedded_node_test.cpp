@@ -4,6 +4,7 @@
 #include "quorate/remote_cluster.hpp"
 #include "runtime/tls/certificates.hpp"
 #include "tests/api/journal.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/http_client.hpp"
 #include "tests/harness/process/process_cluster.hpp"
@@ -368,7 +369,7 @@ TEST_CASE("an embedded node restores an encrypted backup, and only with its key"
   };
   const auto backup_command = [&](std::vector<std::string> words) {
     const auto endpoints = "--endpoints=https://127.0.0.1:" + std::to_string(p.spec.nodes[0].http_port);
-    words.insert(words.begin(), {QUORATE_COMMAND, endpoints, "--identity=" + admin, "backup"});
+    words.insert(words.begin(), {testing::cli_program(), endpoints, "--identity=" + admin, "backup"});
     const auto done = testing::run_program(words, p.directory.path(), 120s);
     REQUIRE_MESSAGE((done.end == testing::process_end{0, 0}), done.errors);
   };

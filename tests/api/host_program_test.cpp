@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs tests/host_program, which prints the total after each of its commands.
+#include "tests/built_files.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 
@@ -14,8 +15,9 @@ std::string outcome_of(const std::string& scenario) {
   const quorate::testing::temporary_directory directory;
   const auto ports = quorate::testing::free_ports(2);
   const std::string place = directory / ".";
-  const auto command = "cd '" + place + "' && timeout -s KILL 180 '" QUORATE_HOST_PROGRAM "' " + scenario +
-                       " " + std::to_string(ports[0]) + " " + std::to_string(ports[1]) + "; printf exit:$?";
+  const auto command = "cd '" + place + "' && timeout -s KILL 180 '" +
+                       testing::built_file("tests/host_program") + "' " + scenario + " " +
+                       std::to_string(ports[0]) + " " + std::to_string(ports[1]) + "; printf exit:$?";
   auto* output = ::popen(command.c_str(), "re");  // NOLINT(cert-env33-c)
   REQUIRE(output != nullptr);
   std::string text;

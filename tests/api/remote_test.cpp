@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/api/journal.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 
 #include <doctest/doctest.h>
@@ -13,7 +14,7 @@ using namespace quorate;
 using namespace std::chrono_literals;
 
 TEST_CASE("remote handles use TLS and tokens, and keep order and subscriptions when a node dies") {
-  const testing::certificates certs{QUORATE_COMMAND};
+  const testing::certificates certs{testing::cli_program()};
   REQUIRE(certs.made());
   testing::process_cluster nodes{{.more_spec = certs.spec(true)}};
   REQUIRE_MESSAGE(certs.start(nodes), nodes.report());

@@ -5,8 +5,6 @@ file(GLOB parts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/parts/*.cpp")
 add_library(bench_parts STATIC ${parts})
 set_target_properties(bench_parts PROPERTIES UNITY_BUILD ${QUORATE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(bench_parts PUBLIC quorate::testing quorate::runtime)
-target_compile_definitions(bench_parts PRIVATE QUORATE_COMMAND="$<TARGET_FILE:quorate_command>"
-  QUORATE_SLOW_SYNC_LIBRARY="$<TARGET_FILE:slow_sync>")
 add_dependencies(bench_parts slow_sync quorate_command)
 add_custom_target(benchmarks)
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
@@ -42,7 +40,10 @@ foreach(what program IN ZIP_LISTS whats programs)
   set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
 endforeach()
 
-foreach(what IN ITEMS etcd growth admission scale wan backup)
+add_library(manual_clock MODULE cost/manual_clock.cpp)
+add_dependencies(benchmarks manual_clock)
+
+foreach(what IN ITEMS etcd growth admission scale wan backup cost)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")

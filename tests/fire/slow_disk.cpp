@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/fire/slow_disk.hpp"
+#include "tests/built_files.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -8,7 +9,7 @@ namespace quorate::testing {
 
 std::vector<std::string> slow_disk::environment() const {
   const auto* asan = std::getenv("ASAN_OPTIONS");
-  return {"LD_PRELOAD=" QUORATE_SLOW_SYNC_LIBRARY, "QUORATE_SLOW_SYNC=" + control_.string(),
+  return {"LD_PRELOAD=" + built_file("tests/libslow_sync.so"), "QUORATE_SLOW_SYNC=" + control_.string(),
           // AddressSanitizer wants to be loaded first, and is not told that this is no accident.
           "ASAN_OPTIONS=" + std::string{asan == nullptr ? "" : asan} + ":verify_asan_link_order=0"};
 }

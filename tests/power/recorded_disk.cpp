@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/power/recorded_disk.hpp"
+#include "tests/built_files.hpp"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -74,7 +75,8 @@ recorded_disk::~recorded_disk() {
 
 std::vector<std::string> recorded_disk::environment() const {
   const auto* asan = std::getenv("ASAN_OPTIONS");
-  return {"LD_PRELOAD=" QUORATE_RECORD_DISK_LIBRARY, "QUORATE_DISK_CONTROL=" + file("control").string(),
+  return {"LD_PRELOAD=" + built_file("tests/librecord_disk.so"),
+          "QUORATE_DISK_CONTROL=" + file("control").string(),
           // AddressSanitizer wants to be loaded first, and is not told that this is no accident.
           "ASAN_OPTIONS=" + std::string{asan == nullptr ? "" : asan} + ":verify_asan_link_order=0"};
 }

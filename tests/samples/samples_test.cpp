@@ -3,6 +3,7 @@
 #include "actors/hash.hpp"
 #include "actors/prng.hpp"
 #include "actors/sanitized.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/process_cluster.hpp"
@@ -70,7 +71,7 @@ struct stage {
     return out;
   }
 
-  certificates all{QUORATE_COMMAND};
+  certificates all{cli_program()};
   process_cluster cluster;
   temporary_directory files;
 };
@@ -97,7 +98,7 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
     files.push_back(s.files.path() / ("text" + std::to_string(i)));
     std::ofstream{files.back()} << text_of(i + 1, full_run() ? 60'000 : 6'000);
   }
-  const std::string program = QUORATE_MAP_REDUCE;
+  const std::string program = built_file("samples/map_reduce/map_reduce");
   const auto with = [&](words first, const words& list) {
     first.insert(first.end(), list.begin(), list.end());
     return first;
@@ -151,7 +152,7 @@ TEST_CASE("map_reduce finds what one process finds, though a worker and a node a
 
 TEST_CASE("stream counts every event once, though a producer, a consumer and a node are killed") {
   stage s;
-  const std::string program = QUORATE_STREAM;
+  const std::string program = built_file("samples/stream/stream");
   auto first = s.begin(program, {"consume", "--late-ms=100000000"});
   auto second = s.begin(program, {"consume", "--late-ms=100000000"});
   auto broken = s.begin(program, {"produce", "anna", "--count=1500"});
@@ -174,8 +175,8 @@ TEST_CASE("stream counts every event once, though a producer, a consumer and a n
 }
 
 TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody needs goes") {
-  stage s{{.program = QUORATE_BLOB_NODE}};
-  const std::string program = QUORATE_BLOB;
+  stage s{{.program = built_file("samples/blobs/blob_node")}};
+  const std::string program = built_file("samples/blobs/blob");
   std::string bytes(std::size_t{full_run() ? 64U : 8U} << 20, '\0');
   quorate::prng random{7};
   for (std::size_t i = 0; i + 8 <= bytes.size(); i += 8)
@@ -230,7 +231,7 @@ TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody
 TEST_CASE(
     "scheduler learns which workers are good at what, in simulated time and beside a node that is killed") {
   stage s;
-  const std::string program = QUORATE_SCHEDULER;
+  const std::string program = built_file("samples/scheduler/scheduler");
   // Of each block a row: policy, makespan, p99. Seeds that nobody has tuned with.
   const auto simulated = run_program({program, "simulate", "--seeds=40", "--first=500000"}, s.files.path(),
                                      quorate::sanitized ? 240s : 60s);
@@ -278,7 +279,7 @@ TEST_CASE("lease list prints one row per lease") {
   stage s;
   const auto lease = [&](words arguments) {
     arguments.insert(arguments.begin(),
-                     {QUORATE_COMMAND, "--endpoints=" + s.addresses(&process_cluster::http_port), "lease"});
+                     {cli_program(), "--endpoints=" + s.addresses(&process_cluster::http_port), "lease"});
     const auto result = run_program(arguments, s.files.path());
     REQUIRE_MESSAGE(result.end == well, result.errors);
     return result.output;

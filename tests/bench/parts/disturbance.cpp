@@ -2,6 +2,7 @@
 #include "tests/bench/parts/disturbance.hpp"
 
 #include "tests/bench/parts/quorate_subject.hpp"
+#include "tests/built_files.hpp"
 #include "tests/harness/process/http_client.hpp"
 
 #include <array>
@@ -164,7 +165,7 @@ void make_slowable(testing::node_place& place, const std::string& control) {
   write_control(control, 0);
   const auto* asan = std::getenv("ASAN_OPTIONS");
   place.context.environment = {
-      "LD_PRELOAD=" QUORATE_SLOW_SYNC_LIBRARY, "QUORATE_SLOW_SYNC=" + control,
+      "LD_PRELOAD=" + testing::built_file("tests/libslow_sync.so"), "QUORATE_SLOW_SYNC=" + control,
       // AddressSanitizer wants to be loaded first, and is not told that this is no accident.
       "ASAN_OPTIONS=" + std::string{asan == nullptr ? "" : asan} + ":verify_asan_link_order=0"};
 }

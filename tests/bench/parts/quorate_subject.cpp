@@ -2,6 +2,7 @@
 #include "tests/bench/parts/quorate_subject.hpp"
 
 #include "runtime/tls/tls_context.hpp"
+#include "tests/built_files.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -14,7 +15,7 @@ namespace quorate::bench {
 quorate_subject::quorate_subject(const subject_plan& plan)
     : certificates_(plan.system.find('+') == std::string::npos
                         ? nullptr
-                        : std::make_unique<testing::certificates>(QUORATE_COMMAND)),
+                        : std::make_unique<testing::certificates>(testing::cli_program())),
       https_(plan.system.ends_with("+https")),
       cluster_({.nodes = plan.nodes,
                 .more_spec = more_spec(),
