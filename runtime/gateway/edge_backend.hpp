@@ -11,6 +11,7 @@
 #include "runtime/gateway/admin_backend.hpp"
 #include "runtime/gateway/data_backend.hpp"
 #include "runtime/gateway/monitor_backend.hpp"
+#include "runtime/gateway/web_file.hpp"
 #include "runtime/messages/audit_entry.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
@@ -23,12 +24,6 @@
 #include <vector>
 
 namespace quorate {
-
-/// A file of the console, and its type.
-struct web_file {
-  std::string_view bytes;
-  std::string_view type;
-};
 
 /// Where a gateway gets its answers. None of these may block or throw; all are called on the gateway's thread.
 /// A node fills it from its `data_backend`, `admin_backend` and `monitor_backend` (http_backend.hpp). The flat layout is
