@@ -192,7 +192,7 @@ TEST_CASE("a client follows the log and the keys, each change once, while each n
   CHECK(revisions.size() == 308);
 }
 
-TEST_CASE("a client that no node will ever serve says why, at once") {
+TEST_CASE("a client that no node will ever serve says why, at once" * doctest::test_suite("timed")) {
   process_cluster cluster{{.nodes = 1}};
   REQUIRE_MESSAGE(cluster.start(), cluster.report());
   const auto dead = free_ports(1).front();
@@ -214,8 +214,7 @@ TEST_CASE("a client that no node will ever serve says why, at once") {
       CHECK(answer.code == errc::no_quorum);
       CHECK_MESSAGE(answer.body.view().find(m.words) != std::string_view::npos, answer.body.view());
     }
-    // Neither request has waited for its deadline.
-    CHECK(std::chrono::steady_clock::now() - began < wait_limit);
+    CHECK(std::chrono::steady_clock::now() - began < 15s);
   }
   REQUIRE(cluster.wait_log(1, "rejected a client of cluster \"other\""));
   CHECK(cluster.log_lines(1, "rejected a client of cluster \"other\"").size() == 1);

@@ -55,23 +55,29 @@ void print(const char* what, const append_history& seen) {
               static_cast<long long>(seen.longest_gap() / std::chrono::milliseconds{1}));
 }
 
-TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves") {
+TEST_CASE("a cluster grows from one to seven nodes and shrinks to one while it serves" *
+          doctest::test_suite("timed")) {
   // Under a sanitizer, the usual heartbeats of seven nodes alone can saturate two cores.
   const auto* timeouts = quorate::sanitized ? "timeouts { heartbeat = 500ms, suspect = 5s }\n" : "";
-  process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1}};
+#ifdef __SANITIZE_THREAD__
+  // A write takes most of the usual deadline even between reconfigurations.
+  const auto deadline = 10'000ms;
+#else
+  const auto deadline = client_habits{}.timeout;
+#endif
+  process_cluster cluster{{.nodes = 7, .more_spec = timeouts, .founders = 1, .product_timeouts = true}};
   INFO(cluster.report());
   cluster.launch(1);
   REQUIRE(cluster.wait_healthy(1));
   append_history all;
-  append_clients clients{"all-", {cluster.http_port(1)}, paced({.timeout = wait_limit})};
+  append_clients clients{"all-", {cluster.http_port(1)}, paced({.timeout = deadline})};
   for (std::size_t n = 2; n <= 7; ++n) {
     cluster.join(n, n - 1);
     REQUIRE(wait_page(cluster, n, R"("member":true)"));
     REQUIRE(cluster.wait_healthy(n));
     const auto before = clients.acknowledged();
-    append_clients own{"of" + std::to_string(n) + "-",
-                       {cluster.http_port(n)},
-                       paced({.per_node = 1, .timeout = wait_limit})};
+    append_clients own{
+        "of" + std::to_string(n) + "-", {cluster.http_port(n)}, paced({.per_node = 1, .timeout = deadline})};
     CHECK(soon([&] { return own.acknowledged() >= 5 && clients.acknowledged() > before; }));
     auto seen = own.stop();
     CHECK(seen.count(append_fate::acknowledged) > 0);
@@ -356,11 +362,12 @@ TEST_CASE("all nodes are replaced, one after the other, under one running client
   REQUIRE(cluster.trouble() == "");
 }
 
-TEST_CASE("all nodes are restarted one after the other, and clients that ask again lose nothing") {
-  process_cluster cluster;
+TEST_CASE("all nodes are restarted one after the other, and clients that ask again lose nothing" *
+          doctest::test_suite("timed")) {
+  process_cluster cluster{{.product_timeouts = true}};
   INFO(cluster.report());
   REQUIRE(cluster.start());
-  append_clients clients{"all-", cluster.http_ports(), paced({.timeout = wait_limit})};
+  append_clients clients{"all-", cluster.http_ports(), paced()};
   for (std::size_t n = 1; n <= 3; ++n) {
     REQUIRE(wait_for_appends(clients));
     REQUIRE(cluster.stop(n));

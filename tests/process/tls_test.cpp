@@ -172,7 +172,8 @@ TEST_CASE("whoever cannot prove who he is gets nowhere, each with his own senten
   CHECK(cluster.trouble() == "");
 }
 
-TEST_CASE("new certificates, another authority and a revocation count under load, without a restart") {
+TEST_CASE("new certificates, another authority and a revocation count under load, without a restart" *
+          doctest::test_suite("timed")) {
   const certificates all{cli_program()};
   REQUIRE(all.made());
   process_cluster cluster{{.more_spec = all.spec(true)}};
@@ -216,6 +217,7 @@ TEST_CASE("new certificates, another authority and a revocation count under load
   REQUIRE(cluster.wait_log(2, "certificate revoked"));
   std::printf("a revoked node is out after %.2f s\n",
               std::chrono::duration<double>(clock::now() - revoked).count());
+  CHECK(clock::now() - revoked < 10s);
   running.end();
   CHECK(running.bad() == 0);
   std::printf("%llu puts while certificates changed, the longest took %.0f ms\n",
