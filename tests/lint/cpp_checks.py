@@ -9,7 +9,7 @@ from pathlib import Path
 
 from compile_database import CompileDatabase
 from result_cache import Check
-from source_files import HEADER_SUFFIXES, ROOT, is_test
+from source_files import HEADER_SUFFIXES, ROOT, is_test, unchanged_since_release
 from toolchain import debian_tool, execute, filtered_findings, version
 
 PROGRAM = "clang-tidy-14"
@@ -20,18 +20,18 @@ TEMPLATE = re.compile(r"\btemplate\s*<|\w\([^()]*\bauto\b")
 DEEP_ANALYSIS = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
 
 
-def clang_tidy(sources: list[Path], files: list[Path], flags: list[str]) -> str:
+def clang_tidy(sources: list[Path], files: list[Path], flags: list[str], analyze: bool) -> str:
     """Compiles `sources` as one unit, which saves time, and reports the findings in `files`."""
     if len(sources) == 1:
-        return check_unit(sources[0], files, flags)
+        return check_unit(sources[0], files, flags, analyze)
     with tempfile.TemporaryDirectory() as scratch:
         # The analyzer looks into included source files only if the main file has this name.
         unit = Path(scratch, "UnifiedSource.cpp")
         unit.write_text("".join(f'#include "{source}"\n' for source in sources))
-        return check_unit(unit, files, flags)
+        return check_unit(unit, files, flags, analyze)
 
 
-def check_unit(unit: Path, files: list[Path], flags: list[str]) -> str:
+def check_unit(unit: Path, files: list[Path], flags: list[str], analyze: bool) -> str:
     def keep(diagnostic: re.Match[str]) -> bool:
         # Code that does not compile is not analyzed, so a compiler error counts wherever it is.
         if not diagnostic["file"] or diagnostic["check"] == "clang-diagnostic-error":
@@ -43,6 +43,7 @@ def check_unit(unit: Path, files: list[Path], flags: list[str]) -> str:
     analysis = "mode=deep,max-nodes=50000" if is_deep else "mode=shallow,max-nodes=10000"
     # A header is compiled as a source file: with `-x c++-header`, clang-tidy discards all the flags.
     command = [debian_tool(PROGRAM), "--quiet", f"--config-file={CONFIG_FILE}", "--header-filter=.*",
+               *([] if analyze else ["--checks=-clang-analyzer-*"]),
                str(unit), "--", "-x", "c++", "-w", *flags,
                "-Xclang", "-analyzer-config", "-Xclang", analysis]
     # Skipping unused templates in the libraries saves time, and hides nothing if these files define none.
@@ -61,6 +62,7 @@ def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
     for path in sorted(selected, key=lambda file: file.suffix in HEADER_SUFFIXES):
         units.setdefault(database.units.get(path, path), []).append(path)
     covered: set[Path] = set()
+    analyzed_before = set() if DEEP_ANALYSIS else unchanged_since_release()
     for sources in units.values():
         includes = set().union(*map(database.includes, sources))
         if sources[0].suffix not in HEADER_SUFFIXES:
@@ -69,6 +71,7 @@ def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
             continue
         files = [*sources, *sorted(includes & new)]
         flags = database.flags(sources[0])
+        analyze = not analyzed_before.issuperset(files)
         yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)],
-                    [version(PROGRAM), str(DEEP_ANALYSIS), *flags],
-                    partial(clang_tidy, sources, files, flags))
+                    [version(PROGRAM), str(DEEP_ANALYSIS), str(analyze), *flags],
+                    partial(clang_tidy, sources, files, flags, analyze))

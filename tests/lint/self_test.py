@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 from released import manifest
-from source_files import CONFIG, ROOT
+from source_files import CONFIG, LAST_RELEASE, ROOT
 from toolchain import Unavailable, debian_tool, node_modules
 
 DIVISION = "inline double %s(int n) { return 1.0 * (n / 2); }\n"
@@ -51,9 +51,9 @@ class LintTest(unittest.TestCase):
         self.write({unity: "".join(f'#include "{self.root}/{source}"\n' for source in sources),
                     "build/compile_commands.json": json.dumps([entry])})
 
-    def lint(self, status: int, *files: str) -> str:
+    def lint(self, status: int, *files: str, **environment: str) -> str:
         result = subprocess.run([sys.executable, "tests/lint/run.py", "build", *files], cwd=self.root,
-                                env={**os.environ, "QUORATE_CACHE": str(self.scratch / "cache")},
+                                env={**os.environ, "QUORATE_CACHE": str(self.scratch / "cache"), **environment},
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.assertEqual(result.returncode, status, result.stdout)
         return result.stdout
@@ -92,6 +92,17 @@ class LintTest(unittest.TestCase):
         self.assertRegex(output, r"(?s)a\.cpp:.*NewDelete.*b\.cpp:.*NewDelete")
         self.assertIn("1 failed", output)
         self.assertNotIn("old.cpp", output)
+
+    def test_the_analyzer_skips_unchanged_units_except_in_a_full_run(self) -> None:
+        self.write({"src/new.cpp": '#include "src/new.hpp"\n' + USE_AFTER_FREE, "src/new.hpp": ""})
+        self.git("init")
+        self.git("add", ".")
+        self.git("commit", "-m", "Release")
+        self.git("tag", LAST_RELEASE)
+        self.lint(0, QUORATE_FULL="0")
+        self.assertIn("NewDelete", self.lint(1, QUORATE_FULL="1"))
+        self.write({"src/new.hpp": "// Changed.\n"})
+        self.assertIn("NewDelete", self.lint(1, QUORATE_FULL="0"))
 
     def test_a_moved_and_edited_file_is_exempt_but_a_copy_is_not(self) -> None:
         self.write({"bin/moved.sh": RELEASED["src/old.sh"].replace("step 7", "edited") + "echo $2\n"})

@@ -9,6 +9,7 @@ from pathlib import Path
 
 CONFIG = Path(__file__).resolve().parent
 ROOT = CONFIG.parents[1]
+LAST_RELEASE = "154213a"
 
 HEADER_SUFFIXES = (".hpp", ".h")
 SUFFIXES = {
@@ -33,6 +34,19 @@ def language_of(path: Path) -> str | None:
 
 def is_test(path: Path) -> bool:
     return path.is_relative_to(ROOT / "tests")
+
+
+def unchanged_since_release() -> set[Path]:
+    """Returns the files that are the same as in the last release, or none without the Git history."""
+    def git_files(*arguments: str) -> set[Path]:
+        output = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
+        return {ROOT / os.fsdecode(name) for name in output.split(b"\0") if name}
+
+    try:
+        released = git_files("ls-tree", "-r", "-z", "--name-only", LAST_RELEASE)
+        return released - git_files("diff", "-z", "--name-only", "--no-renames", LAST_RELEASE, "--")
+    except (OSError, subprocess.CalledProcessError):
+        return set()
 
 
 def walk(root: Path) -> Iterator[Path]:
