@@ -123,32 +123,10 @@ trap 'exit 129' HUP
 
 # --- the build --------------------------------------------------------------------------------------
 
-# One line every ten seconds says how far the build is.
-condense() {
-  local line next=10
-  SECONDS=0
-  while IFS= read -r line; do
-    printf '%s\n' "$line" >&3
-    if [[ "$line" =~ ^\[([0-9]+)/([0-9]+)\] ]] && ((SECONDS >= next)); then
-      say "   step ${BASH_REMATCH[1]} of ${BASH_REMATCH[2]}, $SECONDS s"
-      next=$((SECONDS + 10))
-    fi
-  done
-}
-
-# A compiler may need 1.5 GB: on a small machine, fewer at once.
-jobs() {
-  local most kilobytes
-  most=$(nproc)
-  kilobytes=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
-  local fit=$((${kilobytes:-0} / 1500000))
-  ((fit >= 1)) || fit=1
-  echo $((fit < most ? fit : most))
-}
-
 build() {
   step "Installing dependencies and building"
   say "Debian packages and CAF come first, then node_runtime itself, in build/release."
+  say "The first run takes about $((2 + 23 / $(nproc))) minutes; the build prints a better estimate as it goes."
   # It has said why in one sentence.
   . cmake/setup.sh || exit 1
   mkdir -p build/release
@@ -157,15 +135,7 @@ build() {
     tail -n 20 "$log" >&2
     die "CMake could not prepare the build; its last lines are above, the full log is in $log."
   }
-  local command=(cmake --build --preset release --target node_runtime quorate -j "$(jobs)")
-  if [[ -t 1 ]]; then
-    NINJA_STATUS='[%f/%t, %e s] ' "${command[@]}" </dev/null || die "The build has failed; the reason is above."
-  else
-    NINJA_STATUS='[%f/%t] ' "${command[@]}" </dev/null 2>&1 | condense 3>"$log" || {
-      tail -n 30 "$log" >&2
-      die "The build has failed; its last lines are above, the full log is in $log."
-    }
-  fi
+  cmake/build.sh build/release node_runtime quorate || exit 1
   runtime=build/release/runtime/node_runtime
   say "$runtime is up to date."
 }
@@ -411,7 +381,7 @@ else
 
 Next steps:
    samples/quickstart.sh --keep   run again, keep the cluster up, and print curl commands to try
-   tests/run.sh                   build and run all tests
+   tests/run.sh                   build and run the quick tests
    README.md                      overview and links to the manual
 TEXT
 fi
