@@ -19,7 +19,7 @@
 #   QUORATE_SKIP_PACKAGES=1  install no system packages
 #   CXX=COMPILER        the compiler (default: c++)
 #   QUORATE_CLANG=1     install clang too, for tests/fuzz/run.sh
-#   QUORATE_TEST_TOOLS=1  also install the tools that tests/run.sh needs
+#   QUORATE_TEST_TOOLS=1  also install the tools of all tests; or some of the words system, ci, full and lint
 #   QUORATE_TSAN=1      give a CAF that is built with ThreadSanitizer, kept beside the other one
 
 # Sourced: run as a child, so that the caller keeps its own shell options and traps.
@@ -58,19 +58,31 @@ packages=(
 
 # Clang is needed only for the fuzz targets.
 [[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
-if [[ -n "${QUORATE_TEST_TOOLS:-}" ]]; then
-  packages+=(git lld openssl jq flake8 mypy shellcheck lintian zsh python3-pip python3-setuptools python3-wheel)
-  packages+=(buildah python3-yaml)
+
+tools=${QUORATE_TEST_TOOLS:-}
+[[ $tools =~ ^(\ |quick|system|ci|full|lint)*$ ]] || tools="full lint"
+if [[ $tools =~ system|ci|full ]]; then
+  packages+=(openssl jq zsh python3-pip python3-setuptools python3-wheel python3-yaml)
   command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
+fi
+if [[ $tools =~ ci|full|lint ]]; then
+  packages+=(git)
+  # Node.js, runc and Chromium often come from other sources, whose packages conflict with Debian's.
+  command -v npm >/dev/null || packages+=(nodejs npm)
+fi
+if [[ $tools =~ ci|full ]]; then
+  packages+=(lld lintian buildah)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
+  PATH=$PATH:/usr/sbin command -v runc >/dev/null || packages+=(runc)
+  command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
+fi
+[[ ! $tools =~ full ]] || packages+=(valgrind)
+if [[ $tools =~ lint ]]; then
+  packages+=(flake8 mypy shellcheck)
   # The format and lint checks need version 14, which later releases do not have.
   if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
     packages+=(clang-format-14 clang-tidy-14)
   fi
-  # These often come from other sources, whose packages conflict with Debian's.
-  command -v npm >/dev/null || packages+=(nodejs npm)
-  PATH=$PATH:/usr/sbin command -v runc >/dev/null || packages+=(runc)
-  command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
 fi
 
 say() { printf 'setup: %s\n' "$*" >&2; }

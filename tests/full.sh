@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # ASan comes first, because a memory error can explain a failure in any other stage.
-stages=(asan suites benchmarks-and-upgrade fuzzing tsan)
+stages=(asan suites benchmarks-and-upgrade fuzzing tsan etcd-clients)
 
 # Prints what the results depend on. Outside a git checkout, nothing is resumed.
 inputs() {

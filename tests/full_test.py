@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-STAGES = ["--asan", "suites", "benchmarks-and-upgrade", "fuzzing", "--tsan"]
+STAGES = ["--asan", "suites", "benchmarks-and-upgrade", "fuzzing", "--tsan", "etcd-clients"]
 RECORDER = """#!/bin/sh
 stage=${1:-$QUORATE_STAGE}
 echo "ran $stage"

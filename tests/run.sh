@@ -1,26 +1,31 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs what is missing, builds everything and runs all tests.
+# Installs what is missing, then builds and runs one tier of the tests (tests/suites).
 set -euo pipefail
 caller=$PWD
 cd "$(dirname "$0")/.."
 
 usage() {
   cat <<'END'
-Usage: tests/run.sh [--full] [--lint] [--asan | --tsan] [--only SUITE [-- ARGUMENT...]] [--seeds N]
+Usage: tests/run.sh [--quick | --system | --ci | --full] [--lint] [--asan | --tsan] [--seeds N] [--list]
+       tests/run.sh --only SUITE [--full] [--asan | --tsan] [-- ARGUMENT...]
        tests/run.sh (--seed S | --script FILE) [--local | --changes] [--trace] [--svg FILE] [--shrink]
        tests/run.sh --fire MINUTES | --fire-matrix | --power N
 
 Install missing tools, build, and run the tests with fixed seeds. The run ends with a list of
-everything skipped. If CI is set, a skip is a failure.
+everything skipped. If CI is set, a skip is a failure. Each tier includes those before it:
 
-  --lint         Also run the linters and type checkers, and compile the benchmarks. Implied by --full, and if CI is set
-  --full         Also explore more seeds, inject faults and power losses for longer, upgrade from the last release, fuzz,
-                 smoke-test the benchmarks, run the chart on a kubelet, and test real nodes under sanitizers (QUORATE_FULL=1).
-                 After an interruption or a failure it skips the stages that have passed for the same sources
-  --asan         Build and test with AddressSanitizer and UBSan
+  --quick        The default: deterministic tests, and a smoke test of three real nodes. Needs only the quick start's packages
+  --system       Threads, sockets and real nodes under faults, data of past releases, and the manual's commands
+  --ci           A cluster's life cycle, the console, packages, images and lint. Needs root. The default if CI is set
+  --full         More seeds and faults, sanitizers, rolling upgrades, fuzzing, benchmarks, a kubelet and etcd's clients
+                 (QUORATE_FULL=1). After an interruption or a failure it skips the stages that have passed for the same sources
+
+  --list         Print the selected suites; install, build and run nothing
+  --lint         Also run the linters and type checkers, and compile the benchmarks
+  --asan         Build and test with AddressSanitizer and UBSan; by default the suites of --ci that run the product
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
-  --only SUITE   Run one suite of tests/budget. Arguments after -- go to its program:
+  --only SUITE   Run one suite of tests/suites. Arguments after -- go to its program:
                  --only runtime_test -- --test-case="*journal*"
   --seeds N      Search N seeds in each large simulation, and all seeds of the others (QUORATE_SEEDS)
   --protocol P   Test only this protocol (QUORATE_PROTOCOL)
@@ -61,7 +66,9 @@ fire=
 power=
 fire_matrix=
 local_run=
-lint=${CI:-}
+tier=
+list=
+lint=
 only=
 only_words=()
 while (($#)); do
@@ -70,6 +77,8 @@ while (($#)); do
     --tsan) preset=tsan; export QUORATE_TSAN=1 ;;
     --seeds) number "$@"; export QUORATE_SEEDS=$2; shift ;;
     --seeds=*) number --seeds "${1#*=}"; export QUORATE_SEEDS=${1#*=} ;;
+    --quick | --system | --ci) tier=${1#--} ;;
+    --list) list=1 ;;
     --lint) lint=1 ;;
     --full) export QUORATE_FULL=1 ;;
     --only) only=${2:-}; [[ -n $only ]] || refuse "--only needs the name of a suite"; shift ;;
@@ -102,33 +111,69 @@ done
 
 [[ -z $local_run || -n ${QUORATE_SEED:-} ]] || refuse "--local needs --seed"
 [[ -n $only || ${#only_words[@]} == 0 ]] || refuse "arguments after -- need --only"
-if [[ -n $only ]]; then
-  # Without Python: nothing is installed yet.
-  suites=$(awk '$1 == "run" || $1 == "full" { print $2 }' tests/budget | sort)
-  grep -qxF -- "$only" <<<"$suites" || refuse "unknown suite $only; the suites are: $(paste -sd' ' <<<"$suites")"
-fi
 
 full=${QUORATE_FULL:-}
 [[ $full != 0 ]] || full=
-[[ -z $full ]] || lint=1
+in_ci=${CI:-}
+[[ ! ${in_ci,,} =~ ^(0|false)$ ]] || in_ci=
+if [[ -n $full && $preset == release ]]; then
+  tier=full
+elif [[ -z $tier && ( -n $in_ci || $preset != release ) ]]; then
+  tier=ci
+fi
+tier=${tier:-quick}
 # Set by tests/full.sh. The suites that this run starts must not inherit it.
 stage=${QUORATE_STAGE:-}
 unset QUORATE_STAGE
-if [[ -n $full && $preset == release && -z $stage$only$fire$power$fire_matrix${QUORATE_SEED:-}${QUORATE_SCRIPT:-} ]]; then
-  exec tests/full.sh
-fi
+single_program=$fire$power$fire_matrix${QUORATE_SEED:-}${QUORATE_SCRIPT:-}
 
-# timed KIND NAME COMMAND...: notes how long the command has taken.
-notes=()
-timed() {
-  local kind=$1 name=$2 from=$EPOCHREALTIME code=0
-  shift 2
-  "$@" || code=$?
-  notes+=("$kind $name $(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { printf "%.1f", to - from }')")
-  return "$code"
+# is_selected SUITE TIER TRAITS
+is_selected() {
+  if [[ -n $only ]]; then
+    # A suite's name includes its quick and its timed part.
+    [[ $only == "$1" || $only == "${1/_quick_/_}" || $only == "${1/_timed_/_}" ]]
+    return
+  fi
+  case "$preset" in
+    tsan) [[ $1 =~ ^(actors|runtime|process)_ ]] || return 1 ;;
+    asan) [[ $3 != *tooling* && ( -z $stage || $3 != *search* ) ]] || return 1 ;;
+  esac
+  case "$stage" in
+    suites) [[ $2 != full ]] ;;
+    benchmarks-and-upgrade) [[ $2 == full && $1 != etcd_clients_test ]] ;;
+    etcd-clients) [[ $1 == etcd_clients_test ]] ;;
+    *) ((rank[$2] <= rank[$tier])) || [[ -n $lint && $3 == *lint* ]] ;;
+  esac
 }
-prepare() { QUORATE_TEST_TOOLS=1 . cmake/setup.sh; }
-timed build setup prepare || exit 1
+
+declare -A rank=([quick]=0 [system]=1 [ci]=2 [full]=3)
+[[ $only != tidy_budget ]] || only=tiers_test # Its former name.
+known=(fuzzing)
+suites=()
+targets=()
+tools=
+while read -r suite suite_tier traits needs; do
+  known+=("$suite")
+  is_selected "$suite" "$suite_tier" "$traits" || continue
+  suites+=("$suite")
+  targets+=($needs)
+  if [[ $traits == *lint* ]]; then
+    tools+=" lint"
+  elif [[ $needs != "${suite/_timed_/_}" ]]; then
+    # A script, unlike a doctest program, needs the tools of its tier.
+    tools+=" $suite_tier"
+  fi
+done < <(grep '^[a-z]' tests/suites)
+[[ $only != fuzzing ]] || suites=(fuzzing)
+((${#suites[@]})) || refuse "unknown suite $only; the suites are: $(printf '%s\n' "${known[@]}" | sort | paste -sd' ')"
+[[ -n $only || $tools != *lint* ]] || targets+=(benchmarks)
+if [[ -n $list ]]; then
+  printf '%s\n' "${suites[@]}"
+  exit
+fi
+[[ $tier != full || -n $stage$only$single_program ]] || exec tests/full.sh
+
+QUORATE_TEST_TOOLS=$tools . cmake/setup.sh || exit 1
 
 if [[ $preset == asan ]]; then
   export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
@@ -141,123 +186,92 @@ if [[ $preset == tsan ]]; then
   export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:report_thread_leaks=0:second_deadlock_stack=1:suppressions=$PWD/tests/tsan.supp}
 fi
 # A cached CAF_DIR may name a CAF built without ThreadSanitizer, which causes false reports.
-cmake --preset "$preset" ${QUORATE_TSAN:+-U CAF_DIR}
+cmake --preset "$preset" --log-level=WARNING ${QUORATE_TSAN:+-U CAF_DIR} >/dev/null
 build=$PWD/build/$preset
 junit=$build/tests.xml
 failed=0
 
-# run_suites CTEST_OPTION...: keeps each suite's whole output, in which tests/report.py finds the skips.
-run_suites() {
-  # The timeout only ends a suite that hangs.
-  local timeout=2400 output_bytes=100000000
-  [[ $preset == release ]] || timeout=7200
-  [[ -z $full${QUORATE_SEEDS:-} ]] || timeout=864000
-  rm -f "$junit"
-  ctest --preset "$preset" --timeout "$timeout" --output-junit "$junit" \
-    --test-output-size-passed "$output_bytes" --test-output-size-failed "$output_bytes" "$@"
+# run_program PATH ARGUMENT...: builds one program, and replaces this script with it.
+run_program() {
+  cmake/build.sh "$build" "$1"
+  exec "$build/$1" "${@:2}"
 }
 fuzz() {
   if [[ -n ${QUORATE_FUZZ_SECONDS:-} ]]; then
     tests/fuzz/run.sh "$QUORATE_FUZZ_SECONDS"
   else
-    tests/fuzz/run.sh --in "$(tests/tidy/budget.py seconds fuzzing)"
+    tests/fuzz/run.sh --in 120
   fi
 }
 
 if [[ $stage == fuzzing && ${QUORATE_FUZZ_SECONDS:-} == 0 ]]; then
   echo "Skipped: fuzzing: QUORATE_FUZZ_SECONDS is 0"
-  [[ -z ${CI:-} ]]
+  [[ -z $in_ci ]]
   exit
 fi
 if [[ $only == fuzzing || $stage == fuzzing ]]; then
   fuzz
   exit
 fi
-if [[ -n $only ]]; then
+if ((${#only_words[@]})); then
   # Empty if the suite is a script.
   program=$(sed -n "s|^build ${only%_smoke}: phony \(.*/${only%_smoke}\)\$|\1|p" "$build/build.ninja")
-  case "$only" in
-    bench_*) targets=(benchmarks) ;;
-    deploy_test | kubelet_test) targets=(node_runtime quorate_command) ;;
-    tidy_clang) targets=(quorate_generated) ;;
-    tidy_format | tidy_budget | lint_test | report_test | full_test | observe_test | upgrade_test) targets=() ;;
-    *) targets=("${program:-all}") ;;
-  esac
-  if ((${#targets[@]})); then cmake --build --preset "$preset" --target "${targets[@]}"; fi
-  if ((${#only_words[@]})); then
-    [[ -n $program ]] || refuse "$only takes no arguments"
-    exec "$build/$program" "${only_words[@]}"
-  fi
-  run_suites --verbose --tests-regex "^$only\$" || failed=1
-  tests/report.py "$junit" || failed=1
-  exit "$failed"
+  [[ -n $program ]] || refuse "$only takes no arguments"
+  run_program "$program" "${only_words[@]}"
 fi
-if [[ -n $fire ]]; then
-  cmake --build --preset "$preset" --target fire_test
-  QUORATE_FIRE_SECONDS=$((fire * 60)) exec "build/$preset/tests/fire_test"
-fi
-if [[ -n $power ]]; then
-  cmake --build --preset "$preset" --target power_test
-  QUORATE_POWER_LOSS_POINTS=$power exec "build/$preset/tests/power_test" --test-case="one node*,*failed syncs*,three nodes*"
-fi
-if [[ -n $fire_matrix ]]; then
-  cmake --build --preset "$preset" --target fire_test
-  QUORATE_FIRE_MATRIX=1 exec "build/$preset/tests/fire_test" --test-case="the availability matrix*"
-fi
-if [[ -n $local_run ]]; then
-  cmake --build --preset "$preset" --target protocols_test
-  exec "build/$preset/tests/protocols_test" --test-case="one schedule*"
-fi
-if [[ -n ${QUORATE_SEED:-}${QUORATE_SCRIPT:-} ]]; then
-  cmake --build --preset "$preset" --target simulation_test
-  exec "build/$preset/tests/simulation_test" --test-case="one run*"
+if [[ -z $only ]]; then
+  [[ -z $fire ]] || QUORATE_FIRE_SECONDS=$((fire * 60)) run_program tests/fire_test
+  [[ -z $power ]] ||
+    QUORATE_POWER_LOSS_POINTS=$power run_program tests/power_test --test-case="one node*,*failed syncs*,three nodes*"
+  [[ -z $fire_matrix ]] || QUORATE_FIRE_MATRIX=1 run_program tests/fire_test --test-case="the availability matrix*"
+  [[ -z $local_run ]] || run_program tests/protocols_test --test-case="one schedule*"
+  [[ -z ${QUORATE_SEED:-}${QUORATE_SCRIPT:-} ]] || run_program tests/simulation_test --test-case="one run*"
 fi
 
-targets=(all)
-case "$preset" in
-  tsan)
-    targets=(actors_test runtime_test process_test)
-    selection=(--tests-regex '^(actors|runtime|process)_test$')
-    ;;
-  asan)
-    # The seed searches would take most of --full's time. They have no threads, sockets or files.
-    selection=(--parallel 2 --label-exclude "full|tooling${stage:+|search}")
-    ;;
-  *)
-    selection=(--parallel 4)
-    if [[ $stage == benchmarks-and-upgrade ]]; then
-      selection+=(--label-regex full)
-    elif [[ -n $lint ]]; then
-      selection+=(--label-exclude full)
-    else
-      selection+=(--label-exclude 'full|lint')
-    fi
-    [[ -z $lint ]] || targets+=(benchmarks)
-    ;;
-esac
-timed build all cmake --build --preset "$preset" --target "${targets[@]}"
-if [[ $preset == release && $stage != benchmarks-and-upgrade ]]; then
-  # These fill the caches of package_test, tidy_clang and tidy_format.
-  timed build package tests/package/run.sh "$build" Release --build || failed=1
-  timed build release tests/released/build.sh 9d0d5fa >/dev/null || true # lifecycle_test reports a failure.
-  [[ -z $lint ]] || timed build lint tests/lint/run.py "$build" || failed=1
-  timed build format tests/tidy/format.sh >/dev/null || true # tidy_format reports the findings.
+set_up=$SECONDS
+if ((${#targets[@]})); then
+  echo "Building for ${#suites[@]} suites in build/$preset."
+  cmake/build.sh "$build" "${targets[@]}"
+fi
+if [[ " ${suites[*]} " == *" package_test "* ]]; then
+  # Compiling beside the suites would stall their nodes.
+  tests/package/run.sh "$build" Release --build || failed=1
+fi
+built=$SECONDS
+
+# Real nodes mostly wait, so a core has room for two clusters.
+jobs=$(($(nproc) * 2))
+if [[ $preset == tsan || -n $only ]]; then
+  jobs=1
+elif [[ $preset == asan ]]; then
+  jobs=$(nproc)
+fi
+[[ $tier == quick || -n $only ]] || export QUORATE_NICE=19
+# The timeout only ends a suite that hangs.
+timeout=7200
+[[ $preset != release || $tier == quick ]] || timeout=2400
+[[ -z $full${QUORATE_SEEDS:-} ]] || timeout=864000
+# tests/report.py looks for skips in each suite's whole output.
+output_bytes=100000000
+rm -f "$junit"
+ctest --preset "$preset" --tests-regex "^($(IFS='|' && echo "${suites[*]}"))\$" --parallel "$jobs" ${only:+--verbose} \
+  --timeout "$timeout" --no-label-summary --output-junit "$junit" \
+  --test-output-size-passed "$output_bytes" --test-output-size-failed "$output_bytes" || failed=1
+
+if [[ $preset == release && -z $full$only && ${QUORATE_FUZZ_SECONDS:-0} != 0 ]] && ! fuzz; then
+  echo "Failed: tests/run.sh --only fuzzing"
+  failed=1
 fi
 
-began=$SECONDS
-run_suites "${selection[@]}" || failed=1
+echo "Set-up took $set_up s, the build $((built - set_up)) s, and the tests $((SECONDS - built)) s."
+tests/report.py "$junit" || failed=1
 if [[ $preset != release ]]; then
   echo "Mutants, simulated latencies, resource limits, static checks and packaging are tested only without sanitizers."
-elif [[ -z $full ]]; then
-  if [[ ${QUORATE_FUZZ_SECONDS:-0} != 0 ]] && ! fuzz; then
-    echo "Failed: tests/run.sh --only fuzzing"
-    failed=1
-  fi
-  printf '%s\n' "${notes[@]}" >"$build/used"
-  tests/tidy/budget.py table "$build/used" "$junit" || failed=1
-  [[ -n $lint ]] || echo "The linters did not run and the benchmarks were not compiled; --lint adds them."
+elif [[ -z $only ]]; then
+  case "$tier" in
+    quick) echo "tests/run.sh --system adds threads, sockets, real nodes under faults, released data and the manual." ;&
+    system) echo "tests/run.sh --ci also adds the life cycle, the console, packages, images and lint." ;&
+    ci) echo "tests/run.sh --full also adds longer runs, sanitizers, upgrades, fuzzing, a kubelet and etcd's clients." ;;
+  esac
 fi
-
-echo "The tests took $((SECONDS - began)) s after the build."
-tests/report.py "$junit" || failed=1
 exit "$failed"

@@ -44,6 +44,7 @@ public:
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
     poll::apply(index, commands, state, answers);
+    // Speed-independent: any two readings differ, so the test always catches this mistake.
     state.put("changed", std::to_string(std::chrono::steady_clock::now().time_since_epoch().count()));
   }
 };

@@ -80,6 +80,7 @@ TEST_CASE("a reset forgets handles and what was on its way, but not how much was
 
 TEST_CASE("counts hold with many threads at once") {
   link l{1'000'000'000};
+  // Speed-independent: the sums are the same in any order.
   std::vector<std::thread> threads;
   for (int i = 0; i < 4; ++i)
     threads.emplace_back([&] {

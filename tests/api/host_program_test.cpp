@@ -16,7 +16,7 @@ std::string outcome_of(const std::string& scenario) {
   const auto ports = quorate::testing::free_ports(2);
   const std::string place = directory / ".";
   const auto command = "cd '" + place + "' && timeout -s KILL 180 '" +
-                       testing::built_file("tests/host_program") + "' " + scenario + " " +
+                       quorate::testing::built_file("tests/host_program") + "' " + scenario + " " +
                        std::to_string(ports[0]) + " " + std::to_string(ports[1]) + "; printf exit:$?";
   auto* output = ::popen(command.c_str(), "re");  // NOLINT(cert-env33-c)
   REQUIRE(output != nullptr);

@@ -57,6 +57,7 @@ std::vector<figures> play(const std::vector<square>& squares, const protocol& or
       }
     }
   };
+  // Speed-independent: each thread runs simulations of its own.
   std::vector<std::jthread> threads;
   for (unsigned i = 0; i < std::max(1U, std::thread::hardware_concurrency()); ++i)
     threads.emplace_back(work);

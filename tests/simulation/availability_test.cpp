@@ -58,6 +58,7 @@ void measure(const protocol& p, fault_kind kind, duration allowed) {
   const auto until = end_of_share(0.012);
   std::vector<duration> gaps;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    // Speed-independent: there is a deadline only with QUORATE_SECONDS, which no tier sets.
     if (until && seed > seeds_min && std::chrono::steady_clock::now() >= *until)
       break;
     const auto s = one_fault(seed, kind);

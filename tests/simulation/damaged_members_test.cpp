@@ -6,23 +6,10 @@
 #include "runtime/members/membership.hpp"
 #include "sync/push_pull.hpp"
 #include "tests/simulation/damaged.hpp"
+#include "tests/simulation/mencius_mutants.hpp"
 
 using namespace quorate;
 using namespace quorate::testing;
-
-namespace {
-
-/// Logs are cut all the time, so that there are snapshots.
-void much_is_forgotten(scenario& s) {
-  using namespace std::chrono_literals;
-  s.log.entries_max = 1;
-  s.timings.flush_every = 20ms;
-  s.timings.applied_every = 20ms;
-  s.clients.operations_max = std::max<std::uint64_t>(s.clients.operations_max, 60);
-  s.clients.think_max = std::min<duration>(s.clients.think_max, 10ms);
-}
-
-}  // namespace
 
 namespace quorate::testing {
 

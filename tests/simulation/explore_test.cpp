@@ -158,14 +158,14 @@ TEST_CASE("an exploration whose time is up runs its first seeds, no more, and sa
   what.first = first;
   what.seeds = 100;
   what.seeds_min = 7;
-  what.until = std::chrono::steady_clock::now();
+  what.until = std::chrono::steady_clock::time_point::min();
   for (const std::size_t workers : {1, 2, 3}) {
     what.workers = workers;
     const auto found = explore(what, *find_protocol("paxos"));
     CHECK(found.seeds == 7);
     CHECK(text(found).starts_with("7 of 100 seeds in "));
   }
-  what.until = std::chrono::steady_clock::now() + std::chrono::hours{1};
+  what.until = std::chrono::steady_clock::time_point::max();
   what.seeds = 9;
   const auto found = explore(what, *find_protocol("paxos"));
   CHECK(found.seeds == 9);
@@ -176,6 +176,7 @@ TEST_CASE("a suite's time limits what explores, unless seeds are counted or all 
   environment_variable seconds{"QUORATE_SECONDS", "1000000"};
   environment_variable full{"QUORATE_FULL", nullptr};
   environment_variable seeds{"QUORATE_SEEDS", nullptr};
+  // Speed-independent: the readings before and after the call bound the one inside it.
   const auto now = std::chrono::steady_clock::now();
   run_options wanted;
   exploration what;
@@ -183,7 +184,8 @@ TEST_CASE("a suite's time limits what explores, unless seeds are counted or all 
   wanted.limit(what, 0.25);
   REQUIRE(what.until);
   CHECK(*what.until - now >= std::chrono::seconds{250'000});
-  CHECK(*what.until - now < std::chrono::seconds{250'060});
+  // Speed-independent: as above.
+  CHECK(*what.until - std::chrono::steady_clock::now() <= std::chrono::seconds{250'000});
   CHECK(what.seeds_min == 5);
 
   // Whatever the share, the suite's own end counts: this program began before now.

@@ -238,19 +238,16 @@ TEST_CASE("ten thousand operations are checked, and the cost is printed") {
     return r.chance(90) ? log_op{true, "v" + std::to_string(r.next()), now.length(), {}, 0}
                         : log_op{false, {}, now.length(), {}, now.length()};
   });
-  auto timed_check = [](std::string_view name, auto checker, const auto& history) {
-    const auto begin = std::chrono::steady_clock::now();
+  auto counted_check = [](std::string_view name, auto checker, const auto& history) {
     const auto result = checker.check(history);
-    const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
-    std::cout << name << ": " << history.size() << " operations, " << result.steps << " steps, "
-              << took.count() << " s\n";
+    std::cout << name << ": " << history.size() << " operations, " << result.steps << " steps\n";
     return result;
   };
-  CHECK(timed_check("register", linearizability_checker<register_model>{{}}, registers));
-  CHECK(timed_check("append log", linearizability_checker<append_log_model>{{}}, logs));
+  CHECK(counted_check("register", linearizability_checker<register_model>{{}}, registers));
+  CHECK(counted_check("append log", linearizability_checker<append_log_model>{{}}, logs));
   // A read of the past at the very end.
   logs.push_back({log_op{false, {}, 0, {}, 1}, 1'000'000, 1'000'001});
-  CHECK_FALSE(timed_check("append log, stale read", linearizability_checker<append_log_model>{{}}, logs));
+  CHECK_FALSE(counted_check("append log, stale read", linearizability_checker<append_log_model>{{}}, logs));
 }
 
 }  // namespace linearizability_test

@@ -66,7 +66,8 @@ struct pipe_ends {
   int capacity = 0;
 };
 
-TEST_CASE("a pipe that nobody reads holds nobody up, and what is missing later is counted") {
+TEST_CASE("a pipe that nobody reads holds nobody up, and what is missing later is counted" *
+          doctest::test_suite("timed")) {
   pipe_ends ends;
   log_writer log{ends.writer, missing};
   const std::string line = std::string(999, 'x') + "\n";
@@ -99,7 +100,7 @@ TEST_CASE("a pipe that nobody reads holds nobody up, and what is missing later i
   CHECK(ends.read(50ms) == "again\n");
 }
 
-TEST_CASE("a writer whose reader never comes back goes away in time") {
+TEST_CASE("a writer whose reader never comes back goes away in time" * doctest::test_suite("timed")) {
   const auto begin = clock::now();
   {
     pipe_ends ends;

@@ -67,7 +67,8 @@ TEST_CASE("a name is looked up anew at each call") {
   CHECK(server.asked == 2);
 }
 
-TEST_CASE("a name server that is silent holds nobody up for longer than wanted, and one thread only") {
+TEST_CASE("a name server that is silent holds nobody up for longer than wanted, and one thread only" *
+          doctest::test_suite("timed")) {
   slow_server server;
   name_lookup lookup{server.resolver()};
   const auto begin = clock::now();

@@ -72,7 +72,7 @@ TEST_CASE("an answer that its client does not read ends at the request's deadlin
   CHECK(options.answers->used() == 0);
 }
 
-TEST_CASE("a request that comes in too slowly is answered 408 and closed") {
+TEST_CASE("a request that comes in too slowly is answered 408 and closed" * doctest::test_suite("timed")) {
   served_gateway node{impatient()};
   const auto whole = page_client::post_text("/append_log", append_text);
   for (const auto cut : {std::size_t{1}, whole.size() / 2, whole.size() - 1}) {
@@ -220,7 +220,7 @@ TEST_CASE("on stop, what is in flight is answered and nothing more is taken") {
   node.gateway().answer({served_gateway::index_for(requests[0], 4)});
 }
 
-TEST_CASE("a stop ends in time, even where the backend never answers") {
+TEST_CASE("a stop ends in time, even where the backend never answers" * doctest::test_suite("timed")) {
   served_gateway node{impatient(), false};
   auto client = node.client();
   REQUIRE(client.send(page_client::post_text("/append_log", append_text)));

@@ -229,7 +229,7 @@ TEST_CASE("one connection has few reads of the log in flight, however many it ha
   }
 }
 
-TEST_CASE("two thousand idle connections cost nobody anything") {
+TEST_CASE("two thousand idle connections cost nobody anything" * doctest::test_suite("timed")) {
   rlimit files{};
   REQUIRE(getrlimit(RLIMIT_NOFILE, &files) == 0);
   REQUIRE(files.rlim_max >= 5000);

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Checks that tests/run.sh gives every suite of a build a tier. Usage: tiers_test.py BUILD_DIR"""
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+TRAITS = {"compute", "search", "nodes", "many", "alone", "tooling", "lint"}
+
+
+def selected(*options, script="tests/run.sh", **environment):
+    return sorted(subprocess.check_output([ROOT / script, "--list", *options], text=True, stderr=subprocess.PIPE,
+                                          env={"PATH": os.environ["PATH"], **environment}).split())
+
+
+def registered(build):
+    # In the build directory itself, CTest would overwrite the log of the run that has started this test.
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "CTestTestfile.cmake").write_text(f"subdirs([==[{build}]==])\n")
+        listing = subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=folder)
+    return sorted(test["name"] for test in json.loads(listing)["tests"])
+
+
+class Tiers(unittest.TestCase):
+    def test_every_suite_has_exactly_one_line_in_tests_suites(self):
+        self.assertCountEqual(selected("--full"), registered(self.build))
+
+    def test_every_trait_is_known(self):
+        for line in (ROOT / "tests/suites").read_text().splitlines():
+            if line[:1].isalpha():
+                self.assertLessEqual(set(line.split()[2].split(",")), TRAITS, line)
+
+    def test_each_tier_adds_to_the_one_before(self):
+        tiers = [set(selected(tier)) for tier in ("--quick", "--system", "--ci", "--full")]
+        for smaller, larger in zip(tiers, tiers[1:]):
+            self.assertLess(smaller, larger)
+
+    def test_the_stages_of_a_full_run_have_each_suite_once(self):
+        stages = [selected("--full", QUORATE_STAGE=stage)
+                  for stage in ("suites", "benchmarks-and-upgrade", "etcd-clients")]
+        self.assertCountEqual(sum(stages, []), selected("--full"))
+
+    def test_the_variable_ci_changes_only_the_default_tier(self):
+        for value in ("", "0", "false", "False"):
+            self.assertEqual(selected(CI=value), selected("--quick"), value)
+        for value in ("1", "true"):
+            self.assertEqual(selected(CI=value), selected("--ci"), value)
+        self.assertEqual(selected("--quick", CI="true"), selected())
+
+    def test_the_ci_script_runs_its_tier_or_the_one_given(self):
+        self.assertEqual(selected(script=".ci/run"), selected("--ci"))
+        self.assertEqual(selected("--full", script=".ci/run"), selected("--full"))
+
+    def test_lint_adds_only_the_static_checks(self):
+        self.assertCountEqual(selected("--lint"), [*selected(), "lint_test", "tidy_clang", "tidy_format"])
+
+    def test_sanitizers_run_real_nodes(self):
+        for option in ("--asan", "--tsan"):
+            self.assertLessEqual({"process_test", "process_timed_test", "runtime_quick_test"},
+                                 set(selected(option)))
+            self.assertNotIn("package_test", selected(option))
+
+    def test_a_suite_includes_its_parts(self):
+        self.assertEqual(selected("--only", "runtime_test"),
+                         ["runtime_quick_test", "runtime_test", "runtime_timed_test"])
+        self.assertEqual(selected("--only=runtime_quick_test"), ["runtime_quick_test"])
+
+    def test_an_unknown_suite_is_refused(self):
+        with self.assertRaises(subprocess.CalledProcessError) as refusal:
+            selected("--only", "*_test")
+        self.assertIn("unknown suite *_test; the suites are: actors_test", refusal.exception.stderr)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    Tiers.build = Path(sys.argv.pop(1)).resolve()
+    unittest.main()
