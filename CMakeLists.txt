@@ -26,7 +26,8 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(QUORATE_CCACHE ccache)
   if(QUORATE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     # With a base directory, ccache passes relative paths to the compiler, so that checkouts share their objects.
-    set(CMAKE_CXX_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${QUORATE_CCACHE}")
+    # The locale, which the quick start sets, changes only the text of warnings.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_SLOPPINESS=locale "${QUORATE_CCACHE}")
     cmake_path(RELATIVE_PATH PROJECT_SOURCE_DIR BASE_DIRECTORY "${PROJECT_BINARY_DIR}" OUTPUT_VARIABLE relative_source)
     add_compile_options("-ffile-prefix-map=${relative_source}=.")
   endif()
