@@ -239,8 +239,8 @@ if [[ " ${suites[*]} " == *" package_test "* ]]; then
 fi
 built=$SECONDS
 
-# Real nodes mostly wait, so a core has room for two clusters.
-jobs=$(($(nproc) * 2))
+# Real nodes mostly wait, so a core has room for two clusters. One more suite can use the processor time that they leave.
+jobs=$(($(nproc) * 2 + 1))
 if [[ $preset == tsan || -n $only ]]; then
   jobs=1
 elif [[ $preset == asan ]]; then

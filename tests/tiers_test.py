@@ -14,8 +14,9 @@ TRAITS = {"compute", "search", "nodes", "many", "alone", "tooling", "lint"}
 
 
 def selected(*options, script="tests/run.sh", **environment):
-    return sorted(subprocess.check_output([ROOT / script, "--list", *options], text=True, stderr=subprocess.PIPE,
-                                          env={"PATH": os.environ["PATH"], **environment}).split())
+    listing = subprocess.check_output([ROOT / script, "--list", *options], text=True, stderr=subprocess.PIPE,
+                                      env={"PATH": os.environ["PATH"], **environment})
+    return sorted(listing.split())
 
 
 def registered(build):

@@ -53,7 +53,7 @@ class LintTest(unittest.TestCase):
 
     def lint(self, status: int, *files: str, **environment: str) -> str:
         result = subprocess.run([sys.executable, "tests/lint/run.py", "build", *files], cwd=self.root,
-                                env={**os.environ, "QUORATE_CACHE": str(self.scratch / "cache"), **environment},
+                                env=os.environ | environment | {"QUORATE_CACHE": str(self.scratch / "cache")},
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.assertEqual(result.returncode, status, result.stdout)
         return result.stdout
