@@ -216,7 +216,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "quorate-users-eae23fcd"
+  name: "quorate-users-f9787d1c"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
