@@ -7,10 +7,12 @@ build=${1:?usage: cmake/build.sh BUILD_DIR TARGET...}
 shift
 log=$build/build.log
 
-# A compiler may need 1.5 GB.
-jobs=$(awk -v cores="$(nproc)" '$1 == "MemAvailable:" { fit = int($2 / 1500000) }
-  END { print (fit < 1 ? 1 : fit < cores ? fit : cores) }' /proc/meminfo)
-jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$jobs}
+# A compiler may need 1.7 GB. In a container, /proc/meminfo describes the host.
+memory=$(($(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo) * 1024))
+limit=$(grep -sx '[0-9]*' /sys/fs/cgroup/memory.max) || limit=$memory
+fit=$(((limit < memory ? limit : memory) / 1700000000))
+cores=$(nproc)
+jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$((fit < 1 ? 1 : fit < cores ? fit : cores))}
 
 # weigh STEP: sets `weight` to the usual cost of such a step. A few large units take most of the time, so a count would mislead.
 weigh() {
@@ -51,7 +53,7 @@ status=0
 cmake --build "$build" --parallel "$jobs" --target "$@" </dev/null 2>&1 |
   tee "$log" | show_progress || status=$?
 if ((status != 0)); then
-  awk '!/^\[[0-9]+\/[0-9]+\]/ && ++lines <= 60' "$log" >&2
+  { grep -m 5 -B 2 -A 8 -E 'error:|CMake Error|undefined reference' "$log" || tail -n 30 "$log"; } | cut -c 1-400 >&2
   echo "The build has failed; the full log is in $log." >&2
 fi
 exit "$status"
