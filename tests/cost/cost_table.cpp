@@ -31,6 +31,7 @@ cost_table parse_table(const std::string& text) {
   cost_table table;
   std::istringstream lines{text};
   for (std::string line; std::getline(lines, line);) {
+    line.erase(line.find_last_not_of(" \t\r") + 1);
     if (line.starts_with(toolchain_label)) {
       table.toolchain = line.substr(toolchain_label.size());
     } else if (!line.empty() && !line.starts_with('#')) {

@@ -48,6 +48,11 @@ TEST_CASE_FIXTURE(tables, "a renamed row does not escape the check") {
   CHECK_THROWS_AS(static_cast<void>(updated(recorded, measured, "")), std::runtime_error);
 }
 
+TEST_CASE("blanks and CRLF at the ends of lines change nothing") {
+  CHECK(format_table(parse_table("toolchain: t \r\n \r\nput 1 2 3 4 5 6 7 8 why\t\r\n")) ==
+        format_table(parse_table("toolchain: t\nput 1 2 3 4 5 6 7 8 why")));
+}
+
 TEST_CASE("an incomplete or ambiguous table is rejected") {
   for (const auto* text :
        {"", "toolchain: t\nput 1 2 3 4 5 6 7 8 \n", "toolchain: t\nput 1 2 3 4 5 6 7 why\n",

@@ -146,9 +146,9 @@ TEST_CASE("each operation costs exactly what the table records") {
     std::ofstream file{path};
     file << format_table(recorded) << std::flush;
     REQUIRE_MESSAGE(file.good(), "cannot write ", path);
-    if (recorded.toolchain != measured.toolchain)
-      MESSAGE("The recorded allocations were kept, because this toolchain is: ", measured.toolchain);
   }
+  if (recorded.toolchain != measured.toolchain)
+    MESSAGE("Allocations are neither checked nor updated, because this toolchain is: ", measured.toolchain);
   if (const auto changes = differences(recorded, measured); !changes.empty())
     FAIL("The work of ", rounds, " rounds differs from tests/cost/costs.txt:\n", changes,
          "If counts only fell, record them:\n"
