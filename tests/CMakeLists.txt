@@ -21,6 +21,10 @@ get_property(installed_libraries GLOBAL PROPERTY QUORATE_INSTALLED_LIBRARIES)
 add_custom_target(installed_files)
 add_dependencies(installed_files node_programs ${installed_libraries})
 
+# The simulations are half of the quick tier's work, so they run as three suites.
+set(quorate_parts_of_simulation_test mutants latency)
+set(quorate_files_of_mutants "*mutants_test.cpp,*/damaged_*,*/rare_*,*/replay_*")
+set(quorate_files_of_latency "*latency_test.cpp,*/availability_*,*/slow_*,*/long_links_*,*/cuts_*")
 foreach(folder IN ITEMS actors protocols balancers sync simulation shards cost)
   quorate_test(${folder} quorate::testing quorate::runtime)
 endforeach()

@@ -45,6 +45,7 @@ everything skipped. If CI is set, a skip is a failure. Each tier includes those 
   --help         Print this text
 
 QUORATE_FUZZ_SECONDS=N fuzzes each target for N seconds, also without --full; 0 skips fuzzing.
+CMAKE_BUILD_PARALLEL_LEVEL and CTEST_PARALLEL_LEVEL set how many compilers and suites run at once.
 END
 }
 
@@ -130,8 +131,8 @@ single_program=$fire$power$fire_matrix${QUORATE_SEED:-}${QUORATE_SCRIPT:-}
 # is_selected SUITE TIER TRAITS
 is_selected() {
   if [[ -n $only ]]; then
-    # A suite's name includes its quick and its timed part.
-    [[ $only == "$1" || $only == "${1/_quick_/_}" || $only == "${1/_timed_/_}" ]]
+    # A suite's name includes its parts: runtime_test includes runtime_quick_test.
+    [[ $only == "$1" || $only == "${1/_[a-z]*_/_}" ]]
     return
   fi
   case "$preset" in
@@ -153,19 +154,21 @@ suites=()
 targets=()
 tools=
 while read -r suite suite_tier traits needs; do
+  [[ -v rank[$suite_tier] ]] || refuse "tests/suites: $suite has the unknown tier $suite_tier"
   known+=("$suite")
   is_selected "$suite" "$suite_tier" "$traits" || continue
   suites+=("$suite")
   targets+=($needs)
   if [[ $traits == *lint* ]]; then
     tools+=" lint"
-  elif [[ $needs != "${suite/_timed_/_}" ]]; then
-    # A script, unlike a doctest program, needs the tools of its tier.
+  elif [[ $needs != "${suite/_[a-z]*_/_}" && $needs != "${suite%_smoke}" ]]; then
+    # A script, unlike a test program, needs the tools of its tier.
     tools+=" $suite_tier"
   fi
-done < <(grep '^[a-z]' tests/suites)
+done < <(grep -o '^[a-z][^#]*' tests/suites | tr -d '\r')
 [[ $only != fuzzing ]] || suites=(fuzzing)
 ((${#suites[@]})) || refuse "unknown suite $only; the suites are: $(printf '%s\n' "${known[@]}" | sort | paste -sd' ')"
+[[ -n $only || -z $single_program ]] || tools=
 [[ -n $only || $tools != *lint* ]] || targets+=(benchmarks)
 if [[ -n $list ]]; then
   printf '%s\n' "${suites[@]}"
@@ -216,7 +219,7 @@ fi
 if ((${#only_words[@]})); then
   # Empty if the suite is a script.
   program=$(sed -n "s|^build ${only%_smoke}: phony \(.*/${only%_smoke}\)\$|\1|p" "$build/build.ninja")
-  [[ -n $program ]] || refuse "$only takes no arguments"
+  [[ -n $program ]] || refuse "$only is not the name of a program, so it takes no arguments"
   run_program "$program" "${only_words[@]}"
 fi
 if [[ -z $only ]]; then
@@ -230,7 +233,7 @@ fi
 
 set_up=$SECONDS
 if ((${#targets[@]})); then
-  echo "Building for ${#suites[@]} suites in build/$preset."
+  echo "Building in build/$preset."
   cmake/build.sh "$build" "${targets[@]}"
 fi
 if [[ " ${suites[*]} " == *" package_test "* ]]; then
@@ -254,7 +257,7 @@ timeout=7200
 # tests/report.py looks for skips in each suite's whole output.
 output_bytes=100000000
 rm -f "$junit"
-ctest --preset "$preset" --tests-regex "^($(IFS='|' && echo "${suites[*]}"))\$" --parallel "$jobs" ${only:+--verbose} \
+ctest --preset "$preset" --tests-regex "^($(IFS='|' && echo "${suites[*]}"))\$" --parallel "${CTEST_PARALLEL_LEVEL:-$jobs}" ${only:+--verbose} \
   --timeout "$timeout" --no-label-summary --output-junit "$junit" \
   --test-output-size-passed "$output_bytes" --test-output-size-failed "$output_bytes" || failed=1
 

@@ -45,15 +45,16 @@ function(quorate_add_suite suite program)
 endfunction()
 
 # quorate_test(<folder> <library>...): builds the folder's .cpp files into the program and suite <folder>_test.
-# The suite leaves out the cases of these two, if tests/suites lists them:
+# The suite leaves out the cases of these parts, if tests/suites lists them:
 #   <folder>_quick_test  the files that are not in tests/real_time_files; also a program, so that it builds without the others
 #   <folder>_timed_test  the cases of the doctest suite "timed"
+#   <folder>_<part>_test for each of quorate_parts_of_<folder>_test, the files that match quorate_files_of_<part>
 function(quorate_test folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp")
   if(NOT sources)
     return()
   endif()
-  set(filters "")
+  set(excluded none)
   set(quick_cases "")
   if(${folder}_quick_test IN_LIST quorate_suites)
     list(JOIN quorate_real_time_files "|" real_time)
@@ -68,9 +69,14 @@ function(quorate_test folder)
     quorate_add_suite(${folder}_quick_test ${folder}_quick_test)
     # Excluding files, unlike selecting the others, cannot lose a case that a header defines.
     list(TRANSFORM quick_sources REPLACE "^.*/tests/${folder}/" "*tests/${folder}/")
-    list(JOIN quick_sources "," patterns)
-    list(APPEND filters "--source-file-exclude=${patterns}")
+    list(JOIN quick_sources "," excluded)
   endif()
+  foreach(part IN LISTS quorate_parts_of_${folder}_test)
+    quorate_add_suite(${folder}_${part}_test ${folder}_test
+      "--source-file=${quorate_files_of_${part}}" "--source-file-exclude=${excluded}")
+    string(APPEND excluded ",${quorate_files_of_${part}}")
+  endforeach()
+  set(filters "--source-file-exclude=${excluded}")
   add_executable(${folder}_test ${sources})
   quorate_compile_tests(${folder}_test ${quick_cases} ${ARGN})
   if(${folder}_timed_test IN_LIST quorate_suites)

@@ -3,6 +3,7 @@
 """Checks that tests/run.sh gives every suite of a build a tier. Usage: tiers_test.py BUILD_DIR"""
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -31,10 +32,20 @@ class Tiers(unittest.TestCase):
     def test_every_suite_has_exactly_one_line_in_tests_suites(self):
         self.assertCountEqual(selected("--full"), registered(self.build))
 
-    def test_every_trait_is_known(self):
+    def test_every_trait_and_target_is_known(self):
+        targets = set(re.findall(r"\nbuild (\w+): phony", (self.build / "build.ninja").read_text()))
         for line in (ROOT / "tests/suites").read_text().splitlines():
             if line[:1].isalpha():
-                self.assertLessEqual(set(line.split()[2].split(",")), TRAITS, line)
+                _, _, traits, *needs = line.partition("#")[0].split()
+                self.assertFalse(set(traits.split(",")) - TRAITS, line)
+                self.assertFalse(set(needs) - targets, line)
+
+    def test_a_filter_that_matches_no_case_fails(self):
+        command = [self.build / "tests/tidy_test", "--test-case=misspelt"]
+        result = subprocess.run(command, capture_output=True, text=True)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("no test case matches", result.stderr)
+        subprocess.check_output([*command, "--list-test-cases"])
 
     def test_each_tier_adds_to_the_one_before(self):
         tiers = [set(selected(tier)) for tier in ("--quick", "--system", "--ci", "--full")]

@@ -17,7 +17,7 @@ foreach(source IN LISTS sources)
   if(program MATCHES "^micro_")
     target_link_libraries(${program} PRIVATE benchmark::benchmark)
     add_test(NAME ${program}_smoke COMMAND ${program} --benchmark_min_time=0.01)
-    set_tests_properties(${program}_smoke PROPERTIES LABELS full TIMEOUT 300)
+    set_tests_properties(${program}_smoke PROPERTIES TIMEOUT 300)
   endif()
 endforeach()
 
@@ -37,7 +37,7 @@ foreach(what program IN ZIP_LISTS whats programs)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
-  set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+  set_tests_properties(bench_${what}_smoke PROPERTIES TIMEOUT 300)
 endforeach()
 
 add_library(manual_clock MODULE cost/manual_clock.cpp)
@@ -47,11 +47,12 @@ foreach(what IN ITEMS etcd growth admission scale wan backup cost)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
-  set_tests_properties(bench_${what}_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+  set_tests_properties(bench_${what}_smoke PROPERTIES TIMEOUT 300)
 endforeach()
 
 # Two pairs of these very programs; the arithmetic is tested by itself.
 add_test(NAME bench_versus_smoke
   COMMAND sh -c "\"$1/versus.py\" self-test && exec \"$1/run.sh\" versus HEAD --smoke --built \"$2\" --output \"$2/bench-smoke\""
           sh "${CMAKE_CURRENT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}")
-set_tests_properties(bench_versus_smoke PROPERTIES LABELS full TIMEOUT 300 RUN_SERIAL TRUE)
+set_tests_properties(bench_versus_smoke PROPERTIES TIMEOUT 300)
+quorate_schedule_suites()
