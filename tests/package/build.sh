@@ -20,12 +20,14 @@ quietly() {
 }
 
 options=(-G Ninja -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_COMPILER="$(cached CMAKE_CXX_COMPILER)"
-  -DCMAKE_CXX_FLAGS="$(cached CMAKE_CXX_FLAGS)" "-DCMAKE_CXX_FLAGS_${type^^}=-O0 -DNDEBUG" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+  -DCMAKE_CXX_FLAGS="$(cached CMAKE_CXX_FLAGS) '-ffile-prefix-map=$work=.'"
+  "-DCMAKE_CXX_FLAGS_${type^^}=-O0 -DNDEBUG" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
 # Copying the libraries' debug information is a large part of each link.
 options+=("-DCMAKE_EXE_LINKER_FLAGS_${type^^}=-Wl,--strip-debug")
 if command -v ccache >/dev/null; then
   options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
-  # With relative paths, a clone in another folder finds the same objects.
+  # With relative paths, a clone in another folder finds the same objects. GCC still makes some paths of system headers
+  # absolute, which the prefix map above keeps out of __FILE__.
   export CCACHE_BASEDIR=$work
 fi
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
