@@ -11,6 +11,7 @@ Each page gets its own directory, shell and three-node TLS cluster on free ports
   <!-- from: PATH -->         names the source file that a ```cpp block quotes
 """
 import argparse
+import os
 import shutil
 import sys
 import time
@@ -26,7 +27,7 @@ import self_test
 import snippets
 from sandbox import SEARCH_PATH
 
-PARALLEL_PAGES = 4
+PARALLEL_PAGES = len(os.sched_getaffinity(0))
 EXIT_SKIPPED = 77
 
 
