@@ -41,6 +41,8 @@ target_compile_options(shards_test PRIVATE $<$<CONFIG:Release>:-O1>)
 quorate_test(tidy)
 add_test(NAME tidy_format COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR}/tidy/format.sh")
 add_test(NAME tidy_clang COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR}/lint/run.py" "${PROJECT_BINARY_DIR}")
+# From an empty cache it has much to do, and yields to all other suites.
+set_tests_properties(tidy_clang PROPERTIES TIMEOUT 7200)
 add_test(NAME lint_test COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR}/lint/self_test.py")
 
 quorate_test(runtime quorate::testing quorate::runtime)
