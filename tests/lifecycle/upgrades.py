@@ -5,7 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from bank_client import GROUP_0, Bank, Group
-from cluster import BUILD, STALL_TOLERANT, Cluster, Node, wait_until
+from cluster import BUILD, Cluster, Node, wait_until
 from deployment import ACTOR_NODE, Deployment, level_of
 from etcd_mode import EtcdCluster
 from workload import Client
@@ -66,7 +66,7 @@ def check_no_divergence(cluster: Cluster) -> None:
 def upgrade_actor_effects(earlier: Path) -> None:
     """Timers and messages run during each restart. Consumers and a dead letter last through all of them."""
     places = {GROUP_0: ("", "local_orders"), Group("orders", 0): ("/keyspaces/orders", "orders")}
-    with Cluster(tls=False, settings=STALL_TOLERANT) as cluster:
+    with Cluster(tls=False) as cluster:
         first = cluster.start(program=earlier / ACTOR_NODE, BANK_TIMERS="1")[0]
         first.ok("PUT", "/keyspaces/orders", {"shards": 1, "machine": "services"})
         first.wait_until_stable("orders")
