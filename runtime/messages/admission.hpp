@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/traffic.hpp"
+#include "runtime/messages/lag_status.hpp"
 
 namespace quorate {
 
@@ -29,6 +30,7 @@ struct admission {
   bool majority_lost = false;
   bool room_to_grow = true;  ///< a majority of the members could take a growing command
   bool room_to_free = true;  ///< ... a freeing one
+  lag_status lag = {};       ///< of this node's replica
 
   /// ok, or why a command of this class is refused. `wait`: a majority may still come back by the deadline.
   [[nodiscard]] errc verdict(command_class of, bool wait) const {

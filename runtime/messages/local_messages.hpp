@@ -40,6 +40,12 @@ struct replica_stats {
   std::uint64_t backup_ms = 0;               ///< when the last backup was completed, since 1970; 0: never
   std::uint64_t backup_bytes = 0;
   std::vector<std::string> new_disks = {};  ///< the members under whose names an empty node is waiting
+  lag_status lag = {};
+  /// Of the other members, by their last reports. A member that has stopped reporting falls behind too.
+  std::map<node_id, lag_status> lag_of_others = {};
+  /// Since its start, it has not yet reached the position that the other members first reported.
+  bool catching_up = false;
+  std::uint64_t backlog = 0;  ///< batches that are logged and not yet executed
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 
@@ -70,6 +76,7 @@ struct replica_load {
   static constexpr std::string_view name = "replica_load";
   std::uint64_t waiting = 0;
   bool quarantined = false;  ///< takes none at all
+  lag_status lag = {};
 };
 QUORATE_LOCAL_MESSAGE(replica_load, membership)
 

@@ -66,7 +66,7 @@ void shard_service::assess(group_id group, local_replica& replica) const {
   replica.was_holder = replica.was_holder || holds;
   replica.erased = !holds && (replica.was_holder || view_->map->was_removed(group));
   replica.paused = view_->paused.contains(group);
-  replica.room = {};
+  replica.room = {.lag = replica.room.lag};
   replica.no_majority_since.reset();
   if (!holds)
     return;
@@ -124,6 +124,11 @@ void shard_service::on(node_id from, const quarantined& msg, out& o) {
   if (replica.quarantined)
     turn_away(o.sender().group, replica);
   finish_turn(o);
+}
+
+void shard_service::on(node_id from, const lag_status& msg, out& o) {
+  if (from == setup_.self)
+    replica_of(o.sender().group).room.lag = msg;
 }
 
 void shard_service::on(node_id, const service_view& msg, out& o) {

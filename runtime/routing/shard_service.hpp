@@ -37,7 +37,7 @@ public:
   using out = outbox<submission, withdraw, queries, drop_queries, feed_subscribe, feed_credit, shard_replies,
                      flush_replies, client_replies, routing_stats>;
   using handles = messages<shard_calls, outcomes, query_results, feed_parts, withdrawn, client_replies, ready,
-                           not_a_member, quarantined, service_view, flush_replies>;
+                           not_a_member, quarantined, service_view, flush_replies, lag_status>;
   static constexpr role_kind kind = role_kind::shard_service;
   static constexpr std::array stands_in_for = {role_kind::edge, role_kind::gateway};
 
@@ -58,6 +58,7 @@ public:
   void on(node_id from, const quarantined& msg, out& o);
   void on(node_id from, const service_view& msg, out& o);
   void on(node_id from, const flush_replies& msg, out& o);
+  void on(node_id from, const lag_status& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
