@@ -15,6 +15,7 @@ struct reconfiguration_request {
   cluster_wish change;
   duration timeout{};  ///< after this time the reply reports the progress so far, and the change continues
   principal who = {};
+  bool timeout_is_error = false;  ///< the client cannot follow a change that continues
 };
 
 struct reconfiguration_reply {

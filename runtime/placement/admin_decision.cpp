@@ -146,7 +146,8 @@ public:
     auto& drain = *command.mutable_drain();
     drain.set_expect(map_.version());
     drain.set_force(force);
-    auto may_hold = false;
+    // The mark also makes the node fail its readiness probe.
+    auto may_hold = setup_.shards.removal_delay > duration{};
     auto begun = true;
     // While a member is being replaced, two nodes have its name.
     for (auto& node : nodes_)
@@ -159,7 +160,7 @@ public:
       }
     if (resume && !begun)
       return {removal_cancelled(name)};
-    if (!may_hold)
+    if (!may_hold || drain.nodes().empty())
       return {};
     if (view_.record->members_size() == 1 && view_.record->members(0).name() == name)
       return {

@@ -76,6 +76,7 @@ void planner::on(node_id, const planner_view& msg, out& o) {
   const auto only_reports = view_ && view_->map == msg.view->map && view_->record == msg.view->record &&
                             view_->health == msg.view->health && view_->majority == msg.view->majority;
   view_ = msg.view;
+  note_drained_nodes(o.now());
   const auto is_unheard = [&](node_id node) {
     const auto health = view_->health.find(node);
     return health != view_->health.end() && health->second.unheard;
@@ -97,6 +98,16 @@ void planner::on(node_id, const planner_view& msg, out& o) {
   advance(o);
 }
 
+void planner::note_drained_nodes(time_point now) {
+  const auto before = std::exchange(serves_until_, {});
+  for (const auto& one : view_->map->head().draining()) {
+    const node_id node{one.node()};
+    const auto is_down = view_->health.contains(node) && !view_->health.at(node).reachable;
+    if (!one.forced() && !is_down && view_->map->held_by(node).empty())
+      serves_until_[node] = before.contains(node) ? before.at(node) : now + setup_.shards.removal_delay;
+  }
+}
+
 void planner::on(node_id, const planner_replies& msg, out& o) {
   for (const auto& reply : msg.list) {
     if (reply.id == reporting_) {
@@ -116,9 +127,10 @@ void planner::on(node_id, const planner_replies& msg, out& o) {
 }
 
 void planner::on(node_id, const keyspace_admin& msg, out& o) {
-  // Without keyspaces, removing a node works as it does below level 5. If it gets a replica meanwhile, the
+  // Without keyspaces or a delay, removing a node works as it does below level 5. If it gets a replica meanwhile, the
   // executor refuses the removal, and the caller drains it again.
-  if (msg.what == keyspace_admin::action::drain && view_ && view_->map->keyspaces().empty())
+  if (msg.what == keyspace_admin::action::drain && view_ && view_->map->keyspaces().empty() &&
+      (setup_.shards.removal_delay == duration{} || view_->record->level() < drain_cancellation_level))
     return respond(msg.id, errc::ok, {}, o);
   if (jobs_.size() >= planner_jobs_max)
     return respond(msg.id, errc::overloaded, "too many changes of keyspaces are in progress; retry later", o);
@@ -212,7 +224,11 @@ void planner::advance(job& one, out& o) {
       one.in_doubt = false;
       finish(one, cancelled.code, std::move(cancelled.message), o);
     } else if (has_finished(one.command, *view_->map)) {
-      finish(one, errc::ok, std::string{one.command.has_drain() ? node_is_drained : ""}, o);
+      for (const auto id : one.command.drain().nodes())
+        if (serves_until_.contains(node_id{id}))
+          one.not_before = std::max(one.not_before, serves_until_.at(node_id{id}));
+      if (o.now() >= one.not_before)
+        finish(one, errc::ok, std::string{one.command.has_drain() ? node_is_drained : ""}, o);
     }
   } else if (!one.surveyed || !view_->map->head().surveying()) {
     decide(one, o);
@@ -427,6 +443,8 @@ time_point planner::remove_drained(std::span<const node_state> nodes, duration d
       continue;
     const auto known = remove_at_.find(node.id);
     auto at = known != remove_at_.end() ? known->second : o.now() + remove_drained_after + delay;
+    if (serves_until_.contains(node.id))
+      at = std::max(at, serves_until_.at(node.id) + remove_drained_after + delay);
     if (at <= o.now()) {
       at = o.now() + remove_again_after;
       change_request request;

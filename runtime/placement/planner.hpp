@@ -66,6 +66,7 @@ private:
   };
 
   [[nodiscard]] token submit(const shards::Command* command, duration timeout, principal who, out& o);
+  void note_drained_nodes(time_point now);
   void submit_reports(out& o);
   /// Continues everything that can continue, and sets the timer for the rest.
   void advance(out& o);
@@ -105,6 +106,8 @@ private:
   /// Since when a plan has been due, and shards::Head::placed at that time.
   std::optional<std::pair<time_point, std::uint64_t>> due_;
   std::map<node_id, time_point> remove_at_;  ///< of drained nodes
+  /// Until when a drained node stays, so that load balancers notice its failing probe.
+  std::map<node_id, time_point> serves_until_;
 };
 
 }  // namespace quorate

@@ -37,7 +37,7 @@ void node_admin::reconfigure(reconfiguration_request request,
     return done({errc::not_founded, std::move(fence)});
   removal_backend backend{[this] { return parts_.host.shard_view(); },
                           std::bind_front(&node_admin::administer, this),
-                          std::bind_front(&node_admin::change, this)};
+                          std::bind_front(&node_admin::change, this), parts_.spec.observe.shutdown_delay};
   if (request.change.what == cluster_wish::kind::remove)
     remove_node(std::move(backend), std::move(request), std::move(done));
   else if (request.change.what == cluster_wish::kind::add && parts_.host.figures().replica.member)

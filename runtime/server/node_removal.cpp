@@ -35,8 +35,12 @@ public:
   void start() {
     const auto view = backend_.view();
     const auto& expect = request_.change.expect;
+    const auto is_delayed =
+        backend_.delay > duration{} && !request_.change.force &&
+        (!request_.timeout_is_error || backend_.delay + removal_follows_within <= request_.timeout);
     // A request for an epoch that has ended is about to be refused, and must not move anything.
-    if (view && !view->map->keyspaces().empty() && (!expect || expect->value == view->record->number()))
+    if (view && (is_delayed || !view->map->keyspaces().empty()) &&
+        (!expect || expect->value == view->record->number()))
       drain();
     else
       remove();
@@ -94,6 +98,12 @@ private:
     // depends on it.
     const auto left_to_planner =
         drained_ && (result.code == errc::moved || (result.code == errc::no_such_node && was_known_));
+    // A drain that only announced the removal must not outlive its refusal.
+    if (!left_to_planner && result.code != errc::ok && request_.change.drained &&
+        backend_.view()->map->keyspaces().empty())
+      return backend_.administer(
+          planner_request(keyspace_admin::action::cancel_drain, removal_follows_within),
+          [done = done_, result](const client_reply&) { done(result); });
     if (!left_to_planner)
       return done_(std::move(result));
     refusal_ = std::move(result);
@@ -114,11 +124,15 @@ private:
   void report_draining() const {
     const auto view = backend_.view();
     const auto left = replicas_on(name(), *view).value_or(0);
-    done_({.state = "draining",
-           .detail = name() + " still holds " + std::to_string(left) +
-                     (left == 1 ? " shard replica" : " shard replicas") +
-                     ", and is removed once all have moved; GET /keyspaces shows the moves",
-           .epoch = *view->record});
+    done_(
+        {.state = "draining",
+         .detail =
+             left == 0 && backend_.delay > duration{}
+                 ? name() + " fails its readiness probe, and is removed after cluster.observe.shutdown-delay"
+                 : name() + " still holds " + std::to_string(left) +
+                       (left == 1 ? " shard replica" : " shard replicas") +
+                       ", and is removed once all have moved; GET /keyspaces shows the moves",
+         .epoch = *view->record});
   }
 
   removal_backend backend_;

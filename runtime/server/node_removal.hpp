@@ -15,9 +15,10 @@ struct removal_backend {
   std::function<shared_view()> view;  ///< returns null before the node has a cluster
   std::function<void(keyspace_admin, std::function<void(const client_reply&)>)> administer;
   std::function<void(reconfiguration_request, std::function<void(reconfiguration_reply)>)> reconfigure;
+  duration delay{};  ///< see shard_settings::removal_delay
 };
 
-/// Drains the node if the cluster has keyspaces, and then removes it. If the replicas are still moving at the
+/// Drains the node if the cluster has keyspaces or a delay, and then removes it. If the replicas are still moving at the
 /// request's timeout, the reply has the state "draining", and a member completes the removal.
 /// \pre `request` is a removal
 void remove_node(removal_backend backend, reconfiguration_request request,

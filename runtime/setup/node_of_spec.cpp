@@ -31,6 +31,7 @@ shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
   settings.zone = self.zone;
   settings.holds_shards = self.shards.value_or(!self.standby);
   settings.move_bytes = spec.limits.move_bytes;
+  settings.removal_delay = spec.observe.shutdown_delay;
   settings.rules_valid_for = spec.timeouts.rules;
   for (const auto& wanted : spec.keyspaces)
     settings.keyspaces.push_back(keyspace_of_spec(wanted));

@@ -24,6 +24,7 @@ struct shard_settings {
   duration rules_valid_for = std::chrono::seconds{10};
   duration sleep_after = std::chrono::seconds{2};     ///< without work
   duration give_up_after = std::chrono::seconds{30};  ///< a move whose destination is unheard
+  duration removal_delay{};  ///< for which a drained node fails its readiness probe before it is removed
 };
 
 }  // namespace quorate

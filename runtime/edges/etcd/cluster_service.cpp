@@ -75,7 +75,7 @@ struct member_call {
   /// Fails the call if the change is refused, and otherwise calls `done`.
   void reconfigure(cluster_wish change, member_change_handler done) const {
     // The progress has to be reported before the client gives up.
-    reconfiguration_request request{std::move(change), node.timeout_of(*call) * 4 / 5, who};
+    reconfiguration_request request{std::move(change), node.timeout_of(*call) * 4 / 5, who, true};
     // The reply arrives on another thread, which must not own the call.
     node.admin().reconfigure(std::move(request), [&server = node.server(), waiting = std::weak_ptr{call},
                                                   done = std::move(done)](reconfiguration_reply reply) {

@@ -498,4 +498,22 @@ TEST_CASE("configured keyspaces that are not created yet are listed with the cau
   CHECK(has(waiting().at(1).why, "level 5"));
 }
 
+TEST_CASE("a running node stays for the removal delay after its drain, also without keyspaces") {
+  shard_settings settings;
+  settings.removal_delay = 8s;
+  cluster c{5, settings};
+  c.record.set_level(6);
+  c.dead = {5};
+  c.publish();
+  CHECK(c.drain("n9").body.empty());
+  CHECK(c.drain("n4").body.view() == keyspace_change_continues);
+  CHECK(c.map->is_draining(node_id{4}));
+  CHECK(c.drain("n4").body.view() == node_is_drained);
+  CHECK(c.now >= 8s);
+  CHECK(c.removals.empty());
+  c.pass(1s);
+  CHECK(c.removals == std::vector<std::string>{"n4"});
+  CHECK(c.drain("n5").body.view() == node_is_drained);
+}
+
 }  // namespace quorate::testing::planner_test

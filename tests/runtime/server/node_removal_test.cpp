@@ -24,7 +24,9 @@ struct scripted_node : stored_map {
     };
     const auto administer = [&](const keyspace_admin& request,
                                 const std::function<void(const client_reply&)>& done) {
-      steps += request.what == keyspace_admin::action::drain ? "drain " : "await ";
+      steps += request.what == keyspace_admin::action::drain          ? "drain "
+               : request.what == keyspace_admin::action::cancel_drain ? "cancel "
+                                                                      : "await ";
       done(take(planner));
     };
     const auto reconfigure = [&](const reconfiguration_request&,
@@ -36,7 +38,7 @@ struct scripted_node : stored_map {
     reconfiguration_request request{{}, std::chrono::minutes{1}};
     request.change.what = cluster_wish::kind::remove;
     request.change.node.name = "n4";
-    remove_node({view, administer, reconfigure}, request, [&](reconfiguration_reply result) {
+    remove_node({view, administer, reconfigure, delay}, request, [&](reconfiguration_reply result) {
       steps += "-> " + (result.code == errc::ok ? result.state : std::string{to_string(result.code)});
       reply = std::move(result);
     });
@@ -54,6 +56,7 @@ struct scripted_node : stored_map {
   std::deque<client_reply> planner;
   std::deque<errc> replica;
   reconfiguration_reply reply;
+  duration delay{};
 };
 
 client_reply planner_reply(std::string_view body = {}, errc code = errc::ok) {
@@ -101,6 +104,14 @@ TEST_CASE("a node without a vote waits for a member to remove a drained node") {
     n.planner = {planner_reply(), planner_reply({}, errc::invalid_command)};
     CHECK(n.remove() == "drain remove await -> moved");
   }
+}
+
+TEST_CASE("a refused removal takes back its announcement") {
+  scripted_node n;
+  n.delay = std::chrono::seconds{3};
+  n.planner = {planner_reply(node_is_drained), planner_reply()};
+  n.replica = {errc::no_majority};
+  CHECK(n.remove() == "drain remove cancel -> no_majority");
 }
 
 }  // namespace quorate::testing::node_removal_test
