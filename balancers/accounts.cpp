@@ -106,8 +106,15 @@ void accounts::begin() {
     a.taken = 0;
 }
 
+bool accounts::is_passed_over(const account& a) const {
+  return a.fill_percent == slow_member_fill && std::ranges::any_of(all_, [](const auto& other) {
+           return other.second.votes && other.second.reachable && other.second.fill_percent < 100;
+         });
+}
+
 bool accounts::full(const account& a) const {
-  return a.fill_percent >= 100 || a.known.outstanding >= outstanding_max_;
+  return (a.fill_percent >= 100 && a.fill_percent != slow_member_fill) || is_passed_over(a) ||
+         a.known.outstanding >= outstanding_max_;
 }
 
 bool accounts::full(node_id node) const {

@@ -7,6 +7,9 @@
 
 namespace quorate::balancers {
 
+/// The `fill_percent` of a member that is slow or lagging. Nodes of older releases take it for full.
+inline constexpr std::uint32_t slow_member_fill = 2'000;
+
 /// An account per member: whether it may be picked, and what it owes.
 /// Invariant: outstanding is what was handed over and has not come back through feedback; never below 0.
 class accounts {
@@ -16,6 +19,8 @@ public:
 
   /// Whether this node is a member itself.
   [[nodiscard]] bool votes_here() const { return all_.at(self_).votes; }
+  /// Whether this node's commands go only to others: it has no vote, or is slow while another member can take them.
+  [[nodiscard]] bool forwards() const { return !votes_here() || is_passed_over(all_.at(self_)); }
   /// Others are members now. Of those that are none any more nothing comes back.
   void count(const std::vector<node_id>& members);
   /// \returns the nodes that could be reached until now.
@@ -47,6 +52,7 @@ private:
   };
 
   [[nodiscard]] bool full(const account& a) const;
+  [[nodiscard]] bool is_passed_over(const account& a) const;
 
   node_id self_;
   std::map<node_id, account> all_;

@@ -69,7 +69,7 @@ void balancer::on(node_id, const route& msg, out& o) {
   else
     offer(accounts_.pickable(msg.avoid));
   if (again && offered_.empty())
-    offer(accounts_.votes_here() ? std::vector{accounts_.of(setup_.self)} : accounts_.pickable({}));
+    offer(accounts_.forwards() ? accounts_.pickable({}) : std::vector{accounts_.of(setup_.self)});
   std::map<node_id, std::vector<command>> parts;
   routed answer;
   for (const auto& c : msg.commands) {
@@ -103,9 +103,9 @@ void balancer::on(node_id, const route& msg, out& o) {
 }
 
 std::size_t balancer::pick(const command& c, out& o) {
-  if (!policy_->always_local() || accounts_.votes_here())
+  if (!policy_->always_local() || !accounts_.forwards())
     return policy_->pick(c.key, {offered_, outstanding_}, o.prng());
-  // This node has no vote: whoever has the least to do for it, and answers it soonest.
+  // The member with the fewest commands of this node, and then the quickest.
   const auto best = std::ranges::min_element(offered_, {}, [](const auto& n) {
     return std::pair{n.outstanding, n.latency};
   });
@@ -119,7 +119,10 @@ void balancer::on(node_id, const feedback& msg, out& o) {
 }
 
 void balancer::on(node_id, const nodes_seen& msg, out& o) {
+  const auto stayed_here = stays_here();
   auto lost = accounts_.see(msg);
+  if (stays_here() != stayed_here)
+    o.send_now(setup_.self, route_mode{stays_here()});
   if (!lost.empty())
     o.send_now(setup_.self, nodes_lost{std::move(lost)});
   wake_edge(o);

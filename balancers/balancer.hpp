@@ -48,7 +48,7 @@ private:
   void offer(std::vector<balancers::candidate> nodes);
   void wake_edge(out& o);
   /// Whether all commands of this node go to its own replica.
-  [[nodiscard]] bool stays_here() const { return policy_->always_local() && accounts_.votes_here(); }
+  [[nodiscard]] bool stays_here() const { return policy_->always_local() && !accounts_.forwards(); }
   /// The position in what is offered of the node that is to take this command.
   [[nodiscard]] std::size_t pick(const command& c, out& o);
   void arm(out& o);

@@ -24,7 +24,7 @@ std::string default_error_message(errc code) {
   case errc::unknown_outcome:
     return "the deadline has passed; the command may or may not have been executed, and may still be";
   case errc::overloaded:
-    return "too many pending commands or queries; retry later";
+    return "too many pending commands or queries; retry later, and see quorate doctor for lag or overload";
   case errc::shutting_down:
     return "this client is closed";
   case errc::disk_full:

@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
+#include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/query_notice.hpp"
 
@@ -27,6 +28,8 @@ const payload no_cluster_yet{
     "this node has not joined a cluster yet; the request was not and will not be executed"};
 const payload nobody_knows{
     "the deadline has passed; the command may or may not have been executed, and may still be"};
+const payload removed_meanwhile{
+    "this node has been removed from the cluster; the command may or may not have been executed"};
 const payload nobody_has_a_majority{
     "neither this node nor its reachable peers can reach a majority of the members; the request was not and "
     "will not be executed (use wait=true to wait until the deadline)"};
@@ -47,7 +50,11 @@ void edge::start(out& o) {
 
 void edge::open_session(out& o) {
   // A nonce that no other edge, boot or attempt has.
-  o.send_now(self_, submission{{pending_writes::session::opening(edge_nonce(self_, boot_, openings_))}});
+  auto request = pending_writes::session::opening(edge_nonce(self_, boot_, openings_));
+  if (avoids_own_replica())
+    o.send_now(self_, route{{std::move(request)}, {}});
+  else
+    o.send_now(self_, submission{{std::move(request)}});
 }
 
 void edge::reply(client_replies& replies, token id, errc code, payload body) {
@@ -58,6 +65,14 @@ void edge::reply(client_replies& replies, token id, errc code, payload body) {
 
 errc edge::in_vain() const {
   return founded_ ? errc::no_quorum : errc::not_founded;
+}
+
+payload edge::why_late(const payload& usual) const {
+  if (may_.majority_lost)
+    return usual;
+  if (may_.lag.pace != member_pace::current)
+    return payload{lag_errors::lagging(may_.lag.lag)};
+  return may_.lag.queue_delay > duration{} ? payload{lag_errors::overload(may_.lag.queue_delay)} : usual;
 }
 
 void edge::flush(client_replies& replies, node_id self, out& o) const {
@@ -105,9 +120,13 @@ std::pair<errc, payload> edge::judge(const client_request& r) {
     return {wrong->code, payload{std::move(wrong->message)}};
   if (r.kind == request_kind::read && may_.majority_lost && !r.wait)
     return {errc::no_quorum, nobody_has_a_majority};
-  if (write)
-    if (const auto code = classifier_.verdict(may_, r); code != errc::ok)
-      return {code, code == errc::disk_full ? no_room : nobody_has_a_majority};
+  if (r.kind == request_kind::read && may_.lag.refuses_read(r.timeout) && !r.wait)
+    return {errc::no_quorum, payload{lag_errors::lagging(may_.lag.lag)}};
+  const auto code = write ? classifier_.verdict(may_, r) : errc::ok;
+  if (code == errc::overloaded)
+    return {code, payload{lag_errors::overload(may_.lag.queue_delay)}};
+  if (code != errc::ok)
+    return {code, code == errc::disk_full ? no_room : nobody_has_a_majority};
   return {errc::ok, {}};
 }
 
@@ -139,11 +158,7 @@ void edge::on(node_id, const client_requests& msg, out& o) {
       w.what.body = r.body;
       w.what.idempotency = r.idempotency;
       w.what.who = r.who;
-      w.what.kind = r.about_keyspaces ? command_kind::shard_map
-                    : r.about_users   ? command_kind::access
-                    : r.about_cut     ? command_kind::cut
-                    : r.from_node     ? command_kind::node
-                                      : command_kind::machine;
+      w.what.kind = command_kind_of(r);
       w.line = r.line;
       writes_.queue(std::move(w));
     } else {
@@ -361,7 +376,7 @@ void edge::on(node_id, const withdrawn& msg, out& o) {
     writes_.complete(*found, std::nullopt, o.now());
   };
   for (const auto& id : msg.ids)
-    answer(id, errc::no_quorum, not_ordered_in_time);
+    answer(id, errc::no_quorum, why_late(not_ordered_in_time));
   for (const auto& id : ids)
     answer(id, errc::unknown_outcome, nobody_knows);
   submit(o);
@@ -397,7 +412,7 @@ void edge::expire_reads(out& o, client_replies& replies) {
     if (late.running)
       reply(replies, late.client, query_notice::code, payload{std::string{query_notice::deadline_text}});
     else
-      reply(replies, late.client, in_vain(), founded_ ? not_read_in_time : no_cluster_yet);
+      reply(replies, late.client, in_vain(), founded_ ? why_late(not_read_in_time) : no_cluster_yet);
   }
   if (!dropped.ids.empty())
     o.send_now(self_, std::move(dropped));
@@ -408,13 +423,21 @@ void edge::expire(out& o) {
   writes_.drop_queued([&](const pending_write& w) {
     if (w.deadline > o.now())
       return false;
-    reply(replies, w.id, in_vain(), founded_ ? not_ordered_in_time : no_cluster_yet);
+    reply(replies, w.id, in_vain(), founded_ ? why_late(not_ordered_in_time) : no_cluster_yet);
     return true;
   });
   withdraw late;
   writes_.numbered().each([&](pending_write& w) {
     if (w.deadline > o.now()) {
       writes_.give_up_if_slow(w, o.now());
+      if (avoids_own_replica())
+        writes_.pass_on(w, o.now());
+      // The members no longer talk to a removed node.
+      if (moved_ && !follows_ && w.now == pending_write::state::waiting) {
+        reply(replies, w.id, w.others.empty() ? errc::moved : errc::unknown_outcome,
+              w.others.empty() ? *moved_ : removed_meanwhile);
+        writes_.complete(w, std::nullopt, o.now());
+      }
     } else if (w.withdrawing || w.now == pending_write::state::choosing) {
       return;  // where it goes is told at once, by this very process
     } else if (w.only_at(self_)) {
@@ -423,7 +446,7 @@ void edge::expire(out& o) {
     } else {
       const auto kept = w.others.empty();  // by this edge, all the time
       reply(replies, w.id, kept ? errc::no_quorum : errc::unknown_outcome,
-            kept ? not_ordered_in_time : nobody_knows);
+            kept ? why_late(not_ordered_in_time) : nobody_knows);
       writes_.give_up(w, o.now());
       writes_.complete(w, std::nullopt, o.now());
     }

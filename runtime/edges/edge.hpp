@@ -81,6 +81,11 @@ private:
   void arm(out& o);
   /// What is said of a request whose deadline has passed before it got anywhere.
   [[nodiscard]] errc in_vain() const;
+  /// The message for such a request: lag or overload if there is any, and otherwise `usual`.
+  [[nodiscard]] payload why_late(const payload& usual) const;
+  [[nodiscard]] bool avoids_own_replica() const {
+    return may_.lag.pace != member_pace::current && !writes_.direct();
+  }
   void reply(client_replies& replies, token id, errc code, payload body);
   void flush(client_replies& replies, node_id self, out& o) const;
 

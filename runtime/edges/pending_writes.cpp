@@ -112,6 +112,19 @@ void pending_writes::give_up_if_slow(pending_write& w, time_point now) {
     give_up(w, now);
 }
 
+void pending_writes::pass_on(pending_write& w, time_point now) {
+  // No session keeps a step of a cut from being executed twice.
+  if (w.now != pending_write::state::handed || w.at != self_ || w.withdrawing ||
+      w.what.kind == command_kind::cut)
+    return;
+  // The balancer returns it if no other member can take it.
+  if (std::ranges::find(w.others, self_) == w.others.end())
+    w.others.push_back(self_);
+  else if (now - w.since < patience_)
+    return;
+  give_up(w, now);
+}
+
 bool pending_writes::on_its_way(pending_write& w, time_point now) const {
   if (w.what.body.size() <= link_account::short_bytes_max)
     return false;

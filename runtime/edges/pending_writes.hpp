@@ -36,7 +36,8 @@ struct pending_write {
   time_point moved{};                      ///< when it, or what was made of it, was last seen on its way
   std::optional<link_account::mark> upto;  ///< it lies before this, on its way to `at`
   std::optional<time_point> taken;         ///< there
-  std::vector<node_id> others;             ///< that were ever handed it, in order; the last may be `at`
+  /// That were ever handed it, in order; the last may be `at`. This node is listed only after `pass_on`.
+  std::vector<node_id> others;
 
   /// Whether no copy of it can be anywhere else than in this node's replica.
   [[nodiscard]] bool only_at(node_id self) const {
@@ -70,6 +71,8 @@ public:
   void give_up(pending_write& w, time_point now);
   /// Gives up what another node keeps for too long, unless it is still on its way there.
   void give_up_if_slow(pending_write& w, time_point now);
+  /// Lets another member take a command that this node's slow replica has. That copy may still be executed.
+  void pass_on(pending_write& w, time_point now);
   /// It is answered: by the node `by`, or by the edge itself. References to it end.
   void complete(pending_write& w, std::optional<node_id> by, time_point now);
   /// Takes out what has no number, where `which` says so.

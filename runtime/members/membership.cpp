@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/members.hpp"
+#include "balancers/accounts.hpp"
 #include "protocols/quorum.hpp"
 #include "protocols/wire.hpp"
 
@@ -14,6 +15,7 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag heartbeat{1};
+constexpr int queue_delay_ms_field = 16;  // of a heartbeat
 constexpr double phi_max = 8.0;
 constexpr std::chrono::milliseconds figures_every{900};  // the heartbeat after that
 constexpr std::size_t traced_max = 64;  // between two heartbeats; beyond, traces lack what others did
@@ -153,6 +155,10 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
              before.figures,
              before.figures_at,
              slow_interval};
+  const auto& added = wire::Heartbeat::GetReflection()->GetUnknownFields(msg);
+  if (!added.empty() && added.field(0).number() == queue_delay_ms_field &&
+      added.field(0).type() == google::protobuf::UnknownField::TYPE_VARINT)
+    now.queue_delay = std::chrono::milliseconds{static_cast<std::uint32_t>(added.field(0).varint())};
   if (msg.partial()) {
     auto& unheard = now.unheard.emplace();
     for (const auto id : msg.unheard())
@@ -170,7 +176,8 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
   for (const auto& one : msg.traced())
     if (heard_.size() < traced_max)
       heard_.push_back({one.trace(), from_wire(one.batch()), from});
-  const auto news = now.hears_majority != before.hears_majority || now.disk != before.disk;
+  const auto news = now.hears_majority != before.hears_majority || now.disk != before.disk ||
+                    now.queue_delay != before.queue_delay;
   before = std::move(now);
   if (one_of_many)
     return;
@@ -180,9 +187,16 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
     admit(o);
 }
 
-void membership::on(node_id, const replica_load& msg, out&) {
+void membership::on(node_id, const replica_load& msg, out& o) {
   const auto percent = msg.quarantined ? std::uint64_t{1'000} : msg.waiting * 100 / setup_.waiting_max;
   claims_[setup_.self].fill_percent = static_cast<std::uint32_t>(std::min<std::uint64_t>(percent, 1'000));
+  if (msg.lag.pace != member_pace::current && !msg.quarantined)
+    claims_[setup_.self].fill_percent = balancers::slow_member_fill;
+  const auto before = std::exchange(lag_, msg.lag);
+  if (lag_.pace != before.pace)
+    tell(o);
+  else if (lag_ != before)
+    admit(o);
 }
 
 void membership::on(node_id, const disk_room& msg, out& o) {
@@ -231,6 +245,9 @@ wire::Heartbeat membership::own_heartbeat(time_point now) {
   wire::Heartbeat msg;
   msg.set_number(number_);
   msg.set_fill_percent(own.fill_percent);
+  if (lag_.queue_delay > duration{})
+    wire::Heartbeat::GetReflection()->MutableUnknownFields(&msg)->AddVarint(
+        queue_delay_ms_field, static_cast<std::uint32_t>(lag_.queue_delay / std::chrono::milliseconds{1}));
   msg.set_hears_majority(majority_);
   msg.set_disk(static_cast<std::uint32_t>(own.disk));
   msg.set_boot(setup_.boot.value);
@@ -538,9 +555,20 @@ std::string membership::names_of_full() const {
   return out;
 }
 
+lag_status membership::lag_for_edge() const {
+  if (is_member(setup_.self) && lag_.pace == member_pace::current)
+    return lag_;
+  std::optional<duration> shortest;
+  for (const auto& m : setup_.members)
+    if (const auto said = claims_.find(m.id);
+        said != claims_.end() && in_sight(m.id) && said->second.fill_percent < 100)
+      shortest = std::min(shortest.value_or(duration::max()), said->second.queue_delay);
+  return {lag_.lag, lag_.pace, shortest.value_or(lag_.queue_delay)};
+}
+
 void membership::admit(out& o) {
   const admission now{majority_is_lost(o.now()), room_for(disk_level::full, o.now()),
-                      room_for(disk_level::spent, o.now())};
+                      room_for(disk_level::spent, o.now()), lag_for_edge()};
   if (now == told_)
     return;
   if (now.room_to_grow != told_.room_to_grow)

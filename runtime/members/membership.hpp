@@ -92,6 +92,7 @@ private:
     duration slow_interval{};  ///< 0: its heartbeats are not slow
     /// Set if `hears` is partial.
     std::optional<std::set<node_id>> unheard = std::nullopt;
+    duration queue_delay{};
 
     [[nodiscard]] bool misses(node_id node) const {
       return unheard ? unheard->contains(node) : !hears.contains(node);
@@ -132,6 +133,8 @@ private:
   [[nodiscard]] bool in_sight(node_id peer) const;
   [[nodiscard]] bool room_for(disk_level refused_from, time_point now) const;
   [[nodiscard]] bool majority_is_lost(time_point now);
+  /// The own lag, with the queue delay of the member that would execute a write from this node.
+  [[nodiscard]] lag_status lag_for_edge() const;
   [[nodiscard]] std::string names_of_full() const;
 
   membership_setup setup_;
@@ -145,6 +148,7 @@ private:
   std::optional<time_point> none_since_;  ///< nobody in sight has heard a majority since
   std::uint64_t none_ticks_ = 0;          ///< heartbeats of ours since then
   admission told_;                        ///< the edge
+  lag_status lag_;                        ///< of this node's replica
   std::uint64_t number_ = 0;
   time_point figures_told_{};
   std::vector<traced_batch> to_tell_;             ///< with the next heartbeat

@@ -2,8 +2,43 @@
 #include "runtime/messages/command_classifier.hpp"
 
 #include "actors/admission_hooks.hpp"
+#include "actors/service.hpp"
 
 namespace quorate {
+
+namespace {
+
+// Protobuf tags in a key-value command.
+constexpr char revoke_tag = 6 << 3 | 2;
+constexpr char keep_alive_tag = 7 << 3 | 2;
+
+bool is_freeing(const state_machine* machine, const command_view& c) {
+  try {
+    return machine != nullptr && machine->frees_space(c);
+  } catch (const std::exception&) {
+    // A command that the machine cannot parse must not end the node.
+    return false;
+  }
+}
+
+}  // namespace
+
+bool is_exempt_from_overload(const state_machine* machine, const command_view& c) {
+  if (c.kind != command_kind::machine)
+    return true;
+  const auto has_service = c.body.starts_with(static_cast<char>(key_value_service));
+  const auto body = c.body.substr(has_service ? 1 : 0);
+  return (body.starts_with(keep_alive_tag) || body.starts_with(revoke_tag)) && is_freeing(machine, c) &&
+         machine->name() == (has_service ? "services" : "key_value");
+}
+
+command_kind command_kind_of(const client_request& request) {
+  return request.about_keyspaces ? command_kind::shard_map
+         : request.about_users   ? command_kind::access
+         : request.about_cut     ? command_kind::cut
+         : request.from_node     ? command_kind::node
+                                 : command_kind::machine;
+}
 
 status command_classifier::check(const client_request& request) {
   if (request.about_users || request.about_keyspaces || request.about_cut)
@@ -17,13 +52,21 @@ status command_classifier::check(const command& c) {
   return fault_of({c.id, c.done_below, c.kind, c.key, c.body.view()});
 }
 
-status command_classifier::fault_of(const command_view& c) {
+const state_machine* command_classifier::machine() {
   if (!machine_ && make_machine_)
     machine_ = make_machine_();
-  return machine_ ? admission_hooks::in(*machine_).check_on_arrival(c) : std::nullopt;
+  return machine_.get();
+}
+
+status command_classifier::fault_of(const command_view& c) {
+  return machine() != nullptr ? admission_hooks::in(*machine_).check_on_arrival(c) : std::nullopt;
 }
 
 errc command_classifier::verdict(const admission& may, const client_request& request) {
+  if (may.lag.refuses_write(request.timeout) && !may.majority_lost &&
+      !is_exempt_from_overload(machine(),
+                               {{}, 0, command_kind_of(request), request.key, request.body.view()}))
+    return errc::overloaded;
   if (may.room_to_grow)
     return may.verdict(command_class::growing, request.wait);
   if (request.frees_space)
@@ -33,22 +76,19 @@ errc command_classifier::verdict(const admission& may, const client_request& req
 }
 
 errc command_classifier::verdict(const admission& may, const command& c) {
+  // The client's deadline is not known here.
+  if ((may.lag.refuses_write(duration::max()) || may.lag.pace == member_pace::lagging) &&
+      !may.majority_lost &&
+      !is_exempt_from_overload(machine(), {c.id, c.done_below, c.kind, c.key, c.body.view()}))
+    return errc::overloaded;
   if (may.room_to_grow)
     return may.verdict(command_class::growing, false);
   return may.verdict(class_of({c.id, c.done_below, c.kind, c.key, c.body.view()}), false);
 }
 
 command_class command_classifier::class_of(const command_view& c) {
-  if (c.kind != command_kind::machine)
-    return command_class::freeing;
-  if (!machine_ && make_machine_)
-    machine_ = make_machine_();
-  try {
-    return machine_ && machine_->frees_space(c) ? command_class::freeing : command_class::growing;
-  } catch (const std::exception&) {
-    // A command that the machine cannot parse must not end the node.
-    return command_class::growing;
-  }
+  return c.kind != command_kind::machine || is_freeing(machine(), c) ? command_class::freeing
+                                                                     : command_class::growing;
 }
 
 }  // namespace quorate

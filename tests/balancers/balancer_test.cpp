@@ -180,4 +180,18 @@ TEST_CASE("a policy of one's own needs no registry") {
   CHECK(text(d.sent<routed>().at(0)) == "routed{n2: 8#0, 8#1}");
 }
 
+TEST_CASE("a slow member gets commands only while no other can take them, under any policy") {
+  for (const std::string policy : {"local", "round_robin", "rendezvous"}) {
+    fixture d{policy};
+    auto seen = all_up();
+    seen.of[n1].fill_percent = seen.of[n2].fill_percent = balancers::slow_member_fill;
+    CHECK(has(d.on(n1, seen), "route_mode{ask}") == (policy == "local"));
+    CHECK(has(d.on(n1, commands(0, 3)), "routed{n3: 8#0, 8#1, 8#2}"));
+    CHECK(has(d.on(n1, commands(0, 1, {n3})), "routed{n3: 8#0}"));
+    seen.of[n2].reachable = seen.of[n3].reachable = false;
+    CHECK(has(d.on(n1, seen), "route_mode{direct}") == (policy == "local"));
+    CHECK(has(d.on(n1, commands(3, 1)), "routed{n1: 8#3}"));
+  }
+}
+
 }  // namespace quorate::testing::balancer_test

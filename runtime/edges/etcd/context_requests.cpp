@@ -4,6 +4,7 @@
 
 #include "runtime/edges/etcd/wire.hpp"
 #include "runtime/machines/kv/again_query.hpp"
+#include "runtime/messages/lag_errors.hpp"
 
 #include <algorithm>
 
@@ -64,6 +65,10 @@ public:
       node_.report(*call_, result);
     if (done_)
       done_(reply);
+    // Go's client repeats a read after any `unavailable`, but a write or a Txn only after errors::not_executed.
+    else if (reply.code == errc::no_quorum && reply.body.view().starts_with(lag_errors::lagging_prefix) &&
+             result.request.kind == request_kind::read && !path_of(*call_).ends_with("/Txn"))
+      fail(*call_, own_error(grpc_code::unavailable, reply.body.view()));
     else if (reply.code != errc::ok)
       fail(*call_, error_of(reply.code, reply.body.view()));
     else

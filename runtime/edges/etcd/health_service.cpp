@@ -3,6 +3,7 @@
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
 #include "runtime/edges/http/http_target.hpp"
+#include "runtime/messages/lag_errors.hpp"
 
 #include <algorithm>
 #include <array>
@@ -118,10 +119,15 @@ void get_health(context& node, const grpc_call_ptr& call) {
     return respond_with_health(*call, all_pass(node.monitor().checks(true)) ? "" : "RANGE ERROR");
   if (!node.cluster().has_majority)
     return respond_with_health(*call, "RAFT NO LEADER");
-  if (!store_fault_of(node).empty())
+  const auto is_behind = [](const health_check& check) {
+    return check.name == "log" && !check.fault.empty();
+  };
+  if (!store_fault_of(node).empty() || std::ranges::any_of(node.monitor().checks(false), is_behind))
     return respond_with_health(*call, "RANGE ERROR");
   node.catch_up(node.options().request_timeout, [call](const client_reply& reply) {
-    respond_with_health(*call, reply.code == errc::ok ? "" : "RANGE ERROR");
+    // All members share an overload, so it takes none out of service.
+    const auto serves = reply.code == errc::ok || reply.body.view().starts_with(lag_errors::overload_prefix);
+    respond_with_health(*call, serves ? "" : "RANGE ERROR");
   });
 }
 

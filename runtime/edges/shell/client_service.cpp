@@ -7,6 +7,7 @@
 #include "actors/wording.hpp"
 #include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/shell/client_responses.hpp"
+#include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/messages/stored_texts.hpp"
@@ -235,6 +236,8 @@ void client_service::on(client_commands& msg) {
     }
     if (code == errc::ok)
       one.who = who, good.commands.push_back(std::move(one));
+    else if (code == errc::overloaded && may_.lag.pace == member_pace::lagging)
+      bad.push_back({one.id, code, payload{lag_errors::lagging(may_.lag.lag)}});
     else
       bad.push_back({one.id, code, {}});
   }

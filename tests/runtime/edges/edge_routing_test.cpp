@@ -200,4 +200,73 @@ TEST_CASE(
   CHECK(d.tick(deadlines) == "");
 }
 
+TEST_CASE(
+    "a slow member passes on what its replica holds, and then never promises that it was not executed") {
+  fixture d;
+  d.on(n1, route_mode{true});
+  d.write(1);
+  d.write(2);
+  d.on(n1, admission{.lag = {600ms, member_pace::slow}});
+  CHECK(!has(d.tick(deadlines), "route{"));
+  d.on(n1, route_mode{false});
+  CHECK(has(d.tick(deadlines), "route{8#0+1, 8#1+1 not n1}"));
+  d.went(n2, 0);
+  CHECK(has(d.on(n2, result_of(in_8(0))), "client_replies{1 ok}"));
+  SUBCASE("it went nowhere") {
+    d.on(n1, routed{{}, {in_8(1)}});
+  }
+  SUBCASE("it came back") {
+    d.went(n1, 1);
+    CHECK(!has(d.tick(deadlines), "route{"));
+  }
+  d.pass(1s);
+  CHECK(has(d.tick(deadlines), "client_replies{2 unknown_outcome}"));
+  CHECK(d.sent<withdraw>().empty());
+}
+
+TEST_CASE("a slow member opens its session through the balancer") {
+  lone_role<edge> d{n1, boot_id{3}};
+  d.start();
+  d.on(n1, admission{.lag = {600ms, member_pace::slow}});
+  d.on(n1, route_mode{false});
+  d.tick(2);
+  const auto opening = d.sent<route>().at(0).commands.at(0);
+  CHECK(opening.kind == command_kind::open_session);
+  CHECK(has(d.on(n1, routed{{{n2, {opening.id}}}, {}}), "n2 released 1"));
+}
+
+TEST_CASE("a lagging member refuses linearizable reads that cannot wait, and names its lag") {
+  fixture d;
+  d.on(n1, ready{});
+  d.on(n1, admission{.lag = {3s, member_pace::lagging}});
+  const auto read = [&](request_kind kind, duration timeout, bool wait) {
+    return d.on(n1, client_requests{{{token{1}, kind, "k", {}, timeout, wait}}});
+  };
+  CHECK(has(read(request_kind::read, 5s, false), "1 no_quorum"));
+  CHECK(!has(read(request_kind::read, 5s, true), "client_replies"));
+  CHECK(!has(read(request_kind::read, 60s, false), "client_replies"));
+  CHECK(!has(read(request_kind::read_local, 5s, false), "client_replies"));
+  d.pass(5s);
+  d.tick(deadlines);
+  CHECK(d.sent<client_replies>().at(0).list.at(0).body.view().starts_with("this node is lagging by 3.0 s"));
+}
+
+TEST_CASE("overload refuses a write before it leaves the edge") {
+  fixture d;
+  d.on(n1, admission{.lag = {1s, member_pace::current, 1s}});
+  CHECK(d.write(1, 1s) == "send_now n1 client_replies{1 overloaded}");
+  CHECK(has(d.write(2, 5s), "route{"));
+}
+
+TEST_CASE("a removed node does not let forwarded writes wait for their deadlines") {
+  fixture d;
+  d.write(1, 60s);
+  d.write(2, 60s);
+  d.on(n1, routed{{{n2, {in_8(0)}}}, {in_8(1)}});
+  d.on(n1, not_a_member{payload{"removed"}, false});
+  CHECK(has(d.tick(deadlines), "client_replies{2 moved}"));
+  d.pass(500ms);
+  CHECK(has(d.tick(deadlines), "client_replies{1 unknown_outcome}"));
+}
+
 }  // namespace quorate::testing::edge_routing_test

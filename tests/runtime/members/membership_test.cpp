@@ -339,4 +339,32 @@ TEST_CASE("a level of a later version counts as the worst that is known") {
   CHECK(told(m) == "admission{majority, no room to grow, no room to free}");
 }
 
+TEST_CASE("a node that forwards admits writes by the queue of a current member") {
+  auto own = setup(3);
+  lag_status lag;
+  SUBCASE("it lags") {
+    own.self = n3;
+    lag = {9s, member_pace::lagging, 9s};
+  }
+  SUBCASE("it has no vote") {
+    own.self = node_id{4};
+  }
+  lone_role<membership> forwarder{own};
+  forwarder.start();
+  forwarder.on(own.self, replica_load{.lag = lag});
+  lone_role<membership> busy{setup(3)};
+  busy.start();
+  busy.on(n1, replica_load{.lag = {3s, member_pace::current, 3s}});
+  CHECK(busy.sent<admission>().at(0).lag.queue_delay == 3s);
+  busy.tick();
+  forwarder.on(n1, busy.sent<wire::Heartbeat>().at(0));
+  CHECK(forwarder.sent<admission>().at(0).lag == lag_status{lag.lag, lag.pace, 3s});
+
+  busy.on(n1, replica_load{.lag = {4s, member_pace::slow, 4s}});
+  busy.tick();
+  CHECK(busy.sent<wire::Heartbeat>().at(0).fill_percent() >= 100);
+  forwarder.on(n1, busy.sent<wire::Heartbeat>().at(0));
+  CHECK(forwarder.sent<admission>().at(0).lag == lag);
+}
+
 }  // namespace quorate::testing::membership_test

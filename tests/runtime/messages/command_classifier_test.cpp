@@ -84,4 +84,32 @@ TEST_CASE("sessions and access changes use the second reserve, and a roomy clust
   CHECK(classifier.verdict(below_reserve, request) == errc::ok);
 }
 
+TEST_CASE("overload refuses clients' commands, except those that renew or revoke a lease") {
+  const admission busy{.lag = {.queue_delay = std::chrono::seconds{3}}};
+  const admission lagging{.lag = {.pace = member_pace::lagging}};
+  for (const std::string machine : {"services", "key_value"})
+    for (const std::string given : {"keep_alive {ids: 1}", "revoke {id: 1}", "put {key: 'a'}",
+                                    "delete_range {key: 'a'}", "txn {}", "grant {ttl: 5}", ""}) {
+      INFO(machine, " ", given);
+      kvs::msg::Command c;
+      REQUIRE(google::protobuf::TextFormat::ParseFromString(given, &c));
+      const auto body = machine == "services" ? to_service(key_value_service, c.SerializeAsString())
+                                              : payload{c.SerializeAsString()};
+      command_classifier classifier{find_machine(machine)->make};
+      const auto expected = c.has_keep_alive() || c.has_revoke() ? errc::ok : errc::overloaded;
+      const command direct{{}, 0, command_kind::machine, {}, body};
+      CHECK(classifier.verdict(busy, client_request{token{1}, request_kind::write, {}, body}) == expected);
+      CHECK(classifier.verdict(busy, direct) == expected);
+      CHECK(classifier.verdict(lagging, direct) == expected);
+    }
+  command_classifier classifier;
+  CHECK(classifier.verdict(busy, command{{}, 0, command_kind::open_session, {}, {}}) == errc::ok);
+  for (const auto flag : {&client_request::about_users, &client_request::about_keyspaces,
+                          &client_request::about_cut, &client_request::from_node}) {
+    client_request request;
+    request.*flag = true;
+    CHECK(classifier.verdict(busy, request) == errc::ok);
+  }
+}
+
 }  // namespace quorate::testing::command_classifier_test

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The errors of a lagging node and of an overloaded group. Ports and clients recognize them by their text.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/ids.hpp"
+
+#include <string>
+
+namespace quorate::lag_errors {
+
+inline constexpr std::string_view lagging_prefix = "this node is lagging by ";
+inline constexpr std::string_view overload_prefix = "the members are overloaded: commands wait ";
+
+/// For example "2.5 s".
+[[nodiscard]] inline std::string seconds_text(duration time) {
+  const auto tenths = time / std::chrono::milliseconds{100};
+  return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
+}
+
+[[nodiscard]] inline std::string lagging(duration lag) {
+  return std::string{lagging_prefix} + seconds_text(lag) +
+         "; the request was not executed (use another node, and check this node's disk and CPU)";
+}
+
+[[nodiscard]] inline std::string overload(duration queue_delay) {
+  return std::string{overload_prefix} + seconds_text(queue_delay) +
+         " for execution; the request was not executed (retry later, and send fewer or cheaper writes)";
+}
+
+}  // namespace quorate::lag_errors
