@@ -30,7 +30,17 @@ std::string shard_phrase(const nlohmann::json& shard) {
 }
 
 /// `log` describes group 0 or a shard.
-void diagnose_stall(const std::string& node, const nlohmann::json& log, std::vector<finding>& findings) {
+void diagnose_execution(const std::string& node, const nlohmann::json& log, std::vector<finding>& findings) {
+  // Refusals keep the queue near its limit of 2 s, and often below it.
+  if (const auto delay_ms = log.value("queue_delay_ms", 0U);
+      delay_ms >= 1'000 && text_of(log, "pace") == "current") {
+    findings.push_back({"overload", node,
+                        node + " is overloaded: commands" +
+                            (log.contains("keyspace") ? shard_phrase(log) : "") + " wait " +
+                            std::to_string(delay_ms) + " ms for execution",
+                        "Send fewer or cheaper writes, or give all members faster disks or more CPU."});
+    findings.back().keyspace = text_of(log, "keyspace");
+  }
   const auto seconds = log.value("stalled_s", std::uint64_t{0});
   if (seconds == 0)
     return;
@@ -48,9 +58,9 @@ void diagnose_stall(const std::string& node, const nlohmann::json& log, std::vec
 void diagnose_catch_up(const std::vector<const node_report*>& nodes, std::vector<finding>& findings) {
   for (const auto* node : nodes) {
     const auto name = node->name();
-    diagnose_stall(name, node->view.value("log", nlohmann::json::object()), findings);
+    diagnose_execution(name, node->view.value("log", nlohmann::json::object()), findings);
     for (const auto& shard : list_of(node->view, "shards"))
-      diagnose_stall(name, shard, findings);
+      diagnose_execution(name, shard, findings);
     const auto add = [&](const std::string& keyspace, const std::string& what, const std::string& source,
                          const nlohmann::json& snapshot) {
       if (snapshot.value("state_dropped", false))

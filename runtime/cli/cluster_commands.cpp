@@ -58,6 +58,11 @@ int run_status(const invocation& args) {
     rows.push_back({"applied", view["history"].value("index", json{}).dump()});
   else if (view.contains("log"))
     rows.push_back({"applied", view["log"].value("applied", json{}).dump()});
+  for (const auto& member : list_of(view, "members"))
+    if (const auto lag = member.value("lag_ms", std::uint64_t{0});
+        lag > 0 && member.value("reachable", false))
+      rows.push_back(
+          {"lag." + text_of(member, "name"), std::to_string(lag) + " ms, " + text_of(member, "pace")});
   for (const auto& keyspace : parse_keyspaces(listing))
     for (auto& row : keyspace_status_rows(keyspace, view))
       rows.push_back(std::move(row));
@@ -80,6 +85,7 @@ int list_members(const invocation& args, bool detailed) {
       const auto quarantined = (node.contains("self") ? view.at("log") : node).value("quarantined", false);
       const auto* state = is_down                                          ? "unreachable"
                           : quarantined                                    ? "quarantined"
+                          : text_of(node, "pace") == "lagging"             ? "lagging"
                           : role == "member" || node.contains("reachable") ? "up"
                                                                            : "-";
       const auto* draining = node.value("draining", false) ? ", draining" : "";

@@ -118,6 +118,8 @@ private:
     const auto* own = report_of(name);
     std::vector<std::string> cut_off;
     auto seen = false;
+    if (own != nullptr)
+      check_pace(name, own->view.at("log"));
     for (const auto* node : nodes_) {
       const auto* entry = entry_for(node->view, "disk", text_of(member, "disk"));
       if (entry == nullptr || node == own || !entry->contains("reachable"))
@@ -130,11 +132,14 @@ private:
         continue;
       }
       seen = true;
+      check_pace(name, *entry);
       if (own == nullptr)
         check_flags(name, entry->value("quarantined", false), text_of(*entry, "room"), "");
     }
-    if (seen || (own != nullptr && (own == reference_ || own->view.value("majority", false))))
+    if (seen || (own != nullptr && (own == reference_ || own->view.value("majority", false)))) {
       ++voters_up_;
+      voters_lagging_ += found("lag", name) ? 1 : 0;
+    }
     const auto has_other_history = std::ranges::any_of(reports_, [&](const node_report& report) {
       return report.name() == name && histories_differ(reference_->view, report.view);
     });
@@ -149,8 +154,19 @@ private:
                      name + "."});
   }
 
+  void check_pace(const std::string& name, const json& entry) {
+    if (text_of(entry, "pace") == "lagging")
+      add({"lag", name, name + " is lagging by " + std::to_string(count_in(entry, "lag_ms") / 1'000) + " s",
+           "Route clients to other nodes. If the lag does not shrink, check its disk, CPU and network."});
+  }
+
   /// The reports are not simultaneous, so each is compared only with itself.
   void check_lag(const node_report& source) {
+    check_pace(source.name(), source.view.at("log"));
+    // Older nodes report only batches.
+    const auto batches_max = limits_.lag_batches == UINT64_MAX && !source.view.at("log").contains("pace")
+                                 ? 1'000
+                                 : limits_.lag_batches;
     std::map<std::string, std::uint64_t> applied{{source.name(), count_in(source.view.at("log"), "applied")}};
     auto newest = applied.begin()->second;
     for (const auto& member : list_of(source.view, "members")) {
@@ -163,19 +179,23 @@ private:
         applied.emplace(name, index);
     }
     for (const auto& [name, index] : applied)
-      if (newest - index > limits_.lag_batches)
+      if (newest - index > batches_max)
         add({"lag", name, name + " is " + std::to_string(newest - index) + " batches behind",
              "It catches up by itself. If the gap does not shrink, check its disk, CPU and network."});
   }
 
   void check_tolerance() {
     const auto voters = list_of(reference_->view, "members").size();
-    const auto count =
-        std::to_string(voters_up_) + " of " + std::to_string(voters) + " members are available";
+    const auto available = voters_up_ - voters_lagging_;
+    const auto count = std::to_string(available) + " of " + std::to_string(voters) + " members are available";
     if (voters_up_ * 2 <= voters)
       add({"majority", "", "there is no majority, so writes fail: " + count,
            "Start the missing members. If their disks are lost for good, recover with node_runtime "
            "--force-new-epoch."});
+    else if (voters_lagging_ > 0 && available * 2 <= voters + 2)
+      add({"tolerance", "",
+           "no failure tolerance is left: " + count + ", and the next failure may stop writes",
+           "Let the lagging members catch up before any restart or upgrade."});
     else if ((voters_up_ - 1) * 2 <= voters)
       add({"tolerance", "", "no failure tolerance is left: " + count + ", and the next failure stops writes",
            voters_up_ < voters ? "Bring back or replace the missing members before any restart or upgrade."
@@ -292,6 +312,7 @@ private:
   const node_report* reference_ = nullptr;  ///< the node with the most current view
   std::vector<const node_report*> nodes_;   ///< those of its cluster that have responded
   std::size_t voters_up_ = 0;
+  std::size_t voters_lagging_ = 0;  ///< of those; they serve no reads, but may still vote
   std::vector<finding> findings_;
 };
 

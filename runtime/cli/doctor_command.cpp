@@ -186,7 +186,7 @@ void print_findings(const std::vector<node_report>& reports, const std::vector<f
 
 int run_doctor(const invocation& args) {
   const auto settings = args.settings();
-  const diagnosis_limits limits{args.number("--lag-max"),
+  const diagnosis_limits limits{args.has("--lag-max") ? args.number("--lag-max") : UINT64_MAX,
                                 std::time(nullptr) +
                                     static_cast<std::int64_t>(args.number("--expiry-days")) * 86'400};
   progress_line progress;
@@ -235,8 +235,7 @@ void add_doctor_command(command& root) {
   root.add(
       "doctor", "Check all nodes and print each problem with its remedy; exits with 1 if there is one",
       "quorate doctor",
-      {number_value("--lag-max", "Report a node that is more than this many batches behind")
-           .by_default("1000"),
+      {number_value("--lag-max", "Also report a node that is more than this many batches behind"),
        number_value("--expiry-days", "Report certificates that expire within this many days")
            .by_default("30")
            .between(0, 36'500),

@@ -46,7 +46,7 @@ export function Progress({transfer: {node, from, done_bytes: done, total_bytes: 
   </span>`;
 }
 
-/** @param {{view: View, members: {name: string, state: string, behind: number}[]}} props */
+/** @param {{view: View, members: {name: string, state: string, behind: number, lag_ms?: number}[]}} props */
 export function Activity({view, members}) {
   /** @type {(subject: string, detail: unknown) => unknown} */
   const item = (subject, detail) => html`<li><b>${subject}</b><div>${detail}</div></li>`;
@@ -67,7 +67,8 @@ export function Activity({view, members}) {
       const link = html`<a href="#keyspaces">${number(moving)} of ${plural(shards.length, "shard")} moving</a>`;
       return moving > 0 ? [item(`Keyspace ${name}`, link)] : [];
     }),
-    ...lagging.slice(0, transfersShownMax).map(m => item(`Catch-up of ${m.name}`, `${plural(m.behind, "batch", "batches")} behind`)),
+    ...lagging.slice(0, transfersShownMax).map(m => item(`Catch-up of ${m.name}`,
+      `${m.lag_ms ? `${(m.lag_ms / 1000).toFixed(1)} s` : plural(m.behind, "batch", "batches")} behind`)),
     ...transfers
       .slice(0, transfersShownMax)
       .map(one =>

@@ -109,6 +109,7 @@ const columnGroups = {
     ["Write p99 ms", m => latency(m.figures?.p99_ms), "live"],
   ],
   Replication: [
+    ["Lag ms", m => number(m.lag_ms)],
     ["Batches behind", m => number(m.behind)],
     ["RTT ms", m => latency(m.figures?.rtt_ms), "live"],
     ["Sync p99 ms", m => latency(m.figures?.sync_p99_ms), "live"],

@@ -85,7 +85,7 @@ export function membersOf(view) {
   const last = newest.at(-1);
   const first = newest[0];
   const perSecond = last.t > first.t ? ((last.applied - first.applied) * 1000) / (last.t - first.t) : 0;
-  // What others have applied is heard a little later: up to three seconds' work is no delay.
+  // For nodes without a reported pace. Their position arrives late, so three seconds' work is no delay.
   const behindMax = Math.max(100, 3 * perSecond);
   const names = new Set();
   const one = (m, observer) => {
@@ -107,7 +107,7 @@ export function membersOf(view) {
       ["awaits replacement", !reachable && !observer && cluster.new_disks?.includes(m.name)],
       ["unreachable", !reachable],
       ["quarantined", self ? cluster.log?.quarantined : m.quarantined],
-      ["catching up", behind > behindMax || copies || (self && !observer && cluster.catching_up?.from)],
+      ["catching up", (m.pace ? m.pace === "lagging" : behind > behindMax) || copies || (self && !observer && cluster.catching_up?.from)],
       ["up", true],
     ].find(([, holds]) => holds);
     return {...m, label, self, reachable, behind, state, figures, age, observer};

@@ -34,6 +34,11 @@ void add_round_trips(nlohmann::ordered_json& entry, node_id node, node_id self,
     entry["quorum_round_trip_ms"] = in_ms(*row->quorum);
 }
 
+void add_lag(nlohmann::ordered_json& entry, const lag_status& status) {
+  entry["lag_ms"] = status.lag / std::chrono::milliseconds{1};
+  entry["pace"] = to_string(status.pace);
+}
+
 void add_draining(nlohmann::ordered_json& entry, node_id node, const page_facts& facts) {
   if (facts.shards.view && facts.shards.view->map->is_draining(node))
     entry["draining"] = true;
@@ -71,6 +76,7 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
     entry["self"] = true;
     entry["reachable"] = true;
     entry["applied"] = board.replica.next;
+    add_lag(entry, board.replica.lag);
     entry["room"] = to_string(board.peers.disk);
     return entry;
   }
@@ -92,6 +98,8 @@ nlohmann::ordered_json member_entry(const member& m, const page_facts& facts,
   }
   const auto applied = board.replica.others.find(m.id);
   entry["applied"] = applied == board.replica.others.end() ? 0 : applied->second;
+  if (board.replica.lag_of_others.contains(m.id))
+    add_lag(entry, board.replica.lag_of_others.at(m.id));
   entry["quarantined"] = board.replica.not_served_by.contains(m.id);
   if (const auto link = facts.links.find(m.id); link != facts.links.end()) {
     entry["bytes_in_flight"] = link->second.in_flight;
@@ -264,6 +272,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   log["sessions"] = board.replica.sessions;
   log["thrown"] = board.replica.thrown;
   log["stalled_s"] = board.replica.stalled_for.count();
+  add_lag(log, board.replica.lag);
+  log["queue_delay_ms"] = board.replica.lag.queue_delay / std::chrono::milliseconds{1};
   log["divergences"] = board.replica.divergences;
   log["quarantined"] = !board.replica.quarantine.empty();
   auto& disk = page["storage"];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/health_checks.hpp"
 
+#include "runtime/messages/lag_errors.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/shards/membership_guard.hpp"
 
@@ -12,7 +13,6 @@ namespace {
 
 constexpr std::chrono::seconds loop_silent_max{5};
 constexpr std::chrono::seconds journal_sync_max{5};
-constexpr std::uint64_t batches_behind_max = 10'000;
 
 std::string whole_seconds(duration time) {
   return std::to_string(std::chrono::floor<std::chrono::seconds>(time).count()) + " s";
@@ -54,9 +54,6 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
   out.push_back({"cluster"});
   if (const auto health = health_of(board, facts.self); !health.ok)
     out.back() = {"cluster", health.reason, health.why, health.why == errc::disk_full};
-  std::uint64_t newest = 0;
-  for (const auto& [other, next] : board.replica.others)
-    newest = std::max(newest, next);
   out.push_back({"log"});
   // A few large batches can take minutes to replace, and no read is answered meanwhile.
   if (board.sync.snapshot.active)
@@ -68,10 +65,13 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
                   "This node is stalled: it has been executing one batch for " +
                       whole_seconds(board.replica.stalled_for) + ".",
                   errc::not_caught_up};
-  else if (newest > board.replica.next + batches_behind_max)
-    out.back() = {
-        "log", "This node is " + std::to_string(newest - board.replica.next) + " batches behind the others.",
-        errc::not_caught_up};
+  else if (board.replica.lag.pace == member_pace::lagging)
+    out.back() = {"log",
+                  "This node is lagging by " + lag_errors::seconds_text(board.replica.lag.lag) +
+                      "; check its disk and CPU.",
+                  errc::not_caught_up};
+  else if (board.replica.catching_up)
+    out.back() = {"log", "This node is catching up after its start.", errc::not_caught_up};
   out.push_back({"disk"});
   const auto hangs = facts.journal_syncing_for > journal_sync_max;
   if (board.peers.disk >= disk_level::full)

@@ -166,8 +166,15 @@ void put_log_and_disk(page_writer& out, const metric_facts& f) {
   out.put("state_divergences_total", static_cast<double>(replica.divergences));
   out.put("machine_errors_total", static_cast<double>(replica.thrown));
   auto stalled_for = replica.stalled_for;
-  for (const auto& [group, local] : f.page.shards.replicas)
+  auto queue_delay = replica.lag.queue_delay;
+  for (const auto& [group, local] : f.page.shards.replicas) {
     stalled_for = std::max(stalled_for, local.replica.stalled_for);
+    queue_delay = std::max(queue_delay, local.replica.lag.queue_delay);
+  }
+  out.put("lag_seconds", seconds(replica.lag.lag));
+  for (const auto& [node, other] : replica.lag_of_others)
+    out.put("member_lag_seconds", seconds(other.lag), {name_of(node, f.board.members)});
+  out.put("execution_queue_seconds", seconds(queue_delay));
   out.put("execution_stalled_seconds", static_cast<double>(stalled_for.count()));
   out.put("journal_sync_seconds", f.journal_syncs);
   out.put("journal_written_bytes_total", static_cast<double>(f.journal_written));

@@ -22,12 +22,6 @@ def quantile(q, name, by="instance", only=""):
     return f"histogram_quantile({q}, {rate(name + '_bucket', by + ', le', only)})"
 
 
-def behind():
-    """Seen by one node at one moment: two nodes are not scraped at the same time."""
-    return (f"max by (peer) ({now('quorate_log_applied_index')}"
-            f" - ignoring (peer) group_right {now('quorate_log_member_applied_index')})")
-
-
 def taken_over():
     """Each protocol has another word for it."""
     words = ["quorate_mencius_revocations_total", "quorate_paxos_takeovers_total", "quorate_raft_elections_total"]
@@ -58,7 +52,9 @@ PANELS = [
     ("Time blocked by slot owner", "percentunit", {
         rate("quorate_mencius_held_up_seconds_sum", "instance, owner"): "{{owner}} blocked {{instance}}"}),
 
-    ("Replication lag (batches)", "none", {behind(): "{{peer}}"}),
+    ("Lag and execution queue", "s", {
+        now("quorate_lag_seconds"): "{{instance}} lag",
+        now("quorate_execution_queue_seconds"): "{{instance}} queue"}),
     ("Revocations, takeovers or elections per day", "none", {taken_over(): "{{instance}}"}),
     ("Balancer: commands routed", "ops", {
         rate("quorate_balancer_commands_total", "instance, to"): "{{instance}} → {{to}}"}),

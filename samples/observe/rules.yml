@@ -93,16 +93,23 @@ groups:
       summary: "The state of {{ $labels.instance }} differed from that of the majority."
       runbook: docs/monitoring.md#quoratedivergence
   - alert: QuorateLagging
-    # Compares indices from one scrape of one node. Unreachable members have their own alert.
+    # Subtracts the lag that all members share. Unreachable members have their own alert.
     expr: |
       max by (cluster, peer) (
-        quorate_log_applied_index - ignoring (peer) group_right quorate_log_member_applied_index
-        and quorate_peer_reachable == 1) > 10000
+        quorate_member_lag_seconds - ignoring (peer) group_left quorate_lag_seconds
+        and quorate_peer_reachable == 1) > 2
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.peer }} is {{ $value }} batches behind."
+      summary: "{{ $labels.peer }} is lagging by {{ $value | humanizeDuration }}."
       runbook: docs/monitoring.md#quoratelagging
+  - alert: QuorateOverloaded
+    expr: avg_over_time(quorate_execution_queue_seconds[1m]) > 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "Commands wait {{ $value | humanizeDuration }} for execution at {{ $labels.instance }}."
+      runbook: docs/monitoring.md#quorateoverloaded
 
   # Peer connectivity
   - alert: QuorateMemberUnreachable

@@ -25,8 +25,9 @@ tests:
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="0.1024"}', values: '0x300'}
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="+Inf"}', values: '0+100x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '3x300'}
-  - {series: 'quorate_log_applied_index{cluster="demo",instance="n1"}', values: '90000+100x300'}
-  - {series: 'quorate_log_member_applied_index{cluster="demo",instance="n1",peer="n2"}', values: '80000+100x300'}
+  - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
+  - {series: 'quorate_member_lag_seconds{cluster="demo",instance="n1",peer="n2"}', values: '5x300'}
+  - {series: 'quorate_execution_queue_seconds{cluster="demo",instance="n1"}', values: '1x300'}
   - {series: 'quorate_peer_reachable{cluster="demo",instance="n1",peer="n2"}', values: '1x300'}
   - {series: 'quorate_peer_reachable{cluster="demo",instance="n1",peer="n3"}', values: '1x237 0x3 1x60'}
   - {series: 'quorate_peer_rtt_seconds_bucket{cluster="demo",instance="n1",peer="n2",le="0.1024"}', values: '0+100x300'}
@@ -64,6 +65,7 @@ tests:
   - {eval_time: 1h, alertname: QuorateRestartsOften, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateDivergence, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateLagging, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateOverloaded, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateMemberUnreachable, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateSlowPeer, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateDroppedMessages, exp_alerts: []}
@@ -104,9 +106,10 @@ tests:
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="ok"}', values: '0+970x300'}
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="overloaded"}', values: '0+30x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '0x200 1x100'}
-  - {series: 'quorate_log_applied_index{cluster="demo",instance="n1"}', values: '90000+100x300'}
-  - {series: 'quorate_log_member_applied_index{cluster="demo",instance="n1",peer="n2"}', values: '79000+100x300'}
-  - {series: 'quorate_log_member_applied_index{cluster="demo",instance="n1",peer="n3"}', values: '0x300'}
+  - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
+  - {series: 'quorate_member_lag_seconds{cluster="demo",instance="n1",peer="n2"}', values: '14x300'}
+  - {series: 'quorate_execution_queue_seconds{cluster="demo",instance="n1"}', values: '2x300'}
+  - {series: 'quorate_member_lag_seconds{cluster="demo",instance="n1",peer="n3"}', values: '900x300'}
   - {series: 'quorate_peer_reachable{cluster="demo",instance="n1",peer="n2"}', values: '1x300'}
   - {series: 'quorate_peer_reachable{cluster="demo",instance="n1",peer="n3"}', values: '0x300'}
   - {series: 'quorate_peer_reachable{cluster="demo",instance="n2",peer="n3"}', values: '0x300'}
@@ -216,7 +219,12 @@ tests:
     alertname: QuorateLagging
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, peer: n2}
-      exp_annotations: {summary: "n2 is 11000 batches behind.", runbook: docs/monitoring.md#quoratelagging}
+      exp_annotations: {summary: "n2 is lagging by 11s.", runbook: docs/monitoring.md#quoratelagging}
+  - eval_time: 1h
+    alertname: QuorateOverloaded
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, instance: n1}
+      exp_annotations: {summary: "Commands wait 2s for execution at n1.", runbook: docs/monitoring.md#quorateoverloaded}
   - eval_time: 1h
     alertname: QuorateMemberUnreachable
     exp_alerts:

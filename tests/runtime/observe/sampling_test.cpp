@@ -56,6 +56,16 @@ TEST_CASE("a node that reaches a majority is not ready before its replica has re
   CHECK(!is_ready());
   board.replica.epoch = std::make_shared<const wire::Epoch>();
   CHECK(is_ready());
+  SUBCASE("nor while it catches up") {
+    board.replica.catching_up = true;
+    CHECK(!is_ready());
+  }
+  SUBCASE("nor while it lags behind the others") {
+    for (const auto pace : {member_pace::current, member_pace::slow, member_pace::lagging}) {
+      board.replica.lag = {9s, pace, 9s};
+      CHECK(is_ready() == (pace != member_pace::lagging));
+    }
+  }
 }
 
 TEST_CASE("the tracer logs at most ten slow requests a second and counts the rest") {
