@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/shards/scoped_machine.hpp"
 
-#include "actors/machine_extensions.hpp"
-#include "actors/partial_access.hpp"
-#include "actors/program_features.hpp"
-#include "actors/shard_aware.hpp"
+#include "actors/machine_wrapper.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <stdexcept>
@@ -27,15 +24,10 @@ std::optional<command_view> without_scope(command_view command) {
   return command;
 }
 
-class scoped_machine final : public state_machine,
-                             public partial_access,
-                             public machine_extensions,
-                             public program_features {
+class scoped_machine final : public machine_wrapper {
 public:
   scoped_machine(std::unique_ptr<state_machine> inner, std::uint32_t shard, std::uint32_t shards)
-      : inner_(std::move(inner)), hooks_(dynamic_cast<const partial_access*>(inner_.get())),
-        extensions_(machine_extensions::of(*inner_)), features_(program_features::of(*inner_)), shard_(shard),
-        shards_(shards) {}
+      : machine_wrapper(std::move(inner)), shard_(shard), shards_(shards) {}
 
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
@@ -50,10 +42,10 @@ public:
         accepted.push_back(command);
     }
     if (refused.empty())
-      return inner_->apply(index, accepted, state, answers);
+      return machine_wrapper::apply(index, accepted, state, answers);
     std::vector<machine_answer> executed;
     if (!accepted.empty())
-      inner_->apply(index, accepted, state, executed);
+      machine_wrapper::apply(index, accepted, state, executed);
     if (executed.size() != accepted.size())
       throw std::length_error{"it must give one answer to each command"};
     auto next_refused = refused.begin();
@@ -69,112 +61,79 @@ public:
     const auto parts = split_scope(request);
     if (!parts)
       return missing_scope();
-    if (auto wrong = check_scope(parts->scope, inner_->needs_to_ask(parts->body), shard_, shards_))
+    if (auto wrong = check_scope(parts->scope, machine_wrapper::needs_to_ask(parts->body), shard_, shards_))
       return {wrong->code, std::move(wrong->message)};
-    return inner_->query(parts->body, view);
+    return machine_wrapper::query(parts->body, view);
   }
 
   [[nodiscard]] bool frees_space(const command_view& command) const override {
     const auto own = without_scope(command);
-    return own && inner_->frees_space(*own);
+    return own && machine_wrapper::frees_space(*own);
   }
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override {
     const auto own = without_scope(command);
-    return own ? inner_->needs(*own) : state_machine::needs(command);
+    return own ? machine_wrapper::needs(*own) : std::vector{access_need{access_verb::write}};
   }
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override {
     const auto parts = split_scope(request);
-    return parts ? inner_->needs_to_ask(parts->body) : state_machine::needs_to_ask(request);
+    return parts ? machine_wrapper::needs_to_ask(parts->body) : std::vector{access_need{access_verb::read}};
   }
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
                                                         const store_view& state) const override {
     const auto own = without_scope(command);
-    return own ? inner_->needs_in_state(*own, state) : std::vector<access_need>{};
+    return own ? machine_wrapper::needs_in_state(*own, state) : std::vector<access_need>{};
   }
   [[nodiscard]] std::optional<std::vector<access_need>>
   alternative_needs_to_ask(std::string_view request, const principal_view& who,
                            const store_view& state) const override {
     const auto parts = split_scope(request);
-    return parts && hooks_ != nullptr ? hooks_->alternative_needs_to_ask(parts->body, who, state)
-                                      : std::nullopt;
+    return parts ? machine_wrapper::alternative_needs_to_ask(parts->body, who, state) : std::nullopt;
   }
-  [[nodiscard]] event_redactor redactor_of(service_id service) const override {
-    return hooks_ != nullptr ? hooks_->redactor_of(service) : nullptr;
-  }
-
-  [[nodiscard]] bool runs_actors() const override { return extensions_.runs_actors(); }
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     const auto own = without_scope(command);
-    return own && extensions_.needs_time(*own);
+    return own && machine_wrapper::needs_time(*own);
   }
-  [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     const auto own = without_scope(command);
-    return !own || extensions_.is_quick(*own);
+    return !own || machine_wrapper::is_quick(*own);
   }
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override {
     const auto parts = split_scope(request);
-    return parts ? extensions_.user_query_type(parts->body) : std::nullopt;
-  }
-
-  [[nodiscard]] std::string_view name() const override { return inner_->name(); }
-  [[nodiscard]] std::vector<event_rows> events() const override { return inner_->events(); }
-  void go_on_from_earlier(machine_state& state) const override { inner_->go_on_from_earlier(state); }
-  void skip_past(machine_state& state, std::uint64_t floor) const override {
-    inner_->skip_past(state, floor);
-  }
-  [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override {
-    return inner_->clocks(state);
-  }
-  [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,
-                                       node_id by) const override {
-    return inner_->move_clock(from, ms, by);
-  }
-  [[nodiscard]] std::vector<std::pair<std::string, double>> figures(const store_view& state) const override {
-    return inner_->figures(state);
-  }
-  [[nodiscard]] std::optional<event_window> retained_events(service_id service,
-                                                            const store_view& state) const override {
-    return extensions_.retained_events(service, state);
-  }
-  [[nodiscard]] bool awaits_conversion(service_id service, const store_view& state,
-                                       std::uint32_t level) const override {
-    return extensions_.awaits_conversion(service, state, level);
+    return parts ? machine_wrapper::user_query_type(parts->body) : std::nullopt;
   }
   [[nodiscard]] bool may_interrupt_query(std::string_view request) const override {
     const auto parts = split_scope(request);
-    return parts && extensions_.may_interrupt_query(parts->body);
+    return parts && machine_wrapper::may_interrupt_query(parts->body);
   }
-  [[nodiscard]] std::optional<std::uint64_t> next_deadline(service_id service, const store_view& state,
-                                                           std::uint32_t level) const override {
-    return extensions_.next_deadline(service, state, level);
+  [[nodiscard]] status check_on_arrival(const command_view& command) const override {
+    const auto own = without_scope(command);
+    return own ? machine_wrapper::check_on_arrival(*own) : std::nullopt;
   }
-  [[nodiscard]] std::string skip_clock(const machine_clock& from, std::uint64_t to_ms,
-                                       std::uint64_t rest_until_ms, node_id by) const override {
-    return extensions_.skip_clock(from, to_ms, rest_until_ms, by);
+  [[nodiscard]] std::optional<std::vector<access_need>> revised_needs(const command_view& command,
+                                                                      std::uint32_t level) const override {
+    const auto own = without_scope(command);
+    return own ? machine_wrapper::revised_needs(*own, level) : std::nullopt;
   }
-  [[nodiscard]] std::optional<std::uint64_t> clock_horizon(service_id service,
-                                                           const store_view& state) const override {
-    return extensions_.clock_horizon(service, state);
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  revised_needs_in_state(const command_view& command, const store_view& state,
+                         std::uint32_t level) const override {
+    const auto own = without_scope(command);
+    return own ? machine_wrapper::revised_needs_in_state(*own, state, level) : std::nullopt;
   }
-  [[nodiscard]] std::string move_clock_and_horizon(const machine_clock& from, std::uint64_t ms,
-                                                   std::uint64_t lead_ms, node_id by) const override {
-    return extensions_.move_clock_and_horizon(from, ms, lead_ms, by);
+  [[nodiscard]] std::optional<machine_answer>
+  answer_instead_of_denial(std::string_view request, const principal_view& who, const permission_test& may,
+                           const store_view& state) const override {
+    const auto parts = split_scope(request);
+    return parts ? machine_wrapper::answer_instead_of_denial(parts->body, who, may, state) : std::nullopt;
   }
-
-  [[nodiscard]] feature_set features() const override {
-    return features_ != nullptr ? features_->features() : feature_set{};
-  }
-  void enable(const feature_set& common, machine_state& state) const override {
-    if (features_ != nullptr)
-      features_->enable(common, state);
-  }
-  [[nodiscard]] status check_enabled(const store_view& state) const override {
-    return features_ != nullptr ? features_->check_enabled(state) : std::nullopt;
+  [[nodiscard]] audit_subject subject_of(const command_view& command,
+                                         const store_view& state) const override {
+    const auto own = without_scope(command);
+    return own ? machine_wrapper::subject_of(*own, state) : audit_subject{};
   }
   [[nodiscard]] bool uses_features(const command_view& command) const override {
     const auto own = without_scope(command);
-    return own && features_ != nullptr && features_->uses_features(*own);
+    return own && machine_wrapper::uses_features(*own);
   }
 
 private:
@@ -186,15 +145,11 @@ private:
     if (!parts)
       return missing_scope();
     command.body = parts->body;
-    if (auto wrong = check_scope(parts->scope, inner_->needs(command), shard_, shards_))
+    if (auto wrong = check_scope(parts->scope, machine_wrapper::needs(command), shard_, shards_))
       return machine_answer{wrong->code, std::move(wrong->message)};
     return std::nullopt;
   }
 
-  std::unique_ptr<state_machine> inner_;
-  const partial_access* hooks_;  ///< of `inner_`; may be null
-  const machine_extensions& extensions_;
-  const program_features* features_;  ///< of `inner_`; may be null
   std::uint32_t shard_;
   std::uint32_t shards_;
 };

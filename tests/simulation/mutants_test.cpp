@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Planted bugs in the roles that every node has whatever its protocol, in its journal and in its gates.
 #include "actors/crc32c.hpp"
+#include "actors/machine_wrapper.hpp"
 #include "actors/sanitized.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/members/founding.hpp"
@@ -149,21 +150,17 @@ bool snapshot_without_sessions(node_id&, box& message) {
 }
 
 /// A state machine that does not depend on its commands alone.
-class moody_log : public state_machine {
+class moody_log : public machine_wrapper {
 public:
-  explicit moody_log(std::unique_ptr<state_machine> whole) : whole_(std::move(whole)) {}
-  [[nodiscard]] std::string_view name() const override { return whole_->name(); }
+  using machine_wrapper::machine_wrapper;
+  [[nodiscard]] bool is_built_in() const override { return false; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
-    whole_->apply(index, commands, state, answers);
+    machine_wrapper::apply(index, commands, state, answers);
     state.put("applied since the start", std::to_string(++count_));
-  }
-  [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override {
-    return whole_->query(request, view);
   }
 
 private:
-  std::unique_ptr<state_machine> whole_;
   std::uint64_t count_ = 0;
 };
 

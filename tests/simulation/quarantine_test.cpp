@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A state machine that is not the same on one node: that node stops serving as soon as it can know, until it has a sound
 // state again, and no other one does. And a state that was damaged once: it is sound again soon.
+#include "actors/machine_wrapper.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/sanitized.hpp"
 #include "protocols/registry.hpp"
@@ -27,22 +28,15 @@ constexpr node_id odd_one{2};
 constexpr log_index odd_from{6};
 
 /// Writes what the others do not, from an index on. Its answers are right: nobody would notice.
-class straying_machine : public state_machine {
+class straying_machine : public machine_wrapper {
 public:
-  explicit straying_machine(std::unique_ptr<state_machine> whole) : whole_(std::move(whole)) {}
-  [[nodiscard]] std::string_view name() const override { return whole_->name(); }
+  using machine_wrapper::machine_wrapper;
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
-    whole_->apply(index, commands, state, answers);
+    machine_wrapper::apply(index, commands, state, answers);
     if (index >= odd_from)
       state.put("\x7fstray", std::to_string(index.value));
   }
-  [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override {
-    return whole_->query(request, view);
-  }
-
-private:
-  std::unique_ptr<state_machine> whole_;
 };
 
 /// What each replica was told, and has told, at each index; from it, who can know that it differs from a

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Users are allowed and forbidden to write while everything fails: each replica executes exactly what may be executed at its place in
 // the log. The model is tests/harness/checks/access_model.hpp.
+#include "actors/machine_wrapper.hpp"
 #include "actors/sanitized.hpp"
 #include "protocols/messages.hpp"
 #include "protocols/registry.hpp"
@@ -34,21 +35,10 @@ findings explored(const protocol& p, const options& how, std::uint64_t seeds) {
 }
 
 /// Tells nobody what a command needs: then only edges judge, by what they knew when it came.
-class careless_machine : public state_machine {
+class careless_machine : public machine_wrapper {
 public:
-  explicit careless_machine(std::unique_ptr<state_machine> whole) : whole_(std::move(whole)) {}
-  [[nodiscard]] std::string_view name() const override { return whole_->name(); }
-  void apply(log_index index, std::span<const command_view> commands, machine_state& state,
-             std::vector<machine_answer>& answers) override {
-    whole_->apply(index, commands, state, answers);
-  }
-  [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override {
-    return whole_->query(request, view);
-  }
+  using machine_wrapper::machine_wrapper;
   [[nodiscard]] std::vector<access_need> needs(const command_view&) const override { return {}; }
-
-private:
-  std::unique_ptr<state_machine> whole_;
 };
 
 /// Whoever has sent a command counts as the admin when it is executed.

@@ -290,6 +290,7 @@ scenario scenario::from_seed(std::uint64_t seed, std::size_t members, std::strin
   allow_for_state_copies(s, 2 * s.network.delay_max);
   draw_low_disks(s);
   draw_stops(s);
+  s.as_user_code = prng{seed * 31 + members + 19'001}.chance(50);
   return s;
 }
 

@@ -145,6 +145,8 @@ struct scenario {
   std::vector<keyspace_spec> keyspaces;
   shard_plan shards;
   std::uint64_t level = level_newest;  ///< the newest feature level of the nodes' program, until an `upgrade`
+  /// Nodes take a built-in machine for a user's, whose replays they check more strictly. Half of the seeds have it.
+  bool as_user_code = true;
 
   /// The number of members that a seed stands for where nobody fixes it: 1 to 7, and 3 most often.
   [[nodiscard]] static std::size_t members_of(std::uint64_t seed);

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/ensure.hpp"
+#include "actors/machine_wrapper.hpp"
 #include "tests/harness/core/check.hpp"
-#include "tests/harness/core/forwarding_machine.hpp"
 
 #include <exception>
 #include <memory>
@@ -15,23 +15,22 @@ namespace quorate::testing {
 
 /// Tells the checks of everything that it executes. A node answers what a machine throws, and goes on; where `may_throw` is
 /// false the run fails instead: whoever tests a machine wants to know.
-class watched_machine : public forwarding_machine {
+class watched_machine : public machine_wrapper {
 public:
   watched_machine(std::unique_ptr<state_machine> whole, node_id at, watchers& checks, verdict& result,
                   bool may_throw)
-      : forwarding_machine(std::move(whole)), at_(at), checks_(checks), result_(result),
-        may_throw_(may_throw) {}
+      : machine_wrapper(std::move(whole)), at_(at), checks_(checks), result_(result), may_throw_(may_throw) {}
 
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
     // A batch in which something was thrown comes again, command by command.
     if (std::exchange(told_, index) != index)
       checks_.tell(&check::executed, at_, index, commands);
-    telling([&] { forwarding_machine::apply(index, commands, state, answers); });
+    telling([&] { machine_wrapper::apply(index, commands, state, answers); });
   }
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override {
     machine_answer answer;
-    telling([&] { answer = forwarding_machine::query(request, view); });
+    telling([&] { answer = machine_wrapper::query(request, view); });
     return answer;
   }
 

@@ -79,6 +79,20 @@ private:
   mutable std::map<node_id, round_trip_window> windows_;  ///< by place
 };
 
+class simulated_machine final : public watched_machine {
+public:
+  simulated_machine(std::unique_ptr<state_machine> whole, node_id at, watchers& checks, sim_context& around,
+                    bool may_throw)
+      : watched_machine(std::move(whole), at, checks, around.result, may_throw), around_(around) {}
+
+  [[nodiscard]] bool is_built_in() const override {
+    return !around_.plan.as_user_code && !around_.mutants.replace_machine && watched_machine::is_built_in();
+  }
+
+private:
+  sim_context& around_;
+};
+
 // A node whose disk has failed is started again by whoever watches over it.
 constexpr duration watchdog = std::chrono::milliseconds(300);
 
@@ -137,15 +151,7 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
       set_up_shards(setup, place, how);
     setup.account = std::make_shared<simulated_account>(
         place, [this](node_id number) { return place_of(number); }, network_, around.events);
-    setup.make_machine = [this, make = work.make_machine(), &around, may_throw = how.machine_may_throw,
-                          place]() -> std::unique_ptr<state_machine> {
-      const auto id = node_of(place).id();
-      auto machine = make();
-      if (around.mutants.replace_machine)
-        machine = around.mutants.replace_machine(std::move(machine), id);
-      return std::make_unique<watched_machine>(std::move(machine), id, around.checks, around.result,
-                                               may_throw);
-    };
+    setup.make_machine = machines_at(place, work, around.checks, how);
     setup.rules_changed = [this, place](shared_rules now) { rules_[place] = std::move(now); };
     nodes_.push_back(std::make_unique<sim_node>(setup, make, around, *this, prng_.next()));
     auto* target = nodes_.back().get();
@@ -161,6 +167,17 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
         [target] { return target->stood_still(); }, prng_.next(),
         [this, place](const std::string& user) { return recognize(place, user); }));
   }
+}
+
+machine_factory cluster::machines_at(node_id place, const workload& work, watchers& checks,
+                                     const options& how) {
+  return [this, place, make = work.make_machine(), &checks, may_throw = how.machine_may_throw] {
+    const auto id = node_of(place).id();
+    auto machine = make();
+    if (around_.mutants.replace_machine)
+      machine = around_.mutants.replace_machine(std::move(machine), id);
+    return std::make_unique<simulated_machine>(std::move(machine), id, checks, around_, may_throw);
+  };
 }
 
 principal cluster::recognize(node_id place, const std::string& user) const {

@@ -61,6 +61,8 @@ private:
   [[nodiscard]] std::optional<node_id> place_of(node_id number) const;
   /// As the edge of the node there would know him by now.
   [[nodiscard]] principal recognize(node_id place, const std::string& user) const;
+  [[nodiscard]] machine_factory machines_at(node_id place, const workload& work, watchers& checks,
+                                            const options& how);
   void change_a_user();
   void ask_for_change(const fault& f);
   void go_on_by_force(const fault& f);

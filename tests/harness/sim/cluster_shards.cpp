@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The setup and the faults of a simulated cluster with keyspaces.
-#include "tests/harness/core/watched_machine.hpp"
 #include "tests/harness/sim/cluster.hpp"
 
 #include <algorithm>
@@ -19,16 +18,8 @@ void cluster::set_up_shards(node_setup& setup, node_id place, const options& how
   shards.holds_shards = place.value + plan.shards.routers <= plan.members + plan.spares + plan.observers;
   for (const auto& keyspace : plan.keyspaces) {
     shards.keyspaces.push_back(requested_keyspace(keyspace, plan));
-    shards.machines[keyspace.machine] = [this, make = load_->of(keyspace.name).make_machine(), place,
-                                         may_throw =
-                                             how.machine_may_throw]() -> std::unique_ptr<state_machine> {
-      const auto id = node_of(place).id();
-      auto machine = make();
-      if (around_.mutants.replace_machine)
-        machine = around_.mutants.replace_machine(std::move(machine), id);
-      return std::make_unique<watched_machine>(std::move(machine), id, around_.shards->of_machines(),
-                                               around_.result, may_throw);
-    };
+    shards.machines[keyspace.machine] =
+        machines_at(place, load_->of(keyspace.name), around_.shards->of_machines(), how);
   }
   setup.shards = std::move(shards);
 }

@@ -25,6 +25,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("level", s.level);
   visit("seed", s.seed);
   visit("machine", s.machine);
+  visit("as-user-code", s.as_user_code);
   visit("balancer", s.balancer);
   visit("sync", s.sync);
   visit("subscribers", s.subscribers);

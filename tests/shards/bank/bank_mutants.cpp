@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/bank_mutants.hpp"
 
+#include "actors/machine_wrapper.hpp"
 #include "protocols/messages.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/effects/majority_clock.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/state/store_keys.hpp"
-#include "tests/harness/core/forwarding_machine.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
 #include "tests/shards/bank/bank.hpp"
 #include "tests/shards/bank/bank_shapes.hpp"
@@ -33,17 +33,17 @@ struct execution {
   std::function<void(const command_view&)> proceed;
 };
 
-class defective_machine final : public forwarding_machine {
+class defective_machine final : public machine_wrapper {
 public:
   defective_machine(std::unique_ptr<state_machine> whole, void (*defect)(execution&), std::uint64_t replica)
-      : forwarding_machine(std::move(whole)), defect_(defect), replica_(replica) {}
+      : machine_wrapper(std::move(whole)), defect_(defect), replica_(replica) {}
 
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
     const auto rows = state_of_service(state, actor_service);
     const auto proceed = [&](const command_view& command) {
       std::vector<machine_answer> answer;
-      forwarding_machine::apply(index, {&command, 1}, state, answer);
+      machine_wrapper::apply(index, {&command, 1}, state, answer);
       answers.push_back(std::move(answer.front()));
     };
     for (const auto& command : commands) {
@@ -149,8 +149,8 @@ void retention_passes_cursor(execution& next) {
 }
 
 void numbers_restart(bank_options& how) {
-  struct keeps_source final : forwarding_machine {
-    using forwarding_machine::forwarding_machine;
+  struct keeps_source final : machine_wrapper {
+    using machine_wrapper::machine_wrapper;
     void skip_past(machine_state&, std::uint64_t) const override {}
   };
   how.damage = [](std::unique_ptr<state_machine> whole) {
