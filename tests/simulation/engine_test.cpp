@@ -3,6 +3,7 @@
 #include "tests/harness/core/event_queue.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/core/network_model.hpp"
+#include "tests/harness/core/slow_scenario.hpp"
 #include "tests/harness/core/wide_scenario.hpp"
 #include "tests/harness/sim/sim_node.hpp"
 
@@ -323,6 +324,9 @@ TEST_CASE("every kind of fault is drawn") {
         ++drawn[f.kind];
     for (const auto& f : s.faults)
       ++drawn[f.kind];
+    for (const auto& f : draw_slow_scenario(seed, false).faults)
+      if (f.kind >= fault_kind::slow_executor)
+        ++drawn[f.kind];
     for (const auto& f : sharded.faults)
       if (f.kind >= fault_kind::join)
         ++drawn[f.kind];

@@ -67,6 +67,10 @@ constexpr fault_shape shapes[] = {
     // Only scenarios with replicated actors have these.
     {fault_kind::calendar_ahead, "calendar_ahead", 0, 0, 0},
     {fault_kind::calendar_behind, "calendar_behind", 0, 0, 0},
+    // See slow_scenario.
+    {fault_kind::slow_executor, "slow_executor", 0, 0, 0},
+    {fault_kind::hung_disk, "hung_disk", 0, 0, 0},
+    {fault_kind::overload, "overload", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {

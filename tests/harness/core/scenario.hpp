@@ -60,6 +60,10 @@ enum class fault_kind : std::uint8_t {
   // For replicated actors:
   calendar_ahead,   ///< the node's calendar clock is `amount` milliseconds ahead
   calendar_behind,  ///< or behind
+  // For slow members and overload:
+  slow_executor,  ///< each command takes `amount` milliseconds longer to execute
+  hung_disk,      ///< no sync, flush or read of the journal ends, and the node cannot start
+  overload,       ///< the node's clients send `amount` more writes a second, without waiting for responses
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);
@@ -147,6 +151,10 @@ struct scenario {
   std::uint64_t level = level_newest;  ///< the newest feature level of the nodes' program, until an `upgrade`
   /// Nodes take a built-in machine for a user's, whose replays they check more strictly. Half of the seeds have it.
   bool as_user_code = true;
+  /// How long a group's executor takes for each command, which limits the group's capacity.
+  duration command_cost{};
+  /// Probes all nodes while the faults last, and adds the checks `readiness` and `queues`.
+  bool checks_service = false;
 
   /// The number of members that a seed stands for where nobody fixes it: 1 to 7, and 3 most often.
   [[nodiscard]] static std::size_t members_of(std::uint64_t seed);

@@ -72,6 +72,7 @@ struct sim_context {
   std::uint64_t verify_every = 1;  ///< steps of a role between two looks at its own invariants; 0: none
   std::map<std::string, std::uint64_t> rare{};  ///< how often the roles of all nodes took each rare path
   shard_checks* shards = nullptr;               ///< null without keyspaces; `checks` are those of group 0
+  std::uint64_t commands_applied = 0;           ///< by all machines together
 };
 
 }  // namespace quorate::testing

@@ -88,6 +88,11 @@ public:
   [[nodiscard]] bool is_built_in() const override {
     return !around_.plan.as_user_code && !around_.mutants.replace_machine && watched_machine::is_built_in();
   }
+  void apply(log_index index, std::span<const command_view> commands, machine_state& state,
+             std::vector<machine_answer>& answers) override {
+    around_.commands_applied += commands.size();
+    watched_machine::apply(index, commands, state, answers);
+  }
 
 private:
   sim_context& around_;
@@ -448,6 +453,15 @@ void cluster::flap(node_id n, time_point until) {
                        [this, n, until] { flap(n, until); });
 }
 
+void cluster::overload(node_id place, const fault& f) {
+  if (healed_ || f.amount == 0 || around_.events.now() >= f.at + f.lasts)
+    return;
+  clients_[place.value - 1]->flood(1);
+  const auto mean_gap = static_cast<std::uint64_t>(duration{std::chrono::seconds{1}}.count()) / f.amount;
+  around_.events.after(duration{prng_.between(1, 2 * mean_gap + 1)},
+                       [this, place, &f] { overload(place, f); });
+}
+
 void cluster::strike_links(const fault& f) {
   const auto first = f.nodes.front();
   // A script that was shrunk may have lost the second one.
@@ -594,6 +608,21 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
     }
     n.run_low();
     during(f.lasts, [&n] { n.have_room(); });
+    break;
+  case fault_kind::slow_executor:
+    n.slow_executor(std::chrono::milliseconds(f.amount));
+    during(f.lasts, [&n] { n.slow_executor({}); });
+    break;
+  case fault_kind::hung_disk:
+    n.hang_disk();
+    during(f.lasts, [&n] {
+      n.release_disk();
+      if (n.can_start())
+        n.start();
+    });
+    break;
+  case fault_kind::overload:
+    overload(place, f);
     break;
   case fault_kind::split:
   case fault_kind::one_way:

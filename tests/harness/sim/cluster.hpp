@@ -70,6 +70,7 @@ private:
   void strike_node(const fault& f, node_id place, sim_node& n);
   void isolate(const std::vector<node_id>& inside, bool in, bool out, duration lasts);
   void flap(node_id n, time_point until);
+  void overload(node_id place, const fault& f);
   void strike_links(const fault& f);
   void restart_after(sim_node& n, duration wait);
   void during(duration lasts, std::function<void()> end);

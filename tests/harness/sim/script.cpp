@@ -49,6 +49,8 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("disk.sync-max", s.sync_max);
   visit("disk.read-per-kib", s.read_per_kib);
   visit("execution-max", s.execution_max);
+  visit("command-cost", s.command_cost);
+  visit("checks-service", s.checks_service);
   visit("local-max", s.local_max);
   visit("clock-drift", s.clock_drift);
   visit("clients.operations-max", s.clients.operations_max);

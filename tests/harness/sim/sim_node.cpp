@@ -72,7 +72,7 @@ void sim_node::start() {
   setup_.state = &disk_->state();
   setup_.saved = &disk_->journal();
   setup_.shard_host = around_.shards != nullptr && setup_.level >= shards_level ? this : nullptr;
-  if (around_.plan.execution_max > duration{0})
+  if (has_threads())
     setup_.execution_of = [this](group_id group) { return threads_of(group); };
   settle_number();
   // A clock's origin means nothing; nothing may be concluded from it after a restart.
@@ -181,6 +181,8 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   assembly_.reset();
   mailbox_last_.clear();
   unsynced_.clear();
+  hung_operations_.clear();
+  board_ = {};
   syncing_ = false;
   reads_end_ = {};
   disk_broken_ = false;
@@ -269,6 +271,9 @@ void sim_node::thaw() {
 void sim_node::recover() {
   slowness_ = 1;
   sync_extra_ = {};
+  command_extra_ = {};
+  while (disk_hung_ > 0)
+    release_disk();
   calendar_error_ = {};
   disk_broken_ = false;
   disk_full_ = 0;
@@ -386,6 +391,8 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
       assembly_->on_shard(from.group, message);
     else
       assembly_->on(from.node, message);
+    if (around_.plan.checks_service && from.group == group_id{0})
+      update_board(message);
     return;
   }
   auto* role = find(to);

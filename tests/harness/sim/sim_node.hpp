@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/group_clock.hpp"
+#include "runtime/observe/status_board.hpp"
 #include "tests/harness/checks/shard_checks.hpp"
 #include "tests/harness/core/assembly.hpp"
 #include "tests/harness/core/sim_context.hpp"
@@ -55,6 +56,8 @@ public:
   [[nodiscard]] bool asleep(group_id group) const;
   [[nodiscard]] std::uint64_t life() const { return life_; }
   [[nodiscard]] const sim_disk& disk() const { return *disk_; }
+  /// Why `/readyz` would fail; empty if the node is ready. \pre scenario::checks_service
+  [[nodiscard]] std::string readiness_fault() const;
 
   /// \pre can_start()
   void start();
@@ -70,6 +73,10 @@ public:
   [[nodiscard]] duration stood_still() const;
   void slow_down(double factor) { slowness_ = factor; }
   void slow_disk(duration longer) { sync_extra_ = longer; }
+  void slow_executor(duration longer) { command_extra_ = longer; }
+  /// Counted, since faults may overlap.
+  void hang_disk() { ++disk_hung_; }
+  void release_disk();
   void break_disk() { disk_broken_ = true; }
   /// Counted, since faults may overlap.
   void fill_disk() { ++disk_full_; }
@@ -81,7 +88,9 @@ public:
   /// unlimited.
   void limit_disk(std::optional<std::uint64_t> bytes);
   /// It could not even save that it starts.
-  [[nodiscard]] bool can_start() const { return !alive_ && disk_full_ == 0 && !switched_off_; }
+  [[nodiscard]] bool can_start() const {
+    return !alive_ && disk_full_ == 0 && disk_hung_ == 0 && !switched_off_;
+  }
   /// Crashes, and cannot start until `switch_on`.
   void switch_off();
   void switch_on() { switched_off_ = false; }
@@ -121,6 +130,8 @@ private:
   class simulated_threads;
   /// See scenario::execution_max.
   [[nodiscard]] std::shared_ptr<execution_threads> threads_of(group_id group);
+  [[nodiscard]] bool has_threads() const;
+  void update_board(const box& message);
   void settle_number();
 
   struct waiting {
@@ -199,6 +210,16 @@ private:
         return;
       if (frozen_ > 0)
         frozen_events_.emplace_back(std::move(what));
+      else
+        what();
+    });
+  }
+  /// The same for an operation of the disk, which does not end while the disk hangs.
+  template <class F>
+  void after_disk(duration wait, F what) {
+    later(wait, [this, what = std::move(what)]() mutable {
+      if (disk_hung_ > 0)
+        hung_operations_.emplace_back(std::move(what));
       else
         what();
     });
@@ -282,6 +303,11 @@ private:
   bool disk_broken_ = false;
   int disk_full_ = 0;
   int disk_low_ = 0;
+  int disk_hung_ = 0;
+  std::vector<std::function<void()>> hung_operations_;
+  time_point sync_began_{};
+  duration command_extra_{};
+  status_board::contents board_;
   std::optional<std::uint64_t> disk_limit_;
   std::uint64_t exhausted_at_ = 0;       ///< bytes of the shards' stores
   std::map<group_id, unsigned> copies_;  ///< begun under the limit

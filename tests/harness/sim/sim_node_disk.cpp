@@ -54,7 +54,7 @@ void sim_node::mind_flush(group_id group) {
   auto& hosted = groups_.at(group);
   if (!hosted.state->flush_wanted() || std::exchange(hosted.flushing, true))
     return;
-  later(short_while(100, 50'000), [this, group] {
+  after_disk(short_while(100, 50'000), [this, group] {
     const auto found = groups_.find(group);
     if (found == groups_.end() || !std::exchange(found->second.flushing, false))
       return;  // it was erased meanwhile
@@ -159,13 +159,21 @@ void sim_node::await_sync(waiting w) {
     start_sync();
 }
 
+void sim_node::release_disk() {
+  if (--disk_hung_ > 0)
+    return;
+  for (auto& what : std::exchange(hung_operations_, {}))
+    later(duration{0}, std::move(what));
+}
+
 void sim_node::start_sync() {
+  sync_began_ = around_.events.now();
   syncing_ = true;
   ++around_.count.syncs;
   const auto& plan = around_.plan;
   const auto took = short_while(static_cast<std::uint64_t>(plan.sync_min.count() / 1000),
                                 static_cast<std::uint64_t>(plan.sync_max.count() / 1000));
-  later(took + sync_extra_, [this, upto = disk_->written()] {
+  after_disk(took + sync_extra_, [this, upto = disk_->written()] {
     syncing_ = false;
     disk_->end_sync(upto);
     tell_durable();
@@ -193,7 +201,7 @@ void sim_node::read(sim_role& by, read_effect&& effect) {
   const auto space = by.identity().at;
   if (space.role == role_kind::replica)
     write_lazy(space.group);
-  later(short_while(10, 1000), [this, space, serial = by.serial(), effect = std::move(effect)] {
+  after_disk(short_while(10, 1000), [this, space, serial = by.serial(), effect = std::move(effect)] {
     if (find(space, serial) == nullptr || dying_)
       return;
     journal_rows found;

@@ -4,6 +4,7 @@
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/sim/cluster.hpp"
+#include "tests/harness/sim/service_checks.hpp"
 #include "tests/harness/sim/shard_convergence.hpp"
 
 #include <algorithm>
@@ -99,6 +100,10 @@ private:
   void play() {
     const auto& plan = around_.plan;
     cluster_->begin();
+    if (plan.checks_service) {
+      check_readiness(*cluster_, around_, *work_, load_ ? &*load_ : nullptr);
+      check_queues(*cluster_, around_);
+    }
     if (how_.drive)
       how_.drive(*cluster_, around_);
     run_until(plan.faults_for, [] { return false; });
