@@ -42,6 +42,10 @@ home=${HOME:-$(getent passwd "$EUID" | cut -d: -f6)}
 found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath "$build")" | head -3) || true
 [[ -z $found ]] || { echo "the installed program names folders of the machine that built it:"; echo "$found"; exit 1; }
 
+# released_paths shows that no promised header lacks an internal one. The others are not installed.
+[[ ! -e $work/moved/include/quorate/runtime/server/etcd_boot.hpp ]]
+[[ ! -e $work/moved/include/quorate/overlay/runtime/server/etcd_boot.hpp ]]
+
 "$work/first_release/parts"
 "$work/first_release/cluster"
 "$work/first_release/own_sync"
