@@ -36,9 +36,11 @@ state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache>
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // The last level holds most of the data, whatever the store's size. See level_migration.hpp for other layouts.
   options.level_compaction_dynamic_level_bytes = true;
-  // Level 0 and the first level in use below it are small, and are rewritten every few seconds under load.
-  options.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
-                                   rocksdb::kLZ4Compression};
+  // Level 0 and the first level in use below it are small, and are rewritten every few seconds under load. But a compressed
+  // level can become that first one, and would then expand: a small disk has no room for that, and none has for the last level.
+  const auto first = scale < store_scale_max ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
+  options.compression_per_level = {rocksdb::kNoCompression, first, rocksdb::kLZ4Compression};
+  options.bottommost_compression = rocksdb::kLZ4Compression;
   // Compactions then move only references. The space_reclaimer collects the garbage.
   options.enable_blob_files = true;
   options.min_blob_size = blob_value_bytes_min;

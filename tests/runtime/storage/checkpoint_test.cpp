@@ -38,8 +38,12 @@ struct two_stores {
   }
   static void write(store& to, std::uint64_t index) {
     store_batch changes;
-    for (std::uint64_t i = 0; i < 100; ++i)
-      changes.put("k" + std::to_string(i * index), std::string(20 * i, static_cast<char>('a' + index)));
+    prng random{index};  // the sizes of files must not depend on compression
+    for (std::uint64_t i = 0; i < 100; ++i) {
+      std::string value(20 * i, '\0');
+      std::ranges::generate(value, [&] { return static_cast<char>(random.next()); });
+      changes.put("k" + std::to_string(i * index), value);
+    }
     REQUIRE(!to.write(changes, log_index{index}));
   }
   /// Returns all that the sink lacks.

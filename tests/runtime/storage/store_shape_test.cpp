@@ -116,6 +116,24 @@ TEST_CASE("a few small blob files do not make large older ones move") {
   CHECK(last_merged(60) == 61);
 }
 
+TEST_CASE("the last level is compressed, also while it is the only one") {
+  for (const auto scale : {small_scale, store_scale_max}) {
+    const temporary_directory directory;
+    const auto family = state_family_options(32u << 20, std::size_t{1} << 20, scale);
+    const auto tables = std::get<std::shared_ptr<rocks_database>>(
+        rocks_database::open("the state", directory / "state", database::may_be_new,
+                             rocks_database::small_options(), {{rocksdb::kDefaultColumnFamilyName, family}}));
+    rocksdb::WriteOptions options;
+    options.disableWAL = true;
+    for (auto round = 0; round < 2; ++round) {
+      for (auto i = 0; i < 200; ++i)
+        REQUIRE(tables->db().Put(options, std::to_string(i), std::string(500, 'x')).ok());
+      REQUIRE(tables->db().CompactRange({}, nullptr, nullptr).ok());
+    }
+    CHECK(tables->property(rocksdb::DB::Properties::kLiveSstFilesSize) < 20'000);
+  }
+}
+
 TEST_CASE("the tables of a store with fixed level sizes move to the last levels") {
   const temporary_directory directory;
   constexpr std::uint64_t rows = 12'000;
