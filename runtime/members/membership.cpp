@@ -507,7 +507,8 @@ void membership::verify() const {
          who() + "has told the edge that there is no majority, and knows of one");
   ENSURE(told_.room_to_free || !told_.room_to_grow,
          who() + "has told the edge that only what grows has room");
-  ENSURE(majority_ || told_.room_to_grow, who() + "has told the edge of full disks, and hears no majority");
+  ENSURE(majority_ || told_.room_to_grow || !names_of_full().empty(),
+         who() + "has told the edge of full disks, and hears no majority");
 }
 
 // --- what the edge may let in --------------------------------------------------------------------
@@ -518,16 +519,19 @@ bool membership::in_sight(node_id peer) const {
 }
 
 /// Whether a majority could take what is refused from this level on. Who is silent could not; who has just not been
-/// heard yet gets the benefit of the doubt. Without a majority it is not the disks that are short.
+/// heard yet gets the benefit of the doubt. Without a majority, commands wait until there is one, and are not judged
+/// again. Silent members then count with their last report, and a member that is full itself expects the same of them.
 bool membership::room_for(disk_level refused_from, time_point now) const {
   std::size_t able = 0;
   for (const auto& m : setup_.members) {
     const auto said = claims_.find(m.id);
     const auto roomy = said == claims_.end() || said->second.disk < refused_from;
-    const auto counts = m.id == setup_.self || in_sight(m.id) || is_new(m.id, now);
+    if (!majority_ && !roomy && m.id == setup_.self)
+      return false;
+    const auto counts = !majority_ || m.id == setup_.self || in_sight(m.id) || is_new(m.id, now);
     able += roomy && counts ? 1 : 0;
   }
-  return !majority_ || majority{setup_.members.size()}.reached(able);
+  return majority{setup_.members.size()}.reached(able);
 }
 
 /// Counts our own heartbeats beside the time: where this node itself has stood still, that says nothing about others.

@@ -316,6 +316,23 @@ TEST_CASE("writes are refused exactly where fewer than a majority could take the
       }
 }
 
+TEST_CASE("a member that starts on a full disk admits no writes before it hears a majority with room") {
+  auto full = setup(3);
+  full.room.level = disk_level::full;
+  lone_role<membership> m{full};
+  m.start();
+  CHECK(told(m) == "admission{majority, no room to grow}");
+  m.on(n2, beat(true));
+  CHECK(told(m) == "admission{majority}");
+}
+
+TEST_CASE("members that were full still count as full while the majority is away") {
+  lone_role<membership> m{setup(3)};
+  m.start();
+  pass_with(m, 2s, {{n2, beat(true, disk_level::full)}, {n3, beat(true, disk_level::full)}});
+  CHECK(pass_with(m, 3s, {}) == "admission{no majority, no room to grow}");
+}
+
 TEST_CASE("who is silent could take nothing; who has not been heard yet might") {
   lone_role<membership> m{setup(3)};
   m.start();
