@@ -12,7 +12,8 @@
 namespace quorate {
 
 std::optional<history_facts> history_status(const node_storage& storage, history_watch& peers,
-                                            std::string_view machine, std::uint64_t applied) {
+                                            std::string_view machine, std::uint64_t applied,
+                                            bool reads_disk) {
   const auto lineage = peers.lineage();
   if (lineage.bootstrap() == 0)
     return std::nullopt;
@@ -22,8 +23,9 @@ std::optional<history_facts> history_status(const node_storage& storage, history
                       .is_automatic = has_origin(lineage, automatic_restore),
                       .index = applied,
                       .others = peers.rivals(),
-                      .set_aside = data_set_aside(storage.disk->path())};
-  if (facts.others.empty() && peers.fence().empty())
+                      .set_aside =
+                          reads_disk ? data_set_aside(storage.disk->path()) : std::vector<std::string>{}};
+  if (!reads_disk || (facts.others.empty() && peers.fence().empty()))
     return facts;
   const auto state = storage.state->view();
   if (const auto point = decode_applied_point(state->get(store_keys::applied).value_or("")))

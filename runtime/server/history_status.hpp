@@ -10,8 +10,9 @@
 namespace quorate {
 
 /// Returns nothing before the node has a cluster. `applied` is the replica's index. The state is read only after a conflict,
-/// so that the page does not depend on a slow or damaged store.
+/// so that the page does not depend on a slow or damaged store. Without `reads_disk`, the result lacks the folders and keys.
 [[nodiscard]] std::optional<history_facts> history_status(const node_storage& storage, history_watch& peers,
-                                                          std::string_view machine, std::uint64_t applied);
+                                                          std::string_view machine, std::uint64_t applied,
+                                                          bool reads_disk);
 
 }  // namespace quorate

@@ -157,7 +157,6 @@ page_facts node_monitor::facts() const {
   f.journal_bytes = storage_.journal->disk_bytes();
   f.state_bytes = storage_.state->disk_bytes() + storage_.shards->disk_bytes();
   f.shards = parts_.host->shard_figures();
-  f.replicas_set_aside = storage_.shards->set_aside();
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
     f.links[id] = {link->in_flight(), link->dropped()};
@@ -174,8 +173,14 @@ void node_monitor::set_scale_down_blocked(const std::string& reason) {
 std::string node_monitor::cluster() const {
   const auto board = parts_.host->figures();
   auto shown = facts();
-  if (parts_.history != nullptr)
-    shown.history = history_status(storage_, *parts_.history, facts_.machine, board.replica.next);
+  const auto gather = [this, applied = board.replica.next](bool reads_disk) {
+    return std::pair{reads_disk ? storage_.shards->set_aside() : 0,
+                     parts_.history != nullptr
+                         ? history_status(storage_, *parts_.history, facts_.machine, applied, reads_disk)
+                         : std::nullopt};
+  };
+  const auto found = disk_.read(std::bind_front(gather, true));
+  std::tie(shown.replicas_set_aside, shown.history) = found ? *found : gather(false);
   return cluster_page(shown, board);
 }
 
@@ -215,7 +220,8 @@ cluster_status node_monitor::status_of_cluster() const {
 
 cluster_status node_monitor::executed_status() const {
   auto board = parts_.host->figures();
-  const auto row = board.founded ? storage_.state->view()->get(store_keys::epoch) : std::nullopt;
+  const auto read = [this] { return storage_.state->view()->get(store_keys::epoch); };
+  const auto row = board.founded ? disk_.read(read).value_or(std::nullopt) : std::nullopt;
   if (auto stored = std::make_shared<wire::Epoch>(); row && stored->ParseFromString(*row))
     board.replica.epoch = std::move(stored);
   return status_on(board);
@@ -300,12 +306,18 @@ std::string node_monitor::metrics_with(http_traffic http, bool with_etcd_names) 
   for (std::size_t i = 0; i < lines.size(); ++i)
     f.log_lines[std::string{level_names[i]}] = lines[i];
   if (f.board.founded)
-    f.machine = machine_->figures(machine_view{storage_.state->recent_view()});
-  f.actors = actors_.figures(f.page.shards);
+    f.machine = machine_figures();
+  f.actors = disk_.read([this, shards = f.page.shards] { return actors_.figures(shards); })
+                 .value_or(actor_figures{});
   f.process = read_process_figures();
   if (parts_.state_writes != nullptr)
     f.state_writes = parts_.state_writes->get();
   return metrics_page(f) + (with_etcd_names ? etcd_metrics_page(f) : "");
+}
+
+std::vector<std::pair<std::string, double>> node_monitor::machine_figures() const {
+  return disk_.read([this] { return machine_->figures(machine_view{storage_.state->recent_view()}); })
+      .value_or(std::vector<std::pair<std::string, double>>{});
 }
 
 std::string node_monitor::actor_status() const {
@@ -316,7 +328,7 @@ std::string node_monitor::console(std::uint64_t since) const {
   const auto board = parts_.host->figures();
   std::vector<std::pair<std::string, double>> machine;
   if (board.founded)
-    machine = machine_->figures(machine_view{storage_.state->recent_view()});
+    machine = machine_figures();
   return console_state(*console_, since, facts(), board, readiness(board), sampler_.latest(), measures_.get(),
                        machine);
 }
@@ -364,6 +376,9 @@ void node_monitor::sample(const http_traffic& traffic) {
     show_figures(*console_, facts_.name, sampler_.latest(), board);
   }
   parts_.audit->flush();
+  // Caches it now: a write that hangs later would block this read of the journal.
+  if (board.founded)
+    static_cast<void>(cluster_id());
 }
 
 void node_monitor::report(const request_report& request) {

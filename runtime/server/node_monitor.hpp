@@ -14,6 +14,7 @@
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/actor_survey.hpp"
+#include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
 #include "runtime/tls/tls_watch.hpp"
 #include "runtime/transport/transport.hpp"
@@ -93,6 +94,8 @@ private:
   [[nodiscard]] cluster_status status_on(const status_board::contents& board) const;
   /// The figures for consoles that are not rates.
   [[nodiscard]] wire::Figures gauges(const status_board::contents& board);
+  /// Empty while the disk hangs.
+  [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
   /// Empty without TLS.
   [[nodiscard]] std::vector<certificate_expiry> expiries() const;
   /// \pre the node has a cluster
@@ -121,6 +124,7 @@ private:
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::uint64_t samples_ = 0;
   std::uint64_t data_bytes_ = 0;  ///< measured at every tenth sample
+  mutable timed_reader disk_;     ///< the last member, because its reads use the others
 };
 
 }  // namespace quorate
