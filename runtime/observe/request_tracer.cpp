@@ -57,16 +57,21 @@ void request_tracer::keep(std::vector<span> spans) {
     collector_->add(std::move(spans));
 }
 
+void request_tracer::log_omitted() {
+  if (omitted_ > 0 && setup_.now() - omitted_since_ >= std::chrono::seconds{1})
+    setup_.warn("slow: " + std::to_string(std::exchange(omitted_, 0)) + " more requests in that second");
+}
+
 bool request_tracer::may_log_slow_request() {
+  log_omitted();
   const auto now = setup_.now();
-  if (!slow_since_ || now - *slow_since_ >= std::chrono::seconds{1}) {
-    if (slow_count_ > slow_lines_per_second)
-      setup_.warn("slow: " + std::to_string(slow_count_ - slow_lines_per_second) +
-                  " more requests in that second");
-    slow_since_ = now;
-    slow_count_ = 0;
-  }
-  return ++slow_count_ <= slow_lines_per_second;
+  const auto paid_at = std::max(lines_paid_at_, now) + std::chrono::seconds{1};
+  const auto may_log = paid_at - now <= std::chrono::seconds{slow_lines_per_second};
+  if (may_log)
+    lines_paid_at_ = paid_at;
+  else if (omitted_++ == 0)
+    omitted_since_ = now;
+  return may_log;
 }
 
 void request_tracer::log_slow_request(const request_report& request, const stage_times& parts,

@@ -15,6 +15,7 @@ namespace quorate {
 /// Keeps one node's spans, exports them, and logs slow requests. `report` and `add_votes` are not reentrant.
 class request_tracer {
 public:
+  /// Only after a quiet time. Under a steady stream of slow requests, one a second is logged.
   static constexpr std::uint64_t slow_lines_per_second = 10;
   /// How long, and for how many traced batches, a vote is awaited.
   static constexpr duration vote_wait_max = std::chrono::seconds{30};
@@ -36,6 +37,8 @@ public:
 
   /// Returns true if the caller should ask the other nodes to add their votes for the request's batch.
   [[nodiscard]] bool report(const request_report& request);
+  /// Logs how many slow requests were left out, at most once a second. Call it regularly, and not during `report`.
+  void log_omitted();
   /// Adds this node's votes for batches that other nodes have traced. A vote that is not durable yet is added by
   /// a later call, so call it regularly, also with no batches, and from one thread at a time.
   void add_votes(const std::vector<traced_batch>& batches);
@@ -53,8 +56,9 @@ private:
   stage_board stages_;
   kept_traces traces_;
   std::unique_ptr<span_export> collector_;
-  std::optional<time_point> slow_since_;  ///< the start of the second that `slow_count_` covers
-  std::uint64_t slow_count_ = 0;
+  time_point lines_paid_at_{};  ///< each line moves it a second further into the future
+  time_point omitted_since_{};
+  std::uint64_t omitted_ = 0;
   std::vector<std::pair<traced_batch, time_point>> awaited_votes_;  ///< with their deadlines
 };
 

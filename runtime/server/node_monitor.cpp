@@ -379,6 +379,8 @@ void node_monitor::sample(const http_traffic& traffic) {
   // Caches it now: a write that hangs later would block this read of the journal.
   if (board.founded)
     static_cast<void>(cluster_id());
+  const std::lock_guard lock{mutex_};
+  tracer_.log_omitted();
 }
 
 void node_monitor::report(const request_report& request) {

@@ -85,6 +85,17 @@ TEST_CASE("the tracer logs at most ten slow requests a second and counts the res
   CHECK(!tracer.report(request));
   REQUIRE(lines.size() == 12);
   CHECK(lines[10] == "slow: 3 more requests in that second");
+
+  // A steady stream gets one line and one count a second, and its last count is not lost.
+  lines.clear();
+  for (auto i = 0; i < 52; ++i) {
+    now += 200ms;
+    CHECK(!tracer.report(request));
+  }
+  CHECK(lines.size() == 20);
+  now += 1s;
+  tracer.log_omitted();
+  CHECK(lines.back() == "slow: 2 more requests in that second");
 }
 
 TEST_CASE("a trace gets the vote of a node whose disk is slower than the news of the trace") {
