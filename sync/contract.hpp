@@ -10,14 +10,23 @@
 #include "actors/role_limits.hpp"
 #include "sync/messages.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace quorate::sync {
 
 using strategy_options = std::map<std::string, std::string>;
+
+/// What the node's disk can take at present.
+struct intake {
+  bool is_congested = false;  ///< peers' messages are dropped, so their silence means nothing
+  /// Set if the disk is too full for log entries. Only a snapshot up to this size helps then.
+  std::optional<std::uint64_t> snapshot_bytes_max = std::nullopt;
+};
 
 /// What a sync role is made from.
 struct sync_setup {
@@ -28,6 +37,7 @@ struct sync_setup {
   role_limits memory{};
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
   strategy_options options{};  ///< \pre the strategy has checked them
+  std::function<intake()> disk = [] { return intake{}; };
 };
 
 /// What the sync role of a node may send, and what it takes.

@@ -201,6 +201,8 @@ private:
   /// Counts and logs a chunk that is damaged.
   [[nodiscard]] bool is_intact(node_id from, const with_payload<wire::Entries>& msg, out& o);
   void end_transfer(out& o);
+  /// Ends a transfer for which the disk is too full. While it stays so, the next one begins after a few seconds.
+  void postpone(out& o);
   /// After a snapshot: replays the spool, and requests the rest of the log once that is used up.
   void continue_with_log(out& o);
   void verify_getting(const transfer& t) const;
@@ -280,6 +282,7 @@ private:
   std::optional<catch_up> offered_;            ///< by one who was not asked
   std::optional<std::vector<node_id>> alive_;  ///< see catch_up
   time_point alive_at_{};
+  time_point postponed_until_{};
   log_spool spool_;
   read_pace slices_;
   bool reading_ = false;  ///< `read_on` is set

@@ -87,7 +87,8 @@ void exchange::on(node_id, const catch_up& msg, out& o) {
 void exchange::begin(const catch_up& msg, out& o) {
   transfer t;
   t.peers = sources(msg);
-  if (t.peers.empty())
+  const auto is_paused = !msg.whole && setup_.disk().snapshot_bytes_max;
+  if (t.peers.empty() || (is_paused && o.now() < postponed_until_))
     return;
   t.follow = follows_ && has_no_vote();
   t.whole = msg.whole;
@@ -107,7 +108,7 @@ void exchange::begin(const catch_up& msg, out& o) {
           ? severity::info
           : severity::debug;
   getting_->told = level == severity::info;
-  o.note(level,
+  o.note(is_paused ? severity::debug : level,
          "asking " + name_of(getting_->peers.front(), setup_.members, observers_) + " for " +
              (msg.whole ? "a full snapshot" : "all entries from index " + std::to_string(msg.next.value)));
   ask(o);
@@ -140,7 +141,7 @@ void exchange::ask(out& o) {
   msg.set_bytes(t.chunk_bytes);
   msg.set_part_bytes(part_bytes(t.chunk_bytes));
   msg.set_follow(t.follow);
-  msg.set_state(t.whole);
+  msg.set_state(t.whole || setup_.disk().snapshot_bytes_max);
   if (t.question > 0) {
     const auto& q = t.copy->question();
     msg.set_part(t.part);
@@ -234,6 +235,11 @@ void exchange::on(node_id from, const with_payload<wire::Entries>& msg, out& o) 
     return;
   }
   count_if_late(msg.head.token(), o);
+  if (setup_.disk().snapshot_bytes_max) {
+    if (is_from_source(from, msg.head.token()) && !getting_->snapshot)
+      postpone(o);
+    return;
+  }
   if (msg.head.token() == 0 && !getting_) {
     rare(o, "sync: is sent entries that it has not asked for");
     offered_ = catch_up{stands_, {from}, log_index{msg.head.end()}};
@@ -363,6 +369,12 @@ void exchange::end_transfer(out& o) {
   getting_.reset();
 }
 
+void exchange::postpone(out& o) {
+  postponed_until_ = o.now() + std::chrono::seconds{3};
+  tell_peer_of_view(true, o);
+  end_transfer(o);
+}
+
 void exchange::on(node_id, const came_to& msg, out& o) {
   stands_ = msg.next;
   if (msg.transfer == token{} && !getting_) {
@@ -414,10 +426,17 @@ void exchange::on(node_id, const came_to& msg, out& o) {
 
 void exchange::continue_with_log(out& o) {
   auto& t = *getting_;
+  const auto disk = setup_.disk();
+  if (disk.snapshot_bytes_max)
+    return postpone(o);
   // If the last entries have not advanced the replica, they do not fit its history.
   if (spool_.has(t.applied) && t.replaying != t.applied) {
     t.replaying = t.applied;
-    spool_.read(t.applied, entries_max * chunk_bytes_max_, o);
+    t.rereads = disk.is_congested;
+    if (t.rereads)
+      o.set_timer(spool_due, setup_.again / 4);
+    else
+      spool_.read(t.applied, entries_max * chunk_bytes_max_, o);
     return;
   }
   t.replaying.reset();

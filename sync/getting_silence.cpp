@@ -49,7 +49,7 @@ void exchange::count_if_late(std::uint64_t id, out& o) {
 
 void exchange::mind_silence(out& o) {
   // While our own replica is at work it is not the peer who is silent.
-  if (!getting_ || getting_->with_replica > 0 || throttled(o))
+  if (!getting_ || getting_->with_replica > 0 || throttled(o) || setup_.disk().is_congested)
     return;
   auto& t = *getting_;
   if (t.replaying || (t.copy && t.copy->comparing()) || (t.snapshot && t.snapshot->retry_at))

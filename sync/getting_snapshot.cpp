@@ -35,6 +35,8 @@ void exchange::state_offered(const wire::SnapshotPart& msg, out& o) {
     finish(o);
     return;
   }
+  if (!t.snapshot && !t.whole && msg.disk_bytes() > setup_.disk().snapshot_bytes_max.value_or(UINT64_MAX))
+    return postpone(o);
   t.at = log_index{msg.at()};
   t.view = msg.view();
   t.heard = o.now();

@@ -22,14 +22,17 @@ inline constexpr std::size_t large = 400'000;  // three do not fit into one part
 
 /// A sync role of three nodes.
 struct sync_fixture : lone_role<push_pull> {
-  explicit sync_fixture(node_id self, std::shared_ptr<slow_account> links = std::make_shared<slow_account>())
+  explicit sync_fixture(node_id self, std::shared_ptr<slow_account> links = std::make_shared<slow_account>(),
+                        std::shared_ptr<sync::intake> room = std::make_shared<sync::intake>())
       : lone_role{sync::sync_setup{{{n1, "n1", disk_id{1}}, {n2, "n2", disk_id{2}}, {n3, "n3", disk_id{3}}},
                                    self,
                                    boot_id{4},
                                    300ms,
                                    {},
-                                   links}},
-        account(std::move(links)) {
+                                   links,
+                                   {},
+                                   [room] { return *room; }}},
+        account(std::move(links)), disk(std::move(room)) {
     start();
   }
   [[nodiscard]] wire::Pull pulled() const {
@@ -38,6 +41,7 @@ struct sync_fixture : lone_role<push_pull> {
     return found.front();
   }
   std::shared_ptr<slow_account> account;
+  std::shared_ptr<sync::intake> disk;
 };
 
 inline constexpr std::uint64_t read_timer = 5;

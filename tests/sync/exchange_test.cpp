@@ -220,6 +220,43 @@ std::size_t go_on(pair_of_nodes& p, std::vector<part> parts) {
 
 }  // namespace
 
+TEST_CASE("a disk that fills during a snapshot takes no log after it") {
+  pair_of_nodes p{12, 12};
+  const auto asked = p.ask_about_state();
+  p.behind.disk->snapshot_bytes_max = 0;
+  go_on(p, p.parts(asked));
+  CHECK(p.own.next() == log_index{12});
+  CHECK(p.behind.sent<wire::Pull>().empty());
+}
+
+TEST_CASE("a full disk takes no entries, and a snapshot only if it is small enough") {
+  pair_of_nodes p{3};
+  const auto chunks = p.entries(p.ask());
+  p.behind.disk->snapshot_bytes_max = 100;
+  p.behind.on(n2, chunks.at(0));
+  CHECK(p.behind.sent<apply_entries>().empty());
+  for (const auto bytes : {101U, 100U}) {
+    p.behind.on(n1, catch_up{p.own.next(), {n2}});
+    CHECK(p.behind.sent<wire::Pull>().empty());
+    p.behind.pass(3s);
+    auto offer = p.parts(p.ask()).at(0);
+    offer.head.set_disk_bytes(bytes);
+    p.behind.on(n2, offer);
+    CHECK(p.behind.sent<begin_other>().size() == (bytes == 100 ? 1 : 0));
+  }
+}
+
+TEST_CASE("a request is not repeated while the node drops the responses") {
+  pair_of_nodes p{3};
+  p.ask();
+  for (const auto is_congested : {true, true, true, false}) {
+    p.behind.disk->is_congested = is_congested;
+    p.behind.pass(300ms);
+    p.behind.tick();
+    CHECK(p.behind.sent<wire::Pull>().empty() == is_congested);
+  }
+}
+
 TEST_CASE(
     "a state comes in parts below the limit, across which pairs are cut, and then the rest by entries") {
   pair_of_nodes p{12, 12};
