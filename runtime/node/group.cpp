@@ -175,7 +175,8 @@ void group::start(node_identity& who) {
   const auto* strategy = setup_.shard ? sync::find_strategy("push-pull") : node_.catching_up;
   recover_and_run(
       strategy->make({std::move(everyone), node_.self, token_boot, node_.timings.pull_again, node_.memory,
-                      node_.account, setup_.shard ? sync::strategy_options{} : node_.sync_options}),
+                      node_.account, setup_.shard ? sync::strategy_options{} : node_.sync_options,
+                      std::bind_front(node_.intake, setup_.id)}),
       who.of(lasting_role(role_kind::sync, setup_.id)), *node_.saved, runner_);
   for (const auto& own : epochs)
     run_epoch(own.record, own.at, who);

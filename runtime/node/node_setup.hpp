@@ -87,6 +87,9 @@ struct node_setup {
   std::string etcd_member = {};
   std::string cluster_token = {};
   std::string imported_snapshot = {};
+
+  /// What the disk can take for a group. Called from its sync role.
+  std::function<sync::intake(group_id)> intake = [](group_id) { return sync::intake{}; };
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

@@ -29,11 +29,13 @@ struct writer {
   }
 
   void commit() {
+    setup_.committing(false, self_->mailbox().empty());
     if (const auto failed = setup_.target->commit(std::move(ops_), sync_)) {
       setup_.fatal("the journal cannot be written: " + failed->message);
       self_->quit(caf::sec::runtime_error);
       return;
     }
+    setup_.committing(true, self_->mailbox().empty());
     ops_.clear();
     sync_ = false;
     for (const auto& [role, ticket] : waiting_)

@@ -14,6 +14,8 @@ struct journal_actor_setup {
   std::function<void(const std::string& message)> fatal;
   bool detached =
       true;  ///< on a thread of its own, since commits block; false under a deterministic scheduler
+  /// Called before and after each commit. `is_last`: no other save is waiting.
+  std::function<void(bool has_ended, bool is_last)> committing = [](bool, bool) {};
 };
 
 /// Turns all waiting saves into one commit with one sync, then tells the roles.

@@ -25,10 +25,10 @@ def in_private_mounts(test):
     return run
 
 
-def mount_small_disks(cluster, nodes):
+def mount_small_disks(cluster, nodes, mib=DISK_MIB):
     for node in nodes:
         node.directory.mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "small", node.directory],
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m,mode=700", "small", node.directory],
                        check=True)
         cluster.callback(subprocess.run, ["umount", "--lazy", node.directory])
 
@@ -91,3 +91,21 @@ class FullDisk(unittest.TestCase):
             count = fill(node, lambda _: ("POST", "/command?service=0&key=k"))
             self.assertEqual(write(node, "POST", "/log/trim", {"before": count}).status, 200)
             self.check_emptied(cluster, 0)
+
+    @in_private_mounts
+    def test_one_full_member_pauses_and_returns_when_the_data_is_deleted(self):
+        with Cluster(tls=False) as cluster:
+            n1, _, n3 = cluster.nodes
+            mount_small_disks(cluster, [n3], 64)
+            cluster.start()
+            for number in range(280):
+                wait_until("a write", lambda: write(n1, "PUT", f"/kv/k{number}", VALUE).status == 200)
+            wait_until("the pause", lambda: "pausing replication" in n3.log())
+            n3.kill().start()
+            wait_until("a failed probe", lambda: b"below the reserve" in n3.request("GET", "/readyz").body)
+            for number in range(1, 280):
+                response = write(n1, "DELETE", f"/kv/k{number}")
+            n1.ok("POST", "/compact?timeout_ms=60000", {"revision": response.json()["revision"]})
+            wait_until("the deletes", lambda: n3.request("GET", "/kv/k1").status == 404)
+            self.assertEqual(n3.wait_until_ready().ok("GET", "/kv/k0").body, VALUE)
+            self.assertEqual(n3.log().count(" boot "), 2)

@@ -9,6 +9,7 @@
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
 #include "runtime/node/shell/node_runner.hpp"
+#include "runtime/node/shell/peer_intake.hpp"
 #include "runtime/node/shell/pooled_threads.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
 #include "runtime/placement/planner.hpp"
@@ -66,6 +67,21 @@ gateway_actor spawn_gateway(caf::actor_system& system, caf::execution_unit* loop
                          : system.spawn<impl>(std::move(replies), std::move(feeds));
 }
 
+std::shared_ptr<peer_intake> limit_intake(const shell_environment& environment, node_host_setup& setup,
+                                          journal_actor_setup& writer) {
+  const auto* disk = disk_backed::of(*setup.node.state);
+  if (disk == nullptr || !setup.published || !setup.threads)
+    return nullptr;
+  auto intake = std::make_shared<peer_intake>(environment, *disk);
+  intake->measure(setup.node.measured);
+  writer.committing = std::bind_front(&peer_intake::committing, intake);
+  setup.node.intake = std::bind_front(&peer_intake::of, intake);
+  setup.published = [intake, publish = setup.published](const role_address& at, const auto& handle) {
+    publish(at, intake->guard(at, handle));
+  };
+  return intake;
+}
+
 }  // namespace
 
 /// How many replicas have stepped aside.
@@ -107,7 +123,9 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
     if (setup.loop != nullptr && disk_backed::of(*setup.node.state) != nullptr)
       spread_work(setup.node);
   }
-  environment_->journal = spawn_journal(system, {setup.target, setup.fatal, setup.threads});
+  journal_actor_setup writer{setup.target, setup.fatal, setup.threads};
+  intake_ = limit_intake(*environment_, setup, writer);
+  environment_->journal = spawn_journal(system, std::move(writer));
   environment_->rows = spawn_row_reader(system, {setup.target, setup.fatal, setup.threads});
   for (const auto& [name, actor] :
        {std::pair{"journal", caf::actor_cast<caf::strong_actor_ptr>(environment_->journal)},
@@ -128,7 +146,8 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                           .withdrawn = setup.withdrawn,
                           .members_changed = setup.members_changed,
                           .restart = setup.restart,
-                          .traced = setup.traced};
+                          .traced = setup.traced,
+                          .intake = intake_};
   // Gateway, clients' service and node first: the roles that `node` starts talk to them.
   client_service_setup service{setup.node.cluster,
                                own_,
@@ -307,6 +326,8 @@ bool node_host::tell_room(const disk_room& room) {
 }
 
 bool node_host::tell_measured(const disk_measured& measured) {
+  if (intake_)
+    intake_->measure(measured);
   const auto handle = local_role<reconciler>(*environment_->links);
   if (handle)
     caf::anon_send(handle, own_, measured);

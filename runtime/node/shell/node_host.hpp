@@ -22,6 +22,7 @@ namespace quorate {
 class access_control;
 class keyspace_streams;
 class live_actors;
+class peer_intake;
 class user_query_pool;
 class worker_pool;
 
@@ -134,6 +135,7 @@ private:
   std::unique_ptr<worker_pool> long_query_pool_;  ///< for all groups
   std::unique_ptr<user_query_pool> user_query_pool_;
   std::unique_ptr<user_query_pool> execution_pool_;  ///< null without an event loop
+  std::shared_ptr<peer_intake> intake_;              ///< null without a disk
   vital_parts vital_;
   caf::strong_actor_ptr node_;
   caf::actor_system& system_;

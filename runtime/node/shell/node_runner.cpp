@@ -6,6 +6,7 @@
 #include "actors/shell/shard_relay.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
+#include "runtime/node/shell/peer_intake.hpp"
 #include "runtime/node/shell/shard_lifecycle.hpp"
 #include "runtime/placement/reconciler.hpp"
 #include "runtime/replica/replica.hpp"
@@ -127,6 +128,8 @@ node_actor::behavior_type node_runner::make_behavior() {
         });
       },
       [this](const origin&, const connectivity& msg) {
+        if (parts_.intake)
+          parts_.intake->on(msg);
         if (parts_.traced)
           parts_.traced(msg.traced);
         parts_.board->set([&](auto& board) {
@@ -135,6 +138,8 @@ node_actor::behavior_type node_runner::make_behavior() {
         });
       },
       [this](const origin& from, const replica_stats& msg) {
+        if (from.group == group_id{0} && parts_.intake)
+          parts_.intake->on(msg);
         if (from.group == group_id{0})
           parts_.board->set([&](auto& board) { board.replica = msg; });
         else

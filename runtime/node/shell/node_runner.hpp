@@ -46,6 +46,7 @@ struct node_runner_parts {
   std::function<void(const wire::Epoch&)> members_changed;
   std::function<void()> restart;
   std::function<void(const std::vector<traced_batch>&)> traced;
+  std::shared_ptr<peer_intake> intake = {};  ///< may be null
 
   /// Makes the actor vital, and reachable at `address`. If the host has stopped, tells it to end and returns false.
   bool keep(const role_address& address, const caf::strong_actor_ptr& handle) const;

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/node/log_pause.hpp"
+
+#include "runtime/replica/copy_space.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+void log_pause::on(const std::optional<disk_space>& space, bool holds_shards) {
+  space_ = space;
+  holds_shards_ = holds_shards;
+  decide();
+}
+
+void log_pause::on(const connectivity& peers) {
+  const auto has_more_room = [&](const wire::Member& member) {
+    const auto peer = peers.peers.find(node_id{member.id()});
+    return peer != peers.peers.end() && (peer->second.reachable || peers.awaits_members) &&
+           peer->second.disk < std::max(peers.disk, disk_level::full);
+  };
+  is_needed_ = votes_in_ &&
+               2 * std::ranges::count_if(votes_in_->members(), has_more_room) <= votes_in_->members_size();
+  decide();
+}
+
+void log_pause::on(const replica_stats& replica) {
+  constexpr std::uint64_t negligible_batches = 8;
+  votes_in_ = replica.member ? replica.epoch : nullptr;
+  std::uint64_t newest = 0;  // stays 0 until a peer has reported
+  for (const auto& [node, next] : replica.others)
+    newest = std::max(newest, next);
+  if (newest > 0 || replica.next == 0 || (votes_in_ && votes_in_->members_size() == 1))
+    is_behind_ = (is_behind_ || paused_) && newest > replica.next + negligible_batches;
+  decide();
+}
+
+std::uint64_t log_pause::floor() const {
+  const auto bytes =
+      (copy_space::floor_of(*space_, false) + space_->headroom / 8) / (is_needed_ || holds_shards_ ? 2 : 1);
+  return paused_ ? bytes + bytes / 8 : bytes;
+}
+
+void log_pause::decide() {
+  paused_ = space_ && (is_behind_ || !is_needed_) && std::min(space_->free, space_->journal_free) < floor();
+}
+
+std::optional<std::uint64_t> log_pause::snapshot_bytes_max() const {
+  if (!paused_)
+    return std::nullopt;
+  // No state frees a separate disk of the journal, which is the fuller one if the state's has room.
+  const auto usable = space_->free < floor() ? space_->free + space_->state + space_->staged : 0;
+  return usable - std::min(usable, floor());
+}
+
+}  // namespace quorate

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides when a node with a full disk stops following the log of group 0.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/disk_backed.hpp"
+#include "runtime/messages/local_messages.hpp"
+
+namespace quorate {
+
+/// Group 0 pauses later than a shard (see replica_pause), at a *floor* of about half of the reserve, because requests depend on
+/// its users and shard map. A node that holds shards needs the map to shed them, and goes on to half of the floor. So does a
+/// member that the majority needs, while it catches up. After that it never pauses, since the cluster refuses growing commands.
+/// Invariant: the floor does not depend on the past, so restarts use up no space.
+class log_pause {
+public:
+  /// `space` is that of group 0's store; nothing while the disks are above the reserve.
+  void on(const std::optional<disk_space>& space, bool holds_shards);
+  void on(const connectivity& peers);
+  void on(const replica_stats& replica);
+
+  [[nodiscard]] bool paused() const { return paused_; }
+  /// While paused: the size of the largest state that would end the pause in place of the present one.
+  [[nodiscard]] std::optional<std::uint64_t> snapshot_bytes_max() const;
+
+private:
+  [[nodiscard]] std::uint64_t floor() const;
+  void decide();
+
+  std::optional<disk_space> space_;
+  std::shared_ptr<const wire::Epoch> votes_in_;  ///< null without a vote
+  bool holds_shards_ = false;
+  bool is_needed_ = false;
+  bool is_behind_ = true;  ///< since the start or a pause
+  bool paused_ = false;
+};
+
+}  // namespace quorate
