@@ -199,6 +199,10 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   if (const auto certificates = expiries(); !certificates.empty())
     f.certificate = certificate_check(certificates);
   auto all = readiness_checks(board, f);
+  if (const auto view = parts_.host->shard_view(); view && spec_.observe.shutdown_delay > duration{} &&
+                                                   view->map->is_draining(facts_.self) &&
+                                                   view->map->held_by(facts_.self).empty())
+    all.push_back({"removal", "This node is about to be removed from the cluster.", errc::shutting_down});
   // A stalled event loop leaves the board as it was when all was well.
   for (auto& check : liveness_checks(board, heartbeat_, std::chrono::steady_clock::now()))
     if (!check.fault.empty())
