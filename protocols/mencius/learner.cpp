@@ -236,6 +236,10 @@ void learner::count(node_id voter, const NoopVote& vote, out& o) {
     rare(o, "mencius learner: no room for a range's votes");
   for (const auto& [begin, end] : result.chosen)
     noop(vote.lane(), lanes_.slot_at(vote.lane(), begin), lanes_.slot_at(vote.lane(), end), o);
+  const auto owner = lanes_.owner(vote.lane());
+  if (!result.chosen.empty() && owner != self_ && quorate::from_wire(vote.ballot()).node != owner &&
+      slow_.revoked(vote.lane(), vote.from(), vote.to(), vote.from() < high_, o.now()))
+    o.send(owner, Slow{});
 }
 
 void learner::choose(slot s, const batch_id& id, slot since, out& o) {

@@ -143,6 +143,9 @@ private:
   [[nodiscard]] bool on_its_way(slot s, time_point now) const;
   /// Asks everybody, to hear whether a majority is there.
   void listen(out& o);
+  /// Whether this member decides the lane before anybody waits for it. Its owner is dead, or has not followed the last
+  /// revocation, as when its disk hangs.
+  [[nodiscard]] bool revokes_ahead(lane l, time_point now) const;
   [[nodiscard]] slot needed(lane l, time_point now) const;
   [[nodiscard]] slot revoke_end() const;
   [[nodiscard]] bool held_up() const { return ledger_.next() < high_ || own_wanted_ > ledger_.front(own_); }

@@ -29,14 +29,19 @@ bool learner::on_its_way(slot s, time_point now) const {
   return !quorum_.reached(account_->idle_of(others_) + 1);
 }
 
+bool learner::revokes_ahead(lane l, time_point now) const {
+  return (watch_.silent(l, now) ||
+          slow_.revoked_beyond(l, std::max(high_, claims_[l].upto()), now - watch_.patience())) &&
+         watch_.first_successor(l, now);
+}
+
 slot learner::needed(lane l, time_point now) const {
   if (const auto front = ledger_.front(l); on_its_way(front, now) && (l != own_ || front >= own_wanted_))
     return front;
   auto need = high_;
   if (l == own_)
     need = std::max(need, own_wanted_);
-  // The lane of the dead is decided before anybody waits for it.
-  else if (high_ > 0 && watch_.silent(l, now) && watch_.first_successor(l, now))
+  else if (high_ > 0 && revokes_ahead(l, now))
     need += blocks_.reach / 2;
   return need;
 }
@@ -56,8 +61,7 @@ void learner::revoke(out& o) {
     // the dead, by the first member behind it: with patience its range would be used up before the next one
     // is revoked.
     const auto own_past = l == own_ && front < own_wanted_;
-    const auto dead = watch_.silent(l, o.now()) && watch_.first_successor(l, o.now());
-    const auto turn = watch_.due(l, front, need, own_past || dead, o.now(), o.prng());
+    const auto turn = watch_.due(l, front, need, own_past || revokes_ahead(l, o.now()), o.now(), o.prng());
     if (turn == lane_watch::turn::listen)
       listen(o);
     if (turn != lane_watch::turn::yes)

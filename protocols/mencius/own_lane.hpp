@@ -14,7 +14,7 @@ struct lane_blocks {
   slot yield = slot{1} << 20;  ///< an idle member skips so far ahead
   slot reach =
       slot{1} << 28;  ///< a slow one does, and a revocation reaches so far: many yields of the others
-  slot ceiling = slot{1} << 24;  ///< slots that one save reserves: many yields
+  slot ceiling = slot{1} << 26;  ///< slots that one save reserves: half of them outlast a slow sync
   std::uint64_t jump = 10'000;   ///< positions: a suggestion further ahead of the pace (a second) raises it
 
   [[nodiscard]] static lane_blocks of(const role_limits& limits) {

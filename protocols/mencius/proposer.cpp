@@ -145,7 +145,7 @@ void proposer::fill_window(out& o) {
 }
 
 void proposer::suggest_waiting(out& o) {
-  if (slow(o.now()))
+  if (bypasses_disk(o.now()) || slow(o.now()))
     hand_off(o);
   while ((!queue_.empty() || !foreign_.empty()) && own_.usable() && window_has_room()) {
     suggestion x;
@@ -342,9 +342,14 @@ void proposer::on(timer_tag tag, out& o) {
   }
   armed_ = false;
   // Who stood still itself may have the answer in its mailbox.
-  if (const auto late = o.now() - tick_due_; late > absence_min)
+  if (const auto late = o.now() - tick_due_; late > absence_min) {
     for (auto& [number, h] : handed_)
       h.until += late;
+    // To try its own lane while the pauses go on would only hold up the others again.
+    pauses_ = slow(tick_due_);
+    if (pauses_)
+      slow_until_ = std::max(slow_until_, o.now() + slow_for);
+  }
   for (auto& [s, x] : open_) {
     if (x.repeat_at > o.now())
       continue;
@@ -360,7 +365,7 @@ void proposer::on(timer_tag tag, out& o) {
 }
 
 void proposer::arm(out& o) {
-  if (armed_ || (open_.empty() && handed_.empty()))
+  if (armed_ || (open_.empty() && handed_.empty() && queue_.empty() && !slow(o.now())))
     return;
   armed_ = true;
   const auto after = timers_.at_least(tick, round_);

@@ -55,6 +55,10 @@ public:
   static constexpr int hand_rounds = 4;
   static constexpr duration hand_again_min = std::chrono::milliseconds{20};
   static constexpr duration hand_again_max = std::chrono::milliseconds{500};
+  /// The lower bound at a member that pauses, and so reads its messages late.
+  static constexpr duration hand_again_paused = std::chrono::milliseconds{100};
+  /// Commands wait this long for the ceiling to be saved, and are then handed off.
+  static constexpr duration ceiling_wait_max = std::chrono::milliseconds{250};
   static constexpr duration complaint_lasts = std::chrono::milliseconds{600};
   static constexpr duration absence_min = std::chrono::milliseconds{15};  ///< by which a timer is late
   static constexpr std::size_t taken_max = 1'024;  ///< numbers that are remembered, of one member
@@ -156,6 +160,8 @@ private:
   /// Of the members that have complained, the one to hand commands to.
   [[nodiscard]] std::optional<node_id> faster_member(node_id latest) const;
   void accept(revocation& r, out& o);
+  /// Whether commands have waited too long for the disk. If so, `faster_` is a member to hand them to.
+  [[nodiscard]] bool bypasses_disk(time_point now);
   void hand_off(out& o);
   void take_back_handed(out& o);
   [[nodiscard]] duration hand_again() const;
@@ -191,6 +197,8 @@ private:
   std::uint64_t rounds_ = 1;  ///< those below are ours: saved
 
   time_point slow_until_{};
+  bool pauses_ = false;                        ///< it has stood still since it was called slow
+  std::optional<time_point> ceiling_awaited_;  ///< since when commands have found no usable slot
   duration slow_for_ = slow_for;
   node_id faster_{};
   bool proven_ = false;  ///< it has ordered what we handed to it

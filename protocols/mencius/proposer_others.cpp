@@ -123,7 +123,7 @@ void proposer::on(node_id from, const Slow&, out& o) {
     o.note(severity::info,
            "this node is delaying its peers: " + text(faster_) + " orders this node's commands for a while");
     o.count("mencius_yields", faster_);
-    proven_ = false;
+    proven_ = pauses_ = false;
     slow_until_ = o.now() + slow_for_;
     yield(o);
   }
@@ -144,7 +144,22 @@ std::optional<node_id> proposer::faster_member(node_id latest) const {
 duration proposer::hand_again() const {
   // The other member's own round trip to a majority is not known here.
   const auto network = account_->round_trip(faster_) + account_->longest_round_trip(lanes_.members());
-  return std::max(std::clamp(round_ * hand_rounds, hand_again_min, hand_again_max), network * 3 / 2);
+  const auto shortest = pauses_ ? hand_again_paused : hand_again_min;
+  return std::max(std::clamp(round_ * hand_rounds, shortest, hand_again_max), network * 3 / 2);
+}
+
+bool proposer::bypasses_disk(time_point now) {
+  if (own_.usable() || lanes_.size() < 3)
+    ceiling_awaited_.reset();
+  else if (!ceiling_awaited_ && !queue_.empty())
+    ceiling_awaited_ = now;
+  if (!ceiling_awaited_ || now - *ceiling_awaited_ < ceiling_wait_max)
+    return false;
+  while (faster_ == self_ || faster_ == useless_) {
+    faster_ = lanes_.owner(static_cast<lane>((lanes_.of(faster_) + 1) % lanes_.size()));
+    proven_ = false;
+  }
+  return true;
 }
 
 void proposer::hand_off(out& o) {
@@ -169,6 +184,7 @@ void proposer::take_back_handed(out& o) {
   slow_until_ = o.now();
   useless_ = faster_;
   complaints_.clear();
+  ceiling_awaited_.reset();
   while (!handed_.empty()) {
     const auto last = std::prev(handed_.end());
     queue_.put_back(std::move(last->second.commands), true);

@@ -10,6 +10,7 @@ namespace {
 constexpr double weight = 0.05;
 constexpr double often_max = 0.5;
 constexpr double lost_max = 0.4;  // of a window
+constexpr duration revoked_again_within = std::chrono::seconds{5};
 
 }  // namespace
 
@@ -36,6 +37,15 @@ void slow_lanes::goes_on(slot at, duration usual, time_point now) {
   if (late)
     lost_[first_->by] += wait;
   first_.reset();
+}
+
+bool slow_lanes::revoked(lane l, slot from, slot to, bool held_up, time_point now) {
+  auto& last = revoked_[l];
+  // Overlapping ranges are attempts at the same revocation.
+  const auto again = held_up && last.held_up && from >= last.to && now - last.at < revoked_again_within;
+  if (to > last.to)
+    last = {to, now, held_up};
+  return again && now >= again_at_;
 }
 
 std::optional<lane> slow_lanes::slowest(time_point now) {

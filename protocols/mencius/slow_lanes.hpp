@@ -17,7 +17,7 @@ class slow_lanes {
 public:
   static constexpr duration window = std::chrono::milliseconds{200};
 
-  explicit slow_lanes(std::size_t lanes) : often_(lanes), lost_(lanes) {}
+  explicit slow_lanes(std::size_t lanes) : often_(lanes), lost_(lanes), revoked_(lanes) {}
 
   /// The first chosen batch, that of slot `at`, waits for lane `by`.
   void waits(slot at, lane by, time_point now);
@@ -31,8 +31,20 @@ public:
   /// The lane whose owner is to be told now; at most one per window, and again in the next one where it has
   /// not helped.
   [[nodiscard]] std::optional<lane> slowest(time_point now);
+  /// Another member has revoked [from, to) of the lane. `held_up`: delivery was waiting for that.
+  /// Returns whether the owner is to be told, because that has happened twice within a few seconds.
+  [[nodiscard]] bool revoked(lane l, slot from, slot to, bool held_up, time_point now);
+  /// Whether the lane was revoked before `since`, to beyond `reached`.
+  [[nodiscard]] bool revoked_beyond(lane l, slot reached, time_point since) const {
+    return reached < revoked_[l].to && revoked_[l].at < since;
+  }
 
 private:
+  struct last_revocation {
+    slot to = 0;
+    time_point at{};
+    bool held_up = false;
+  };
   struct waiting {
     slot at;
     lane by;
@@ -41,6 +53,7 @@ private:
   std::optional<waiting> first_;
   std::vector<double> often_;   ///< by lane: the part of the batches that it made late lately
   std::vector<duration> lost_;  ///< by lane: the time for which it kept batches waiting, in this window
+  std::vector<last_revocation> revoked_;  ///< by lane
   time_point window_began_{};
   time_point again_at_{};
 };

@@ -31,7 +31,7 @@ me::Revoke revoke(me::lane l, me::slot from, me::slot to) {
   m.set_to(to);
   return m;
 }
-constexpr me::slot block = me::slot{1} << 24;
+constexpr me::slot block = me::lane_blocks{}.ceiling;
 constexpr me::slot beyond_reach = me::slot{1} << 29;  // who is called slow skips that far
 
 }  // namespace
@@ -138,6 +138,15 @@ TEST_CASE("an owner hands its commands over when more call it slow than may be f
   const auto fourth = p.on(n1, one_command(5));
   CHECK(has(fourth, "HandOff{number: 3"));
   CHECK(!has(fourth, "Suggest"));
+}
+
+TEST_CASE("an owner whose disk does not save the ceiling hands its commands off") {
+  memory_journal disk;
+  fixture p{disk, context_of(3)};
+  p.start();
+  CHECK(!has(p.on(n1, one_command(1)), "HandOff"));
+  p.pass(std::chrono::milliseconds{250});
+  CHECK(has(p.on(n1, one_command(2)), "send_now n2 HandOff"));
 }
 
 TEST_CASE("a complaint is forgotten after a while") {

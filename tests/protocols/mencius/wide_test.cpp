@@ -31,7 +31,7 @@ struct wide_proposer : distant_members, lone_role<me::proposer> {
   wide_proposer() : lone_role(context) {
     start();
     me::Reserved reserved;
-    reserved.set_ceiling(me::slot{1} << 24);
+    reserved.set_ceiling(me::lane_blocks{}.ceiling);
     on(n1, reserved);
     me::Pace wide;
     wide.set_wide(true);
