@@ -29,6 +29,11 @@ public:
 
   /// This proposer has lost a slot to `winner`. Returns whether that begins a delegation.
   bool lost(node_id winner, time_point now);
+  /// This proposer is slow. Begins a delegation to `other`, unless it has one.
+  void give_way(node_id other, time_point now) {
+    if (delegate_ == node_id{} && !is_avoided(other, now))
+      begin(other, now);
+  }
   /// A batch of this proposer was chosen.
   void won() { losses_ = 0; }
   /// A batch of another proposer was chosen. It replaces a delegate that has had none for `timeout`.

@@ -192,6 +192,7 @@ void proposer::on(node_id, const Nack& msg, out& o) {
 
 void proposer::on(timer_tag, out& o) {
   armed_ = false;
+  follow_pauses(o.now());
   take_back_overdue(o);
   for (auto& [s, a] : attempts_) {
     if (a.retry_at && *a.retry_at <= o.now()) {
@@ -214,6 +215,7 @@ void proposer::arm(out& o) {
   if (armed_ || (attempts_.empty() && delegation_.idle()))
     return;
   armed_ = true;
+  tick_due_ = o.now() + tick;
   o.set_timer(proposer_timer, tick);
 }
 
@@ -275,8 +277,11 @@ void proposer::on(node_id from, const Decided& msg, out& o) {
     return;
   heard_of(msg.slot());
   const auto chosen = quorate::from_wire(msg.value().id());
-  if (delegation_.delegate() != node_id{} && chosen.node != self_ && !msg.value().noop())
-    delegation_.decided(chosen.node, hand_off_timeout(), o.now());
+  if (chosen.node != self_ && !msg.value().noop()) {
+    last_active_ = chosen.node;
+    if (delegation_.delegate() != node_id{})
+      delegation_.decided(chosen.node, hand_off_timeout(), o.now());
+  }
   const auto found = attempts_.find(msg.slot());
   if (found == attempts_.end())
     return;

@@ -7,6 +7,7 @@
 #include "actors/traffic.hpp"
 #include "protocols/command_queue.hpp"
 #include "protocols/contract.hpp"
+#include "protocols/lost_time.hpp"
 #include "protocols/paxos/delegation.hpp"
 #include "protocols/paxos/options.hpp"
 #include "protocols/paxos/ports.hpp"
@@ -114,6 +115,8 @@ private:
   /// Tells the proposers that handed these commands here that they are chosen.
   static void confirm(const std::vector<queued>& commands, out& o);
   void take_back_overdue(out& o);
+  /// A proposer that keeps pausing leaves slots open, so it hands its commands off, and with them those of others.
+  void follow_pauses(time_point now);
   [[nodiscard]] duration hand_off_timeout() const;
 
   node_id self_;
@@ -131,6 +134,9 @@ private:
   std::uint64_t next_round_ = 1;
   std::uint64_t ceiling_ = 1;  ///< rounds below it are ours: saved
   std::uint64_t batches_ = 0;
+  lost_time lost_;
+  node_id last_active_;  ///< the other member that last had commands; 0: none
+  time_point tick_due_{};
   bool armed_ = false;
 };
 

@@ -26,7 +26,17 @@ command command_of(const command_view& view) {
 }  // namespace
 
 duration proposer::hand_off_timeout() const {
-  return account_->suspect_after({}, members_) + hand_off_allowance;
+  return account_->suspect_after({}, members_) + hand_off_allowance * (lost_.slow() ? 5 : 1);
+}
+
+void proposer::follow_pauses(time_point now) {
+  const auto was_slow = lost_.slow();
+  if (!lost_.tick(tick_due_, now) || !hands_off_)
+    return;
+  if (lost_.slow())
+    delegation_.give_way(last_active_, now);
+  else if (was_slow)
+    delegation_.stop();
 }
 
 void proposer::lose_slot(node_id winner, out& o) {
@@ -59,6 +69,7 @@ void proposer::on(node_id from, const with_payload<Delegate>& msg, out& o) {
   // The sender takes back what is not confirmed.
   if (!commands || from == self_ || queue_.bytes() > hand_off_queue_bytes_max)
     return;
+  last_active_ = from;
   // Commands are passed on once at most, so that they cannot circle.
   if (msg.head.passed_on() || from == delegation_.delegate())
     delegation_.stop();

@@ -18,6 +18,7 @@ struct follower {
   place announced = 0;   ///< the same for entries that it has not acknowledged, which it may have ignored
   bool probing = true;   ///< where the logs meet is not known: one small message at a time
   bool reading = false;  ///< its next entry's bytes are being read
+  bool slow = false;     ///< as it last said
   time_point heard{};
   time_point heard_directly{};  ///< its last response to a heartbeat that was not relayed
   time_point relay_chosen{};

@@ -99,8 +99,12 @@ void server::fall_back(out& o) {
     rounds_.clear();
     held_.clear();
     ready_ = false;
-    if (const auto asked = std::exchange(leaving_, std::nullopt))
-      o.send_now(self_, stepped_aside{*asked});
+    timed_.reset();
+    if (lost_.slow()) {
+      rest_ = o.now() > rests_until_ + rest_max ? rest_min : std::clamp(2 * rest_, rest_min, rest_max);
+      rests_until_ = o.now() + rest_;
+    }
+    end_leaving(o);
   }
   wait_anew(o);
 }
@@ -133,6 +137,9 @@ void server::on(timer_tag tag, out& o) {
     return;
   }
   armed_ = false;
+  time_own_disk(o.now());
+  if (lost_.tick(tick_due_, o.now()))
+    resign_if_slow(o);
   for (auto& [number, b] : open_)
     if (b.placed == 0 && leader_ != node_id{} && leader_ != self_ && b.repeat_at <= o.now()) {
       b.silence = std::min(b.silence * 2, std::max(silence_max, 3 * account_->longest_round_trip(others_)));
@@ -156,7 +163,7 @@ void server::on(timer_tag tag, out& o) {
   if (leader_ != node_id{})
     barriers_.ask_again(o.now(), members_, [&](std::uint64_t number, const auto&) { ask_leader(number, o); });
   if (leaving_ && leaving_until_ <= o.now())
-    o.send_now(self_, stepped_aside{*std::exchange(leaving_, std::nullopt)});
+    end_leaving(o);
   deliver(o);
   fill_window(o);
   arm(o);
@@ -170,9 +177,10 @@ bool server::busy() const {
 }
 
 void server::arm(out& o) {
-  if (armed_ || !busy())
+  if (armed_ || (!busy() && !lost_.watching(o.now())))
     return;
   armed_ = true;
+  tick_due_ = o.now() + tick;
   o.set_timer(tick_timer, tick);
 }
 

@@ -8,6 +8,7 @@
 #include "protocols/command_queue.hpp"
 #include "protocols/contract.hpp"
 #include "protocols/disk_reads.hpp"
+#include "protocols/lost_time.hpp"
 #include "protocols/quorum.hpp"
 #include "protocols/raft/detours.hpp"
 #include "protocols/raft/entry_log.hpp"
@@ -68,6 +69,10 @@ public:
   static constexpr duration first_after =
       std::chrono::milliseconds{20};  ///< in a new epoch, for each member before
   static constexpr duration complain_every = std::chrono::milliseconds{200};
+  /// A leader that has resigned calls itself slow for this long, and for twice as long each time. Leading may be what
+  /// makes a member slow.
+  static constexpr duration rest_min = std::chrono::seconds{10};
+  static constexpr duration rest_max = std::chrono::minutes{10};
   static constexpr std::size_t held_max = 256;  ///< batches that wait until a new leader may order
 
   /// \pre the context's options are valid. Only tests pass a quorum.
@@ -126,6 +131,12 @@ private:
     time_point repeat_at{};
     repeat_gate gate;
   };
+  /// An entry by which a leader compares its disk with those of a majority.
+  struct timed_entry {
+    place at = 0;
+    time_point stored{};
+    std::optional<time_point> late_from = {};  ///< known once it is committed
+  };
   /// A batch that another member wants to be ordered.
   struct foreign {
     batch_id id;
@@ -179,6 +190,10 @@ private:
   void tell_commit(out& o);
   void take_office(out& o);
   void hand_over(out& o);
+  [[nodiscard]] bool may_succeed(const follower& f) const;
+  void end_leaving(out& o);
+  void time_own_disk(time_point now);
+  void resign_if_slow(out& o);
 
   // Detours. A `relay` of 0 is the direct link.
   void take_heartbeat(node_id from, node_id relay, const Heartbeat& msg, out& o);
@@ -255,6 +270,14 @@ private:
   std::vector<foreign> held_;     ///< until it is ready
   std::optional<token> leaving_;  ///< this node is about to stop; the question's name
   time_point leaving_until_{};
+  bool resigning_ = false;  ///< it is `leaving_` because it is slow, and nobody has asked
+  std::optional<timed_entry> timed_;
+  time_point heartbeat_due_{};
+
+  lost_time lost_;
+  time_point tick_due_{};
+  time_point rests_until_{};
+  duration rest_{};
 
   // Commands of this member.
   command_queue queue_;

@@ -159,6 +159,7 @@ void server::lead(out& o) {
   }
   overlaps_ = has_long_links();
   o.set_timer(election_timer, election_timeout());
+  heartbeat_due_ = o.now() + options_.heartbeat;
   o.set_timer(heartbeat_timer, options_.heartbeat);
   // Section 5.4.2: what earlier leaders have left counts only with an entry of this term behind it.
   put({self_, boot_, ++batches_}, true, {}, o);

@@ -22,6 +22,11 @@ bool server::hear_leader(node_id from, term of, out& o) {
          "raft: " + text(self_) + " and " + text(from) + " both lead in term " + std::to_string(term_));
   if (now_ != standing::follower)
     fall_back(o);
+  // One of the two has stood still, and the leader needs to know which.
+  if (leader_ == from && o.now() - waits_since_ > options_.heartbeat + lost_time::pause_min) {
+    lost_.watch(o.now());
+    arm(o);
+  }
   waits_since_ = o.now();
   leader_heard_ = o.now();
   if (leader_ != from) {
@@ -140,6 +145,7 @@ void server::take_heartbeat(node_id from, node_id relay, const Heartbeat& msg, o
     Heard answer;
     answer.set_term(term_);
     answer.set_round(msg.round());
+    answer.set_slow(!lost_.steady(o.now()) || o.now() < rests_until_);
     // Says only that no later term was heard of before: that holds whatever is lost with this process.
     // It returns on the heartbeat's route, so that the leader learns which routes work.
     if (relay == node_id{})

@@ -16,6 +16,8 @@ follower* server::follower_of(node_id n) {
 
 place server::put(const batch_id& id, bool noop, payload body, out& o) {
   store({term_, id, noop}, std::move(body), o);
+  if (!timed_)
+    timed_ = timed_entry{log_.last(), o.now()};
   // Our own copy counts like any other: once it is durable. The others save theirs meanwhile.
   Appended own;
   own.set_term(term_);
@@ -105,6 +107,7 @@ void server::on(node_id from, const Appended& msg, out& o) {
   const auto upto = std::min<place>(msg.match(), log_.last());
   if (from == self_) {
     durable_ = std::max(durable_, upto);
+    time_own_disk(o.now());
     return count(o);
   }
   auto* const f = follower_of(from);
@@ -150,12 +153,17 @@ void server::take_heard(node_id from, node_id relay, const Heard& msg, out& o) {
   if (f == nullptr || msg.term() != term_)
     return;
   f->heard = o.now();
+  f->slow = msg.slow();
   note_route(*f, relay, o);
   answer(rounds_.heard(from, msg.round(), quorum_), o);
   begin_round(o);
 }
 
 void server::heartbeat(out& o) {
+  if (o.now() - std::exchange(heartbeat_due_, o.now() + options_.heartbeat) > lost_time::pause_min) {
+    lost_.watch(o.now());
+    arm(o);
+  }
   o.set_timer(heartbeat_timer, options_.heartbeat);
   for (auto& f : followers_) {
     choose_relay(f, o);
@@ -182,6 +190,7 @@ void server::count(out& o) {
   if (upto <= commit_ || log_.term_at(upto) != term_)
     return;
   commit_to(upto, o);
+  time_own_disk(o.now());
   tell_commit(o);
   if (!ready_)
     take_office(o);
@@ -231,15 +240,50 @@ void server::on(node_id from, const step_aside& msg, out& o) {
     return;
   }
   leaving_ = msg.id;
+  resigning_ = false;
   leaving_until_ = o.now() + election_timeout();
   hand_over(o);
   arm(o);
 }
 
+void server::time_own_disk(time_point now) {
+  if (!timed_)
+    return;
+  // With equal disks an entry waits for two syncs here at most, and for one at least at the followers.
+  if (!timed_->late_from && commit_ >= timed_->at)
+    timed_->late_from = now + 2 * (now - timed_->stored) + tick / 2;
+  if (timed_->late_from && now > *timed_->late_from)
+    lost_.add(now - std::exchange(timed_->stored, now), now);
+  if (durable_ >= timed_->at)
+    timed_.reset();
+}
+
+void server::resign_if_slow(out& o) {
+  if (!lost_.slow() || leaving_)
+    return;
+  resigning_ = true;
+  if (std::ranges::none_of(followers_, [&](const follower& f) {
+        return may_succeed(f) && f.match >= commit_ && o.now() - f.heard <= election_timeout();
+      }))
+    return;
+  o.note(severity::info, "this node's CPU or disk is slower than a follower's: transferring leadership");
+  leaving_ = token{};
+  leaving_until_ = o.now() + 2 * election_timeout();
+  hand_over(o);
+}
+
+bool server::may_succeed(const follower& f) const {
+  return detours_.via(f.node) == node_id{} && !(resigning_ && f.slow);
+}
+
+void server::end_leaving(out& o) {
+  if (const auto asked = std::exchange(leaving_, std::nullopt); asked && !resigning_)
+    o.send_now(self_, stepped_aside{*asked});  // promises nothing
+}
+
 void server::hand_over(out& o) {
-  const auto next = std::ranges::find_if(followers_, [&](const follower& f) {
-    return f.match == log_.last() && detours_.via(f.node) == node_id{};
-  });
+  const auto next = std::ranges::find_if(
+      followers_, [&](const follower& f) { return f.match == log_.last() && may_succeed(f); });
   if (next == followers_.end())
     return;
   TimeoutNow msg;
