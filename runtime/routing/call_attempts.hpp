@@ -18,6 +18,7 @@ public:
   [[nodiscard]] bool is_at(node_id node) const { return pending_ && last_ == node; }
   /// 0 before the first attempt.
   [[nodiscard]] node_id last() const { return last_; }
+  [[nodiscard]] node_id first() const { return first_; }
   [[nodiscard]] time_point first_sent() const { return first_sent_; }
   /// \pre waiting()
   [[nodiscard]] time_point not_before() const { return not_before_; }

@@ -5,6 +5,7 @@
 #include "actors/bytes.hpp"
 #include "runtime/encoding/varint.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <type_traits>
 
@@ -36,6 +37,8 @@ void routing_fields(T& x, F& f) {
     f(x.caller, x.list, x.external);
   else if constexpr (std::same_as<type, shard_status>)
     f(x.serving, x.may.majority_lost, x.may.room_to_grow, x.may.room_to_free, x.version);
+  else if constexpr (std::same_as<type, lag_status>)
+    f(x.lag, x.pace, x.queue_delay);
   else if constexpr (std::same_as<type, outcome>)
     f(x.id, x.code, x.body, x.shown, x.shown_before);
   else if constexpr (std::same_as<type, query_result>)
@@ -111,6 +114,7 @@ public:
   void operator()(Ts&... fields) {
     (get(fields), ...);
   }
+  [[nodiscard]] bool at_end() const { return in_.left() == 0; }
   [[nodiscard]] bool ok() const { return valid_ && in_.ok(); }
 
 private:
@@ -186,7 +190,14 @@ std::string encode_routing(const shard_calls& message) {
   return encode_fields(message);
 }
 std::string encode_routing(const shard_replies& message) {
-  return encode_fields(message);
+  routing_writer write{wire_size(message)};
+  write(message);
+  // The lags follow the message, where earlier releases ignore them. Usually there are none.
+  const auto lag_of = [](const group_replies& r) { return r.status ? r.status->may.lag : lag_status{}; };
+  if (std::ranges::any_of(message.list, [&](const group_replies& r) { return lag_of(r) != lag_status{}; }))
+    for (const auto& replies : message.list)
+      write(lag_of(replies));
+  return write.take();
 }
 std::string encode_routing(const routes_reply& message) {
   return encode_fields(message);
@@ -196,7 +207,17 @@ bool decode_routing(const payload& bytes, shard_calls& message) {
   return decode_fields(bytes, message);
 }
 bool decode_routing(const payload& bytes, shard_replies& message) {
-  return decode_fields(bytes, message);
+  routing_reader read{bytes};
+  read(message);
+  if (!read.ok() || read.at_end())
+    return read.ok();
+  for (auto& replies : message.list) {
+    lag_status lag;
+    read(lag);
+    if (read.ok() && replies.status && lag.pace <= member_pace::lagging)
+      replies.status->may.lag = lag;
+  }
+  return true;
 }
 bool decode_routing(const payload& bytes, routes_reply& message) {
   return decode_fields(bytes, message);

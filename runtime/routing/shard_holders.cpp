@@ -35,6 +35,8 @@ void shard_holders::update(const shard_route& route) {
     next.back().member = next.size() <= route.members;
   }
   holders_ = std::move(next);
+  if (route.nodes != route_.nodes || route.members != route_.members)
+    writes_ = reads_ = {};
   route_ = route;
 }
 
@@ -62,6 +64,17 @@ std::size_t shard_holders::preferred() const {
   return best;
 }
 
+std::size_t shard_holders::position(node_id node) const {
+  return static_cast<std::size_t>(std::ranges::find(holders_, node, &holder::node) - holders_.begin());
+}
+
+node_id shard_holders::home(call_kind kind) const {
+  if ((kind == call_kind::read || kind == call_kind::local_read) &&
+      position(context_.setup.self) < route_.members)
+    return context_.setup.self;
+  return holders_.empty() ? node_id{} : holders_[preferred()].node;
+}
+
 bool shard_holders::in_doubt() const {
   const auto able = std::ranges::count_if(
       holders_, [](const holder& h) { return h.member && h.seen->responsive() && !h.seen->hint.disk_full; });
@@ -76,25 +89,19 @@ shard_holders::choice shard_holders::choose(call_kind kind, time_point now, node
     return h.seen->responsive() && h.status.verdict(kind) == errc::ok &&
            (!needs_report || now - h.reported < report_lifetime);
   };
-  const auto position = [&](node_id node) {
-    return static_cast<std::size_t>(std::ranges::find(holders_, node, &holder::node) - holders_.begin());
-  };
-  std::size_t start = 0;
-  if (const auto previous = position(after); previous < holders_.size())
-    start = previous + 1;
-  else if (const auto own = position(context_.setup.self); !is_write && own < route_.members)
-    start = own;
-  else
-    start = preferred();
+  const auto may_be_stale = kind == call_kind::local_read;
+  auto start = position(after) + 1;
+  if (start > holders_.size())
+    start = position(may_be_stale ? home(kind) : trials(kind).current(home(kind)));
 
   const holder* avoided = nullptr;
   for (std::size_t i = 0; i < holders_.size(); ++i) {
     auto& h = holders_[(start + i) % holders_.size()];
-    if (!usable(h))
+    if (!usable(h) || (h.behind() && !may_be_stale))
       probe(h, holder_probe_every, now);
     else if (h.avoided_until <= now)
       return {h.node};
-    else if (avoided == nullptr)
+    if (usable(h) && (avoided == nullptr || h.status.may.lag.pace < avoided->status.may.lag.pace))
       avoided = &h;
   }
   if (avoided != nullptr)
@@ -107,6 +114,48 @@ shard_holders::choice shard_holders::choose(call_kind kind, time_point now, node
   if (probed)
     pause_ = std::min(2 * pause_, holder_pause_max);
   return {{}, refusal(kind, now)};
+}
+
+shard_holders::choice shard_holders::choose_first(call_kind kind, time_point now) {
+  const auto usual = choose(kind, now);
+  if (!usual.found() || kind == call_kind::local_read)
+    return usual;
+  auto& members = trials(kind);
+  const auto first = home(kind);
+  const auto trial_due = members.next_turn(first, now);
+  // A member that has caught up may soon fall behind again, so it too returns through trials.
+  if (const auto current = members.current(first);
+      current != usual.node && holders_.at(position(current)).behind())
+    members.move_to(usual.node);
+  if (!trial_due || in_doubt())
+    return usual;
+  for (auto& h : holders_)
+    if (h.behind() || !h.seen->responsive() || h.status.verdict(kind) != errc::ok)
+      probe(h, holder_probe_every, now);
+    else if (h.member && members.begin_trial(h.node, timeout_min(h.node) / 2, now))
+      return {h.node};
+  return usual;
+}
+
+void shard_holders::record(call_kind kind, node_id first, time_point sent, time_point now) {
+  if (position(first) < holders_.size())
+    trials(kind).record(first, sent, now);
+}
+
+bool shard_holders::is_passed_over(node_id node, time_point now) {
+  const auto is_slow = [&](node_id n) {
+    const auto was_left = [&](call_kind kind) { return n == home(kind) && trials(kind).current(n) != n; };
+    return position(n) == holders_.size() || holders_[position(n)].behind() || was_left(call_kind::read) ||
+           was_left(call_kind::growing_write);
+  };
+  return is_slow(node) && !is_slow(choose(call_kind::read, now, node).node);
+}
+
+lag_status shard_holders::recent_lag(node_id node, time_point now) {
+  auto& h = holders_.at(position(node));
+  if (h.status.may.lag.queue_delay > duration{})
+    probe(h, report_lifetime, now);
+  return now - h.reported < 2 * holder_probe_every ? h.status.may.lag : lag_status{};
 }
 
 bool shard_holders::probe(holder& h, duration interval, time_point now) {

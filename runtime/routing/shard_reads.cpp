@@ -24,8 +24,9 @@ bool shard_reads::send(token id, entry& e, time_point now) {
   }
   const auto& request = e.routed.request;
   const auto linearizable = request.kind == request_kind::read;
-  const auto to =
-      holders_.choose(linearizable ? call_kind::read : call_kind::local_read, now, e.attempts.last());
+  const auto kind = linearizable ? call_kind::read : call_kind::local_read;
+  const auto after = e.attempts.last();
+  const auto to = after == node_id{} ? holders_.choose_first(kind, now) : holders_.choose(kind, now, after);
   if (to.refusal != errc::ok && !request.wait) {
     context_.fail(e.routed, to.refusal, why_refused(to.refusal, request.shards));
     return false;
@@ -81,6 +82,8 @@ void shard_reads::on(node_id from, const query_result& answer, time_point now) {
     return;
   }
   e.attempts.answered(context_, from, now);
+  if (e.routed.request.kind == request_kind::read)
+    holders_.record(call_kind::read, e.attempts.first(), e.attempts.first_sent(), now);
   holders_.progress();
   auto body = answer.body;
   if (code == errc::no_such_keyspace)

@@ -16,6 +16,7 @@ constexpr timer_tag service_stats_due{2};
 constexpr duration service_expiry_every = std::chrono::milliseconds{500};
 /// A caller that waits longer repeats its call before this.
 constexpr duration call_lifetime_max = std::chrono::seconds{70};
+constexpr std::size_t redirected_calls_max = 32'768;
 /// Below what a frame between nodes may have.
 constexpr std::size_t response_bytes_max = std::size_t{63} << 20;
 
@@ -84,7 +85,7 @@ void shard_service::assess(group_id group, local_replica& replica) const {
   const auto room_before = std::ranges::count(members.nodes, setup_.self) > 0 ? before.room : admission{};
   const auto room_after = is_target(*row, setup_.self) ? after.room : admission{};
   replica.room = {false, room_before.room_to_grow && room_after.room_to_grow,
-                  room_before.room_to_free && room_after.room_to_free};
+                  room_before.room_to_free && room_after.room_to_free, replica.room.lag};
   if (before.no_majority_since && after.no_majority_since)
     replica.no_majority_since = std::max(*before.no_majority_since, *after.no_majority_since);
 }
@@ -127,8 +128,12 @@ void shard_service::on(node_id from, const quarantined& msg, out& o) {
 }
 
 void shard_service::on(node_id from, const lag_status& msg, out& o) {
-  if (from == setup_.self)
-    replica_of(o.sender().group).room.lag = msg;
+  if (from != setup_.self)
+    return;
+  const auto before = std::exchange(replica_of(o.sender().group).room.lag, msg);
+  if (msg.pace == member_pace::lagging && before.pace != member_pace::lagging)
+    streams_.end_group(o.sender().group);
+  finish_turn(o);
 }
 
 void shard_service::on(node_id, const service_view& msg, out& o) {
@@ -150,6 +155,7 @@ void shard_service::on(node_id, const service_view& msg, out& o) {
     if (replica.erased != was_erased) {
       turn_away(group, replica);
       replica.quarantined = false;  // that ends with the data
+      replica.room.lag = {};
     }
     one = view_->map->was_removed(group) ? replicas_.erase(one) : std::next(one);
   }
@@ -181,6 +187,17 @@ void shard_service::release(const waiting_query& query) {
 
 // --- calls ---------------------------------------------------------------------------------------
 
+bool shard_service::redirects(const shard_caller& from, group_id group, std::uint64_t session,
+                              std::uint64_t number) {
+  if (replicas_.at(group).room.lag.pace == member_pace::current ||
+      redirected_.erase({from, group, session, number}) > 0)
+    return false;
+  if (redirected_.size() >= redirected_calls_max)
+    redirected_.clear();
+  redirected_.emplace(from, group, session, number);
+  return true;
+}
+
 void shard_service::on(node_id from, const shard_calls& msg, out& o) {
   const shard_caller caller{from, msg.caller, msg.external};
   for (const auto& calls : msg.list) {
@@ -189,8 +206,12 @@ void shard_service::on(node_id from, const shard_calls& msg, out& o) {
       static_cast<void>(replies_.entry(caller, calls.group));
     submit(caller, calls, status, o);
     ask(caller, calls, status, o);
-    for (const auto& call : calls.streams)
-      streams_.on(caller, calls.group, call, status.verdict(call_kind::read), o.now());
+    for (const auto& call : calls.streams) {
+      const auto code = status.verdict(call_kind::read);
+      const auto elsewhere =
+          code == errc::ok && call.what == stream_call::step::begin && redirects(caller, calls.group, 0, 0);
+      streams_.on(caller, calls.group, call, elsewhere ? errc::moved : code, o.now());
+    }
   }
   finish_turn(o);
 }
@@ -224,6 +245,10 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
       place->second.expires = std::max(place->second.expires, expires);
       return errc::ok;
     }
+    if (redirects(from, calls.group, c.id.session.value, c.id.number.value))
+      return errc::moved;
+    if (c.kind == command_kind::machine && status.may.lag.refuses_write(calls.timeout))
+      return errc::overloaded;
     if (!is_cut && (commands_ >= setup_.commands_max || bytes_ + c.size() > setup_.bytes_max))
       return errc::overloaded;
     waiting->emplace_hint(place, c.id, waiting_command{from, c.who.name, expires, c.size()});
@@ -248,6 +273,8 @@ void shard_service::ask(const shard_caller& from, const group_calls& calls, cons
   queries accepted;
   for (const auto& q : calls.queries) {
     auto code = status.verdict(q.linearizable ? call_kind::read : call_kind::local_read);
+    if (code == errc::ok && q.linearizable && redirects(from, calls.group, 0, q.id.value))
+      code = errc::moved;
     if (code == errc::ok && (queries_ >= setup_.queries_max || bytes_ + q.request.size() > setup_.bytes_max))
       code = errc::overloaded;
     if (code != errc::ok) {

@@ -11,6 +11,8 @@
 
 #include <array>
 #include <map>
+#include <set>
+#include <tuple>
 
 namespace quorate {
 
@@ -99,6 +101,10 @@ private:
   [[nodiscard]] shard_status status_of(group_id group, time_point now) const;
   void submit(const shard_caller& from, const group_calls& calls, const shard_status& status, out& o);
   void ask(const shard_caller& from, const group_calls& calls, const shard_status& status, out& o);
+  /// A replica that is behind refuses each call once, so that its caller tries the other members. A call that returns
+  /// has found none better. `session` is 0 for a query, and `number` too for a stream.
+  [[nodiscard]] bool redirects(const shard_caller& from, group_id group, std::uint64_t session,
+                               std::uint64_t number);
   /// Sends the callers of a replica that serves no longer to other holders.
   void turn_away(group_id group, local_replica& replica);
   void release(const waiting_command& command);
@@ -110,6 +116,7 @@ private:
   shared_view view_;  ///< null until the first arrives
   std::map<node_id, time_point> unreachable_since_;
   std::map<group_id, local_replica> replicas_;
+  std::set<std::tuple<shard_caller, group_id, std::uint64_t, std::uint64_t>> redirected_;
   reply_batches replies_;
   served_streams streams_;
   std::size_t commands_ = 0;  ///< waiting, in all replicas

@@ -222,7 +222,10 @@ void shard_streams::check(stream& s, time_point now) {
         {stream_confirm_min, 4 * context_.nodes[s.at->node].timeout(), holders_.timeout_min(s.at->node)});
     const auto limit =
         s.at->next == 0 ? confirm_within * (1 + s.failures) : confirm_within + stream_silence_max;
-    if (now - s.at->advanced >= limit && !context_.setup.account->arriving(s.at->node))
+    // After a failure it stays for a while, since the better member may be out of reach.
+    const auto is_settled = s.failures == 0 && s.at->next > 0;
+    if ((now - s.at->advanced >= limit && !context_.setup.account->arriving(s.at->node)) ||
+        (is_settled && holders_.is_passed_over(s.at->node, now)))
       leave(s, now);
   }
   if (s.unserved_since) {

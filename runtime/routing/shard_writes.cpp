@@ -61,7 +61,9 @@ void shard_writes::give_up(entry& e, errc code, const payload& why) {
 // --- sending -------------------------------------------------------------------------------------
 
 shard_writes::choices shard_writes::choose(time_point now, node_id after) {
-  const auto growing = holders_.choose(call_kind::growing_write, now, after);
+  const auto growing = after == node_id{} && can_send()
+                           ? holders_.choose_first(call_kind::growing_write, now)
+                           : holders_.choose(call_kind::growing_write, now, after);
   return {growing, growing.found() ? growing : holders_.choose(call_kind::freeing_write, now, after)};
 }
 
@@ -101,12 +103,20 @@ void shard_writes::send(entry& e, node_id node, time_point now) {
        request.frees_space});
 }
 
+bool shard_writes::can_send() const {
+  return window_.is_open() && !expired_ && window_.has_room() && window_.size() < context_.setup.window;
+}
+
 void shard_writes::send_queued(time_point now) {
   const auto among = choose(now);
-  if (among.growing.refusal != errc::ok)
+  // The member would refuse them too, but only a write that has not left is certain never to be executed.
+  const auto lag = among.growing.found() ? holders_.recent_lag(among.growing.node, now) : lag_status{};
+  if (among.growing.refusal != errc::ok || lag.queue_delay > duration{})
     drop_queued_if(queue_, [&](entry& e) {
-      const auto code = choice_for(e, among).refusal;
-      const auto refused = code == errc::disk_full || (code != errc::ok && !e.routed.request.wait);
+      const auto& request = e.routed.request;
+      const auto is_excess = !request.from_node && !request.about_cut && lag.refuses_write(request.timeout);
+      const auto code = is_excess ? errc::overloaded : choice_for(e, among).refusal;
+      const auto refused = code == errc::disk_full || (code != errc::ok && !request.wait);
       if (refused)
         give_up(e, code, {});
       return refused;
@@ -119,7 +129,7 @@ void shard_writes::send_queued(time_point now) {
     open_session(now);
     return;
   }
-  while (!queue_.empty() && !expired_ && window_.has_room() && window_.size() < context_.setup.window) {
+  while (!queue_.empty() && can_send()) {
     const auto to = choice_for(queue_.front(), among);
     if (!to.found())
       return;
@@ -224,6 +234,7 @@ void shard_writes::on_outcome(node_id from, const outcome& result, time_point no
     return;
   }
   e->attempts.answered(context_, from, now);
+  holders_.record(call_kind::growing_write, e->attempts.first(), e->attempts.first_sent(), now);
   holders_.progress();
   if (result.code == errc::session_expired) {
     on_expired(*e, from);

@@ -61,6 +61,7 @@ private:
   [[nodiscard]] shard_holders::choice choice_for(entry& e, const choices& among);
   /// Whether a refusal by this node refers to exactly one copy.
   [[nodiscard]] bool trusts(node_id node) const;
+  [[nodiscard]] bool can_send() const;
   void send(entry& e, node_id node, time_point now);
   void send_queued(time_point now);
   void resend(time_point now);
