@@ -31,6 +31,7 @@ quorate_fast_allocation(typed_load)
 set(whats compare failover client kv sync sync-costs length steady typed)
 set(programs compare failover client_load kv_load sync_load sync_costs length_load steady_load typed_load)
 # The programs that start whole clusters, through the script that people call.
+add_dependencies(failover http_load slow_reads)
 add_dependencies(typed_load effects_load actor_node)
 foreach(what program IN ZIP_LISTS whats programs)
   add_dependencies(${program} node_runtime)

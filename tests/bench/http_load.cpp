@@ -5,6 +5,9 @@
 //   --bytes=100 --service=quorate|etcd
 //   --keys=N           put random values to N keys, instead of appending to the log
 //   --keyspace=NAME    put into this keyspace; needs --keys
+//   --post=PATH --body=TEXT   send this request instead
+//   --rate=N           send N requests a second. With --json, one that fails or takes longer counts as 5 s
+//   --skip-seconds=N   with --rate and --json: leave out the requests of the first N seconds
 //   --until-eof        run until standard input ends, instead of for --seconds
 //   --json             print the result as JSON
 //
@@ -71,6 +74,28 @@ void print_as_json(const load_results& seen) {
       in_ms(all.max), errors.c_str());
 }
 
+void print_paced(const load_results& seen, std::size_t rate, std::chrono::seconds skip) {
+  constexpr std::chrono::seconds timeout{5};
+  // The last requests may not have been sent.
+  const auto from = seen.start + skip;
+  const auto to = seen.end - std::chrono::milliseconds{200};
+  const auto seconds = std::max(std::chrono::duration<double>{to - from}.count(), 0.001);
+  std::vector<nanoseconds> took;
+  std::size_t completed = 0;
+  for (const auto& one : seen.acknowledged) {
+    if (one.took >= timeout)
+      continue;
+    completed += one.at >= from && one.at < to ? 1 : 0;
+    if (one.at - one.took >= from && one.at - one.took < to)
+      took.push_back(one.took);
+  }
+  took.resize(std::max(took.size(), static_cast<std::size_t>(seconds * static_cast<double>(rate))), timeout);
+  const auto all = speed_of(std::move(took), to - from);
+  std::printf(R"({"per_second":%.1f,"p50_ms":%.3f,"p99_ms":%.3f})"
+              "\n",
+              static_cast<double>(completed) / seconds, in_ms(all.p50), in_ms(all.p99));
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -83,6 +108,10 @@ int main(int argc, char** argv) {
   const std::chrono::seconds length{given.number("--seconds", 10)};
   const auto keys = given.number("--keys", 0);
   const auto keyspace = given.word("--keyspace", "");
+  const auto post = given.word("--post", "");
+  const auto request = http_request("POST", post, given.word("--body", ""));
+  plan.rate = given.number("--rate", 0);
+  const std::chrono::seconds skip{given.number("--skip-seconds", 0)};
   const auto until_eof = given.flag("--until-eof");
   const auto as_json = given.flag("--json");
   if (!given.understood())
@@ -94,11 +123,16 @@ int main(int argc, char** argv) {
         "[--bytes=100] [--service=quorate|etcd | --keys=N [--keyspace=NAME]] [--until-eof] [--json]\n");
     return 2;
   }
-  if (keys > 0)
+  if (!post.empty())
+    plan.question = [&](std::size_t, std::uint64_t) { return std::string{request}; };
+  else if (keys > 0)
     plan.question = random_puts(keyspace.empty() ? "" : "/keyspaces/" + keyspace, keys, plan.bytes);
   const auto seen = until_eof ? run_until_eof(plan) : run_load(plan, length);
   if (as_json) {
-    print_as_json(seen);
+    if (plan.rate > 0)
+      print_paced(seen, plan.rate, skip);
+    else
+      print_as_json(seen);
     return seen.acknowledged.empty() ? 1 : 0;
   }
   const auto all = seen.between(seen.start, seen.end);

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
@@ -16,7 +16,9 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|client|kv|sync|sync-cos
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol, compared with the hardware baseline
-  failover   kill, freeze, partition and slow down one of three processes, for each protocol
+  failover   kill, freeze, partition and slow down one of three processes, for each protocol; without options, it
+             then runs slow-member
+  slow-member  a member with a slow CPU or disk, and overload, beside etcd; fails if a goal is missed. -- --help lists filters
   client     durable commands through the C++ client, compared with the hardware baseline
   kv         the key-value store: put, get, transactions, scans, leases and 1,000 watchers
   sync       catch-up of an empty node and a lagging node to a state of 1 GiB while clients write
@@ -66,7 +68,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    docs | etcd | wan | compare | failover | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | wan | compare | failover | slow-member | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -169,6 +171,11 @@ case "$what" in
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
   wan) programs=(quorate_command); find_etcd ;;
+  failover | slow-member)
+    programs=(http_load slow_sync slow_reads)
+    [[ $what != failover ]] || programs=(failover "${programs[@]}")
+    [[ -n $smoke ]] || find_etcd
+    ;;
   client) programs=(client_load) ;;
   kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
@@ -209,7 +216,10 @@ elif [[ $what == typed ]]; then
   QUORATE_BUILD=$built tests/bench/typed.py $smoke "$@" | tee "$output/typed.txt"
 elif [[ $what == growth || $what == admission || $what == scale ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
-else
+elif [[ $what != slow-member ]]; then
   "$built/tests/bench/${programs[0]}" $smoke --output="$output" "$@"
+fi
+if [[ $what == slow-member || ($what == failover && $# == 0) ]]; then
+  QUORATE_BUILD=$built tests/bench/slow_member.py $smoke --output="$output" "$@" | tee "$output/slow-member.md"
 fi
 echo "run.sh: results written to $output" >&2

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A slow disk: loaded into a node before the C library, it limits reads of blob files and tables to 1 MB a second for as long
-// as the file exists that QUORATE_SLOW_READS names. Not part of the product.
+// as the file exists that QUORATE_SLOW_READS names. A number in it gives each read that many milliseconds instead.
+// Not part of the product.
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <cstdlib>
+#include <fstream>
 #include <string>
 #include <string_view>
 
@@ -26,8 +28,12 @@ bool is_slow(int descriptor) {
 }  // namespace
 
 extern "C" ssize_t pread(int descriptor, void* to, size_t bytes, off_t at) {
-  if (is_slow(descriptor))
-    ::usleep(static_cast<useconds_t>(bytes));
+  if (is_slow(descriptor)) {
+    useconds_t milliseconds = 0;
+    if (const auto* flag = std::getenv("QUORATE_SLOW_READS"))
+      std::ifstream{flag} >> milliseconds;
+    ::usleep(milliseconds > 0 ? milliseconds * 1000 : static_cast<useconds_t>(bytes));
+  }
   return ::syscall(SYS_pread64, descriptor, to, bytes, at);
 }
 

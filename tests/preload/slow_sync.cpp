@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <ctime>
@@ -23,8 +24,11 @@ long milliseconds_now() {
 }
 
 int delayed(const char* name, int descriptor) {
-  if (const auto wait = milliseconds_now(); wait > 0) {
-    const timespec span{wait / 1000, (wait % 1000) * 1'000'000};
+  // In steps, so that a hung disk can recover.
+  for (long waited = 0, left = milliseconds_now(); left > 0; left = milliseconds_now() - waited) {
+    const auto step = std::min(left, 100L);
+    const timespec span{0, step * 1'000'000};
+    waited += step;
     ::nanosleep(&span, nullptr);
   }
   const auto real = reinterpret_cast<int (*)(int)>(::dlsym(RTLD_NEXT, name));

@@ -71,7 +71,7 @@ public:
       connecting_ = false;
       stream_ = plan_.streams(fd_, stream_side::dialled);
       watch(EPOLL_CTL_MOD, EPOLLIN);
-      if (may_ask)
+      if (may_ask && plan_.rate == 0)
         ask();
       return;
     }
@@ -90,6 +90,15 @@ public:
   }
 
   [[nodiscard]] bool waiting() const { return fd_ >= 0 && in_flight_; }
+  /// Sends a request that was due at this time, unless it is busy.
+  bool take(steady::time_point due) {
+    if (fd_ < 0 || connecting_ || in_flight_)
+      return false;
+    ask();
+    // The generator's own timer has a resolution of a millisecond.
+    sent_at_ = std::min(sent_at_, due + milliseconds{1});
+    return true;
+  }
 
 private:
   void watch(int what, std::uint32_t events) {
@@ -163,7 +172,7 @@ private:
     }
     if (closes)
       close();
-    else if (may_ask)
+    else if (may_ask && plan_.rate == 0)
       ask();
   }
 
@@ -276,11 +285,14 @@ void http_load::run() {
   auto now = results_.start;
   auto checked = now;
   auto asking = true;
+  auto due = now;
+  std::size_t turn = 0;
   const auto in_flight = [&] {
     return std::any_of(clients.begin(), clients.end(), [](const auto& c) { return c->waiting(); });
   };
   while (asking || (now < results_.end + milliseconds{drain_ms_} && in_flight())) {
-    const auto n = ::epoll_wait(epoll, events.data(), static_cast<int>(events.size()), 10);
+    const auto n =
+        ::epoll_wait(epoll, events.data(), static_cast<int>(events.size()), plan_.rate > 0 ? 1 : 10);
     now = steady::now();
     if (asking && !asking_) {
       asking = false;
@@ -290,6 +302,9 @@ void http_load::run() {
       const auto& event = events[static_cast<std::size_t>(i)];
       static_cast<connection*>(event.data.ptr)->on_event(event.events, asking);
     }
+    for (auto left = clients.size(); plan_.rate > 0 && asking && due <= now && left > 0; --left)
+      if (clients[turn++ % clients.size()]->take(due))
+        due += nanoseconds{1'000'000'000 / plan_.rate};
     if (now - checked > look_every) {
       checked = now;
       for (const auto& c : clients)

@@ -30,6 +30,8 @@ struct load_plan {
   /// What client `client` asks when it asks for the `number`th time, from 1 on, see http_request; empty: to append or put a value.
   std::function<std::string(std::size_t client, std::uint64_t number)> question = {};
   stream_factory streams = plain_streams;
+  /// If not 0, so many requests are due each second, and the wait for a free client counts as latency.
+  std::size_t rate = 0;
 };
 
 /// A whole request.
