@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/shard_service.hpp"
 
+#include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/query_notice.hpp"
 
 #include "runtime/shards/shard_room.hpp"
@@ -222,6 +223,8 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
     return;
   const auto expires = o.now() + std::min(calls.timeout, call_lifetime_max);
   auto* waiting = status.serving ? &replicas_.at(calls.group).commands : nullptr;
+  const auto is_overloaded = status.may.lag.refuses_write(calls.timeout);
+  const auto overload = is_overloaded ? payload{lag_errors::overload(status.may.lag.queue_delay)} : payload{};
   const auto take = [&](const command_call& call) {
     const auto& c = call.what;
     const auto is_cut = c.kind == command_kind::cut;
@@ -247,7 +250,7 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
     }
     if (redirects(from, calls.group, c.id.session.value, c.id.number.value))
       return errc::moved;
-    if (c.kind == command_kind::machine && status.may.lag.refuses_write(calls.timeout))
+    if (c.kind == command_kind::machine && is_overloaded)
       return errc::overloaded;
     if (!is_cut && (commands_ >= setup_.commands_max || bytes_ + c.size() > setup_.bytes_max))
       return errc::overloaded;
@@ -262,7 +265,8 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
     if (const auto code = take(call); code == errc::ok)
       accepted.commands.push_back(call.what);
     else
-      replies_.entry(from, calls.group).refusals.push_back({call.what.id, code, {}});
+      replies_.entry(from, calls.group)
+          .refusals.push_back({call.what.id, code, code == errc::overloaded ? overload : payload{}});
   if (!accepted.commands.empty())
     o.send_now(aim{calls.group}, setup_.self, std::move(accepted));
 }

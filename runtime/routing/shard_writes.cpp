@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/shard_writes.hpp"
 
+#include "runtime/messages/lag_errors.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -118,7 +120,7 @@ void shard_writes::send_queued(time_point now) {
       const auto code = is_excess ? errc::overloaded : choice_for(e, among).refusal;
       const auto refused = code == errc::disk_full || (code != errc::ok && !request.wait);
       if (refused)
-        give_up(e, code, {});
+        give_up(e, code, is_excess ? payload{lag_errors::overload(lag.queue_delay)} : payload{});
       return refused;
     });
   if (queue_.empty())

@@ -117,6 +117,7 @@ TEST_CASE("a router refuses writes to an overloaded shard before they leave") {
   r.reply(n1, report_of(queued));
   r.submit(request_for(1, "a"));
   CHECK(r.answers() == "1 overloaded");
+  CHECK(r.last_reply.body.view().starts_with("the members are overloaded"));
   CHECK(r.called().empty());
   CHECK(r.probed.contains(n1));
   r.reply(n1, report_of({}));
