@@ -60,12 +60,19 @@ std::pair<arrow_table, strings> arrow_table::read(const std::string& text) {
   for (const auto& line : lines_of(text)) {
     if (line.empty() || line.starts_with('#'))
       continue;
+    if (const auto end = line.find("] "); line.starts_with('[') && end != std::string::npos) {
+      table.layers_.push_back({line.substr(1, end - 1), line.substr(end + 2), {}});
+      continue;
+    }
     const auto colon = line.find(':');
     if (colon == std::string::npos) {
       faults.push_back("cmake/arrows: no colon in \"" + line + "\"");
       continue;
     }
     row one;
+    one.height = table.layers_.size();
+    if (one.height > 0)
+      table.layers_.back().folders.insert(line.substr(0, colon));
     std::istringstream words_of{line.substr(colon + 1)};
     for (std::string word; words_of >> word;) {
       if (one.is_pure)
@@ -82,6 +89,9 @@ std::pair<arrow_table, strings> arrow_table::read(const std::string& text) {
     for (const auto& to : row.below)
       if (!table.rows_.contains(to))
         faults.push_back("cmake/arrows: " + name + " names " + to + ", which has no line");
+      else if (const auto height = table.rows_.at(to).height; height > row.height)
+        faults.push_back("cmake/arrows: " + name + " must not depend on " + to +
+                         ", which is in the higher layer " + table.layers_[height - 1].name);
   return {table, faults};
 }
 

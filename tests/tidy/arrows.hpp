@@ -14,9 +14,16 @@ namespace quorate::tidy {
 
 using words = std::set<std::string, std::less<>>;
 
+struct layer {
+  std::string name;
+  std::string purpose;
+  words folders;
+};
+
 class arrow_table {
 public:
-  /// The table of a text like cmake/arrows. \returns it, and one line for each that cannot be read.
+  /// The table of a text like cmake/arrows. \returns it, and one line for each that cannot be read or that depends on a
+  /// higher layer.
   [[nodiscard]] static std::pair<arrow_table, strings> read(const std::string& text);
 
   /// The room that this file belongs to: its folder, or a line of its own for its stem. Empty where there is none.
@@ -29,12 +36,16 @@ public:
   [[nodiscard]] words arrows() const;
   /// The rooms of one circle, in order, the first one again at the end; empty where there is none.
   [[nodiscard]] strings circle() const;
+  /// The lowest first.
+  [[nodiscard]] const std::vector<layer>& layers() const { return layers_; }
 
 private:
   struct row {
     words below;
     bool is_pure = false;
+    std::size_t height = 0;  ///< of its layer, from 1
   };
+  std::vector<layer> layers_;
   std::map<std::string, row, std::less<>> rows_;
 };
 

@@ -29,7 +29,8 @@ arrow_table table_of(const std::string& text) {
 
 TEST_CASE("no file includes what no arrow leads to") {
   const auto [table, unread] = drawn_table();
-  CHECK(unread.empty());
+  for (const auto& fault : unread)
+    FAIL_CHECK(fault);
   const auto files = sources_below(quorate::testing::source_dir());
   REQUIRE(files.size() > 100);
   for (const auto& file : files)
