@@ -6,6 +6,8 @@
 #include "runtime/members/listings.hpp"
 #include "runtime/recovery/etcd_import.hpp"
 
+#include <set>
+
 namespace quorate {
 
 namespace {
@@ -13,20 +15,8 @@ namespace {
 /// A key among the bootstrap rows.
 constexpr std::string_view etcd_plan_key = "i";
 
-status load_etcd_tls(const std::optional<tls_files>& files, std::shared_ptr<tls_context>& out) {
-  if (!files)
-    return std::nullopt;
-  auto loaded = tls_context::load(*files, {});
-  if (auto* failed = std::get_if<failure>(&loaded))
-    return std::move(*failed);
-  out = std::get<std::shared_ptr<tls_context>>(std::move(loaded));
-  return std::nullopt;
-}
-
-}  // namespace
-
-std::variant<listening_socket, failure> etcd_boot::listen_at(const service_url& url,
-                                                             const std::string& purpose) {
+/// As in Go, 0.0.0.0 also takes IPv6 if the machine has it.
+std::variant<listening_socket, failure> listen_at(const service_url& url, const std::string& purpose) {
   if (url.host.empty())
     return listening_socket::open_unix(url.socket_path, purpose);
   if (url.host == "0.0.0.0")
@@ -36,43 +26,32 @@ std::variant<listening_socket, failure> etcd_boot::listen_at(const service_url& 
   return listening_socket::open(url.host, url.port, purpose);
 }
 
-status etcd_boot::load_certificates() {
-  const auto failed = load_etcd_tls(settings_->client_tls, client_tls_);
-  return failed ? failed : load_etcd_tls(settings_->peer_tls, peer_tls_);
-}
+}  // namespace
 
-status etcd_boot::bind_url(const service_url& url, bool serves_methods) {
-  // For example "localhost" beside "127.0.0.1".
-  const auto is_same = [&url](const bound_url& other) {
-    return other.url.address() == url.address() && other.url.socket_path == url.socket_path &&
-           other.url.is_encrypted == url.is_encrypted;
+status etcd_boot::load_certificates(booted_node& node) const {
+  const auto load = [](const std::optional<tls_files>& files, std::shared_ptr<tls_context>& out) {
+    return files ? take_value(tls_context::load(*files, {}), out) : status{};
   };
-  if (std::ranges::any_of(bound_, is_same))
-    return std::nullopt;
-  auto opened = listen_at(url, serves_methods ? "etcd clients" : "metrics");
-  if (auto* failed = std::get_if<failure>(&opened))
-    return std::move(*failed);
-  bound_.push_back({url, {std::get<listening_socket>(std::move(opened)), plain_streams, serves_methods}});
-  return std::nullopt;
+  const auto failed = load(settings_->client_tls, node.client_tls);
+  return failed ? failed : load(settings_->peer_tls, node.peer_tls);
 }
 
-status etcd_boot::bind_ports() {
+status etcd_boot::bind_ports(booted_node& node) const {
+  const auto& self = node.self;
+  auto failed = take_value(listen_at(settings_->peer_listener, "other nodes"), node.peer_port);
+  if (!failed && self.http_port != 0)
+    failed = take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port);
+  // Two URLs may name one socket, as "localhost" and "127.0.0.1" do.
+  std::set<std::tuple<std::string, std::string, bool>> bound;
   for (const auto* urls : {&settings_->client_listeners, &settings_->metrics_listeners})
     for (const auto& url : *urls)
-      if (auto failed = bind_url(url, urls == &settings_->client_listeners))
-        return failed;
-  return std::nullopt;
-}
-
-std::vector<grpc_listener> etcd_boot::take_listeners(const tls_context::told& refused) {
-  std::vector<grpc_listener> listeners;
-  for (auto& [url, listener] : std::exchange(bound_, {})) {
-    ENSURE(!url.is_encrypted || client_tls_, "an https URL has no certificate");
-    if (url.is_encrypted)
-      listener.streams = client_tls_->streams_for_etcd_clients(refused);
-    listeners.push_back(std::move(listener));
-  }
-  return listeners;
+      if (!failed && bound.emplace(url.address(), url.socket_path, url.is_encrypted).second) {
+        const auto is_api = urls == &settings_->client_listeners;
+        auto& added = node.etcd_listeners.emplace_back(etcd_listener{{}, url.is_encrypted, is_api});
+        failed = take_value(listen_at(url, is_api ? "etcd clients" : "metrics"), added.socket);
+      }
+  node.etcd_addresses = joined_urls(settings_->client_listeners);
+  return failed;
 }
 
 status etcd_boot::plan_and_import(const node_storage& storage, const cluster_spec& spec,
@@ -168,7 +147,7 @@ void etcd_boot::configure(etcd::options& gateway, grpc_options& port) const {
   // As in etcd, so that a request just over the limit gets etcd's error and not gRPC's.
   constexpr std::size_t framing_bytes = 512 * 1024;
   gateway.is_etcd_mode = gateway.metrics_open = true;
-  gateway.has_encrypted_peers = peer_tls_ != nullptr;
+  gateway.has_encrypted_peers = settings_->peer_tls.has_value();
   gateway.serves_json = settings_->serves_json;
   gateway.own_flags = published_flags();
   gateway.bcrypt_cost = settings_->bcrypt_cost;

@@ -7,22 +7,26 @@
 #include "runtime/edges/grpc/grpc_server.hpp"
 #include "runtime/etcd_mode/bootstrap.hpp"
 #include "runtime/node/node_setup.hpp"
-#include "runtime/recovery/node_storage.hpp"
-#include "runtime/server/running_node.hpp"
+#include "runtime/server/node_boot.hpp"
 
 namespace quorate {
+
+/// Moves the value of `result` into `out`, or returns its failure.
+template <class T>
+[[nodiscard]] status take_value(std::variant<T, failure> result, T& out) {
+  if (auto* failed = std::get_if<failure>(&result))
+    return std::move(*failed);
+  out = std::get<T>(std::move(result));
+  return std::nullopt;
+}
 
 /// Call `load_certificates`, `bind_ports` and `prepare` first, in this order.
 class etcd_boot {
 public:
-  /// As in Go, 0.0.0.0 also takes IPv6 if the machine has it.
-  [[nodiscard]] static std::variant<listening_socket, failure> listen_at(const service_url& url,
-                                                                         const std::string& purpose);
-
   explicit etcd_boot(std::shared_ptr<const etcd_mode::settings> settings) : settings_(std::move(settings)) {}
 
-  [[nodiscard]] status load_certificates();
-  [[nodiscard]] status bind_ports();
+  [[nodiscard]] status load_certificates(booted_node& node) const;
+  [[nodiscard]] status bind_ports(booted_node& node) const;
   /// Imports etcd's database if that is due, and adds the first members to `spec`.
   /// Durability: the plan is saved after the imported state, and before the node's first message. So an interrupted
   /// import starts over, and no node bootstraps without the data that it was to import.
@@ -30,32 +34,18 @@ public:
 
   [[nodiscard]] const etcd_mode::settings& settings() const { return *settings_; }
   [[nodiscard]] bool has_imported() const { return !plan_.snapshot().empty(); }
-  /// Null without TLS.
-  [[nodiscard]] const std::shared_ptr<tls_context>& peer_tls() const { return peer_tls_; }
-  [[nodiscard]] const std::shared_ptr<tls_context>& client_tls() const { return client_tls_; }
   /// See transport_setup::join.
   [[nodiscard]] std::string join_request() const;
   void configure(node_setup& node) const;
   void configure(etcd::options& gateway, grpc_options& port) const;
-  /// `refused` gets the failed handshakes. Call it once.
-  [[nodiscard]] std::vector<grpc_listener> take_listeners(const tls_context::told& refused);
 
 private:
-  struct bound_url {
-    service_url url;
-    grpc_listener listener;
-  };
-
-  [[nodiscard]] status bind_url(const service_url& url, bool serves_methods);
   [[nodiscard]] status plan_and_import(const node_storage& storage, const cluster_spec& spec,
                                        const node_hooks& hooks);
   [[nodiscard]] status check_used_directory(const node_storage& storage) const;
   [[nodiscard]] std::string published_flags() const;
 
   std::shared_ptr<const etcd_mode::settings> settings_;
-  std::shared_ptr<tls_context> peer_tls_;
-  std::shared_ptr<tls_context> client_tls_;
-  std::vector<bound_url> bound_;
   etcd_mode::Bootstrap plan_;
   bool is_blank_ = false;
 };

@@ -20,6 +20,7 @@
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/shards/shard_limits.hpp"
+#include "runtime/sockets/ip_address.hpp"
 #include "runtime/storage/replaced_data.hpp"
 #include "runtime/storage/shard_directory.hpp"
 
@@ -29,19 +30,18 @@ namespace quorate {
 
 namespace {
 
-/// Moves the value of `result` into `out`, or returns its failure.
-template <class T>
-status take_value(std::variant<T, failure> result, T& out) {
-  if (auto* failed = std::get_if<failure>(&result))
-    return std::move(*failed);
-  out = std::get<T>(std::move(result));
-  return std::nullopt;
+status load_certificates(booted_node& node) {
+  if (node.etcd)
+    return node.etcd->load_certificates(node);
+  auto failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
+  node.peer_tls = node.tls;
+  node.client_tls = node.spec.tls.clients ? node.tls : nullptr;
+  return failed;
 }
 
 status count_files(booted_node& node, std::uint64_t files_max) {
   const auto& spec = node.spec;
-  return take_value(file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes,
-                                    node.self.etcd_port != 0 || node.etcd),
+  return take_value(file_budget::of(files_max, spec, journal_sizes(spec).segment_bytes, node.serves_etcd),
                     node.files);
 }
 
@@ -76,19 +76,15 @@ status lock_directory(booted_node& node, const std::string& path, node_logger& l
 status bind_ports(booted_node& node, node_logger& log) {
   const auto self = node.etcd ? node.self : with_reachable_binds(node.spec, node.self, log);
   check_advertised_hosts(node.spec, node.self, node.tls.get(), log);
-  if (auto failed =
-          take_value(node.etcd ? etcd_boot::listen_at(node.etcd->settings().peer_listener, "other nodes")
-                               : listening_socket::open(self.listen_host, self.listen_port, "other nodes"),
-                     node.peer_port))
-    return failed;
-  if (self.http_port != 0 || !node.etcd)
-    if (auto failed =
-            take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port))
-      return failed;
   if (node.etcd)
-    return node.etcd->bind_ports();
-  if (self.etcd_port == 0)
-    return std::nullopt;
+    return node.etcd->bind_ports(node);
+  auto failed =
+      take_value(listening_socket::open(self.listen_host, self.listen_port, "other nodes"), node.peer_port);
+  if (!failed)
+    failed = take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port);
+  if (failed || !node.serves_etcd)
+    return failed;
+  node.etcd_addresses = endpoint(node.self.etcd_host, node.self.etcd_port);
   return take_value(listening_socket::open(self.etcd_host, self.etcd_port, "etcd clients"), node.etcd_port);
 }
 
@@ -236,16 +232,14 @@ status open_and_decide(booted_node& node, const running_node_setup& setup, const
     return failure{errc::bad_config, "the spec has no node named " + quorate::quoted(setup.node)};
   node.spec = setup.spec;
   node.self = *self;
+  node.etcd = setup.etcd ? std::make_shared<etcd_boot>(setup.etcd) : nullptr;
+  node.serves_etcd = node.etcd || self->etcd_port != 0;
 
   auto failed = check_etcd_encryption(node.spec, node.self);
-  if (!failed && setup.etcd) {
-    node.etcd = std::make_shared<etcd_boot>(setup.etcd);
-    failed = node.etcd->load_certificates();
-  }
   if (!failed)
     failed = count_files(node, setup.files_max);
   if (!failed)
-    failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
+    failed = load_certificates(node);
   if (!failed)
     failed = lock_directory(node, setup.data_dir, log);
   if (!failed) {

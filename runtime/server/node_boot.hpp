@@ -14,6 +14,13 @@ namespace quorate {
 
 class etcd_boot;
 
+/// A socket of the etcd port.
+struct etcd_listener {
+  listening_socket socket;
+  bool is_encrypted = false;
+  bool serves_methods = true;  ///< false: only probes and metrics
+};
+
 /// The resources and settings that a node's roles start from.
 struct booted_node {
   cluster_spec spec;  ///< with the settings fixed at bootstrap
@@ -21,16 +28,22 @@ struct booted_node {
   wire::Epoch members_at_join;  ///< empty for an initial member
   file_budget files;
   node_storage storage;
-  std::shared_ptr<tls_context> tls;  ///< null without TLS
+  std::shared_ptr<tls_context> tls;  ///< from cluster.tls; null without it
   listening_socket peer_port;
   listening_socket http_port;
-  listening_socket etcd_port;  ///< not open unless the node serves the etcd API
+  listening_socket etcd_port;  ///< open if the configuration gives the node one
   /// See founded_spec::warning_in. Null once the warning has been logged.
   std::function<std::string(const wire::Epoch&)> config_warning = {};
   /// Set if the member named by --join has yet to tell whether the node has to join.
   std::optional<member_to_ask> join_undecided = std::nullopt;
-  std::shared_ptr<etcd_boot> etcd = {};  ///< in etcd mode, it takes the place of `tls` and `etcd_port`
+  std::shared_ptr<etcd_boot> etcd = {};  ///< null outside etcd mode
   start_outcome start = {};
+  /// What the ports use, from cluster.tls or etcd's flags. Null without TLS.
+  std::shared_ptr<tls_context> peer_tls = {};
+  std::shared_ptr<tls_context> client_tls = {};
+  std::vector<etcd_listener> etcd_listeners = {};  ///< from etcd's flags
+  std::string etcd_addresses = {};                 ///< for the log
+  bool serves_etcd = false;
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.

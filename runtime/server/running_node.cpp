@@ -91,7 +91,6 @@ private:
   [[nodiscard]] status start_etcd_port();
   [[nodiscard]] status create_transport();
   [[nodiscard]] http_options gateway_options();
-  [[nodiscard]] bool serves_etcd() const { return boot_.self.etcd_port != 0 || boot_.etcd; }
   void create_etcd_gateway();
   void start_roles(const http_options& http);
   void connect_replies(node_host_setup& host);
@@ -171,11 +170,11 @@ status running_node::assembly::start_parts() {
       spec, storage, machine, level, monitor_->timeline(), log_, [this] { return host_->shard_view(); },
       boot_.etcd && boot_.etcd->settings().requires_certificates());
   access_->guard_connections(boot_.tls);
-  certificates_ = watch_certificates(boot_.etcd ? boot_.etcd->peer_tls() : boot_.tls);
-  if (boot_.etcd) {
-    client_certificates_ = watch_certificates(boot_.etcd->client_tls());
+  certificates_ = watch_certificates(boot_.peer_tls);
+  if (boot_.client_tls != boot_.peer_tls)
+    client_certificates_ = watch_certificates(boot_.client_tls);
+  if (boot_.etcd)
     access_->control()->renewer().set_login_lifetime(boot_.etcd->settings().token_lifetime);
-  }
   create_actor_system();
   if (auto failed = create_transport())
     return failed;
@@ -192,12 +191,13 @@ status running_node::assembly::start_parts() {
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
-  if (serves_etcd())
+  if (boot_.serves_etcd)
     create_etcd_gateway();
   monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
                      certificates_.get(), &access_->audit(), etcd_.get(), client_certificates_.get(),
                      &state_->write_times(), history_.get()});
 
+  const auto serves_http = boot_.http_port.is_open();
   auto failed = http_->bind(std::move(boot_.http_port));
   if (!failed)
     failed = network_->start();
@@ -205,7 +205,7 @@ status running_node::assembly::start_parts() {
     failed = http_->start(std::bind_front(&failure_latch::guard, &failure_));
   if (!failed && grpc_)
     failed = start_etcd_port();
-  if (!failed && (!boot_.etcd || boot_.self.http_port != 0))
+  if (!failed && serves_http)
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
                    ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
@@ -219,14 +219,19 @@ status running_node::assembly::start_parts() {
 }
 
 status running_node::assembly::start_etcd_port() {
-  const auto guard = std::bind_front(&failure_latch::guard, &failure_);
-  if (auto failed =
-          boot_.etcd ? grpc_->start_on(boot_.etcd->take_listeners(access_->refusal_recorder("etcd")), guard)
-                     : grpc_->start(std::move(boot_.etcd_port), guard))
+  if (boot_.etcd_port.is_open())
+    boot_.etcd_listeners.push_back({std::move(boot_.etcd_port), boot_.client_tls != nullptr});
+  std::vector<grpc_listener> listeners;
+  for (auto& one : boot_.etcd_listeners) {
+    ENSURE(!one.is_encrypted || boot_.client_tls, "an https URL has no certificate");
+    listeners.push_back({std::move(one.socket), plain_streams, one.serves_methods});
+    if (one.is_encrypted)
+      listeners.back().streams =
+          boot_.client_tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
+  }
+  if (auto failed = grpc_->start_on(std::move(listeners), std::bind_front(&failure_latch::guard, &failure_)))
     return failed;
-  log_.write(severity::info, "node",
-             "serves the etcd API on " + (boot_.etcd ? joined_urls(boot_.etcd->settings().client_listeners)
-                                                     : endpoint(boot_.self.etcd_host, boot_.self.etcd_port)));
+  log_.write(severity::info, "node", "serves the etcd API on " + boot_.etcd_addresses);
   return std::nullopt;
 }
 
@@ -330,8 +335,8 @@ void running_node::assembly::guard_etcd_peers(transport_setup& network) {
   };
   network.join = boot_.etcd->join_request();
   network.serves_clients = false;
-  if (const auto& tls = boot_.etcd->peer_tls())
-    network.streams = tls->streams(access_->refusal_recorder("transport"));
+  if (boot_.peer_tls)
+    network.streams = boot_.peer_tls->streams(access_->refusal_recorder("transport"));
 }
 
 http_options running_node::assembly::gateway_options() {
@@ -355,8 +360,8 @@ http_options running_node::assembly::gateway_options() {
   options.trace_ratio = spec.observe.trace_ratio;
   if (spec.observe.metrics_open)
     options.open_page = "/metrics";
-  if (const auto& tls = boot_.etcd ? boot_.etcd->client_tls() : boot_.tls; tls && spec.tls.clients)
-    options.streams = tls->streams_for_anybody(access_->refusal_recorder("gateway"));
+  if (boot_.client_tls)
+    options.streams = boot_.client_tls->streams_for_anybody(access_->refusal_recorder("gateway"));
   return options;
 }
 
@@ -375,8 +380,6 @@ void running_node::assembly::create_etcd_gateway() {
   grpc_options port;
   port.connections_max = boot_.files.etcd_connections;
   port.warn = [this](const std::string& line) { log_.write(severity::warning, "etcd", line); };
-  if (settings.tls)
-    port.streams = boot_.tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
   settings.on_removed = hooks_.removed;
   if (boot_.etcd)
     boot_.etcd->configure(settings, port);
@@ -449,13 +452,13 @@ void running_node::assembly::connect_replies(node_host_setup& host) {
                    [this](std::vector<client_reply> replies) { http_->answer(std::move(replies)); });
   host.replies.add(node_admin::edge,
                    [this](const std::vector<client_reply>& replies) { admin_->deliver(replies); });
-  if (serves_etcd())
+  if (boot_.serves_etcd)
     host.replies.add(etcd::gateway_edge,
                      [this](std::vector<client_reply> replies) { etcd_->answer(std::move(replies)); });
   host.feeds = [this](std::vector<feed_part> parts) {
     if (auto own = take_parts_of(parts, http_edge); !own.empty())
       http_->feed(std::move(own));
-    if (serves_etcd())
+    if (boot_.serves_etcd)
       if (auto own = take_parts_of(parts, etcd::gateway_edge); !own.empty())
         etcd_->feed(std::move(own));
     if (!parts.empty() && setup_.feeds)
