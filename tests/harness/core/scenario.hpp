@@ -155,6 +155,7 @@ struct scenario {
   duration command_cost{};
   /// Probes all nodes while the faults last, and adds the checks `readiness` and `queues`.
   bool checks_service = false;
+  std::uint64_t backlog_bytes_max = 0;  ///< of each node's `journal_backlog`; 0: unlimited
 
   /// The number of members that a seed stands for where nobody fixes it: 1 to 7, and 3 most often.
   [[nodiscard]] static std::size_t members_of(std::uint64_t seed);

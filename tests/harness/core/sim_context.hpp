@@ -34,6 +34,7 @@ struct mutations {
   std::function<std::unique_ptr<any_role>(std::unique_ptr<any_role>, const role_identity&)> replace_role;
   /// The former name of `replace_role`. If both are set, this one is applied first.
   decltype(replace_role) bend_role = {};
+  bool unbounded_backlog = false;  ///< nodes ignore scenario::backlog_bytes_max
 };
 
 /// How often things happened.

@@ -38,6 +38,9 @@ scenario slow_scenario(std::uint64_t seed, fault_kind kind, node_id member, bool
     added.amount = 9 * cost_ms;
   } else if (kind == fault_kind::slow_disk) {
     added.amount = 200;
+  } else if (kind == fault_kind::hung_disk) {
+    s.backlog_bytes_max = 32'000;
+    s.clients.value_bytes_max = 1'000;
   } else if (kind == fault_kind::overload) {
     added.nodes = {node_id{1}, node_id{2}, node_id{3}};
     added.amount = 1'000 / cost_ms;

@@ -48,6 +48,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("disk.sync-min", s.sync_min);
   visit("disk.sync-max", s.sync_max);
   visit("disk.read-per-kib", s.read_per_kib);
+  visit("disk.backlog-max", s.backlog_bytes_max);
   visit("execution-max", s.execution_max);
   visit("command-cost", s.command_cost);
   visit("checks-service", s.checks_service);

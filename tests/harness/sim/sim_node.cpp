@@ -74,6 +74,10 @@ void sim_node::start() {
   setup_.shard_host = around_.shards != nullptr && setup_.level >= shards_level ? this : nullptr;
   if (has_threads())
     setup_.execution_of = [this](group_id group) { return threads_of(group); };
+  if (around_.plan.backlog_bytes_max > 0 && !around_.mutants.unbounded_backlog) {
+    backlog_.emplace(around_.plan.backlog_bytes_max);
+    setup_.intake = [this](group_id) { return sync::intake{backlog_->is_full()}; };
+  }
   settle_number();
   // A clock's origin means nothing; nothing may be concluded from it after a restart.
   clock_offset_ = std::chrono::seconds(prng_.below(1000));
@@ -366,7 +370,8 @@ bool sim_node::from_client(const box& message) {
 }
 
 void sim_node::receive(const origin& from, const role_address& role, const box& message) {
-  if (!alive_ || dying_) {
+  if (!alive_ || dying_ ||
+      (backlog_ && journal_backlog::covers(role.role) && !backlog_->admit(message.wire_size()))) {
     ++around_.count.lost;
     return;
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/group_clock.hpp"
+#include "runtime/node/journal_backlog.hpp"
 #include "runtime/observe/status_board.hpp"
 #include "tests/harness/checks/shard_checks.hpp"
 #include "tests/harness/core/assembly.hpp"
@@ -229,6 +230,7 @@ private:
   [[nodiscard]] std::optional<std::uint64_t> try_to_write(std::vector<journal_op> ops);
   /// The same, and the node dies if it fails.
   [[nodiscard]] std::optional<std::uint64_t> write_or_die(std::vector<journal_op> ops);
+  void check_backlog(const std::vector<journal_op>& ops);
   void await_sync(waiting w);
   void hold_lazy(group_id group, std::vector<journal_op> ops);
   void write_lazy(group_id group);
@@ -305,6 +307,8 @@ private:
   int disk_low_ = 0;
   int disk_hung_ = 0;
   std::vector<std::function<void()>> hung_operations_;
+  std::optional<journal_backlog> backlog_;
+  std::uint64_t hung_bytes_ = 0;  ///< written since the disk began to hang
   time_point sync_began_{};
   duration command_extra_{};
   status_board::contents board_;

@@ -86,7 +86,20 @@ void sim_node::tell_durable() {
   }
 }
 
+void sim_node::check_backlog(const std::vector<journal_op>& ops) {
+  // A batch is saved as a vote and in the log, and the node's own proposals come on top.
+  const auto bytes_max = 3 * around_.plan.backlog_bytes_max;
+  if (disk_hung_ == 0 || bytes_max == 0)
+    return;
+  for (const auto& op : ops)
+    hung_bytes_ += op.key.size() + op.value.size() + (op.batch ? op.batch->body.size() : 0);
+  if (hung_bytes_ > bytes_max)
+    broken("queues",
+           quorate::text(id()) + " holds " + std::to_string(hung_bytes_) + " bytes for its hung disk");
+}
+
 std::optional<std::uint64_t> sim_node::try_to_write(std::vector<journal_op> ops) {
+  check_backlog(ops);
   if (disk_broken_ || disk_full_ > 0)
     return around_.mutants.deaf_to_disk ? std::optional{disk_->written()} : std::nullopt;
   if (!around_.mutants.torn_writes)
@@ -162,6 +175,7 @@ void sim_node::await_sync(waiting w) {
 void sim_node::release_disk() {
   if (--disk_hung_ > 0)
     return;
+  hung_bytes_ = 0;
   for (auto& what : std::exchange(hung_operations_, {}))
     later(duration{0}, std::move(what));
 }
@@ -169,6 +183,8 @@ void sim_node::release_disk() {
 void sim_node::start_sync() {
   sync_began_ = around_.events.now();
   syncing_ = true;
+  if (backlog_)
+    backlog_->commit_begins(true);
   ++around_.count.syncs;
   const auto& plan = around_.plan;
   const auto took = short_while(static_cast<std::uint64_t>(plan.sync_min.count() / 1000),
@@ -183,6 +199,8 @@ void sim_node::start_sync() {
       done.push_back(unsynced_.front());
       unsynced_.erase(unsynced_.begin());
     }
+    if (backlog_)
+      backlog_->commit_ends(unsynced_.empty());
     for (const auto& w : done)
       acknowledge(w);
     if (disk_->written() > upto && (!unsynced_.empty() || around_.mutants.acknowledge_early))
