@@ -126,7 +126,7 @@ private:
 
   [[nodiscard]] std::string fault_of(const operation& op) const {
     const auto is_over = op.invoked >= end_ + overload_recovery_max;
-    if (op.invoked < overload_.at ||
+    if (op.invoked < overload_.at || !nodes_.serves(op.at.value - 1) ||
         (!is_over && (op.kind != request_kind::write || op.code == errc::overloaded)))
       return {};
     const auto took = op.returned.value_or(around_.events.now()) - op.invoked;
