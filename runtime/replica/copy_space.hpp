@@ -9,6 +9,9 @@
 
 namespace quorate::copy_space {
 
+/// The limit of a held log, and of the spool, if the journal is in memory.
+inline constexpr std::uint64_t in_memory_bytes_max = std::uint64_t{1} << 30;
+
 /// The free bytes that keep the node from counting as full while it holds states of `state_bytes`. A full node pauses its shard
 /// replicas, including one that is catching up.
 [[nodiscard]] std::uint64_t preferred_floor(const disk_space& space, std::uint64_t state_bytes);

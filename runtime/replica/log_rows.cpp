@@ -2,6 +2,7 @@
 #include "runtime/replica/log_rows.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/fatal_storage_error.hpp"
 
 namespace quorate::log_rows {
 
@@ -32,6 +33,14 @@ std::optional<placed_batch> decode(journal_row&& row) {
     return std::nullopt;
   entry.value = {row.batch->id, std::move(row.batch->body)};
   return entry;
+}
+
+placed_batch read(journal_row&& row) {
+  const auto index = index_of(row);
+  auto entry = decode(std::move(row));
+  if (!entry)
+    fatal_storage_error("log entry " + std::to_string(index.value) + " cannot be read");
+  return std::move(*entry);
 }
 
 }  // namespace quorate::log_rows

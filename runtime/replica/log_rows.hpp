@@ -18,6 +18,8 @@ inline constexpr std::string_view end = "m";     ///< behind all rows
 [[nodiscard]] std::string value(epoch_id epoch, cursor at);
 /// Nothing where the row cannot be read.
 [[nodiscard]] std::optional<placed_batch> decode(journal_row&& row);
+/// The same, but an unreadable row is a fatal storage error.
+[[nodiscard]] placed_batch read(journal_row&& row);
 
 }  // namespace quorate::log_rows
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/log_server.hpp"
 
-#include "actors/fatal_storage_error.hpp"
 #include "actors/limits.hpp"
 #include "runtime/replica/log_rows.hpp"
 
@@ -124,10 +123,7 @@ std::optional<log_server::found> log_server::rows(journal_rows rows, log_index n
       out.cut_since = true;
       break;
     }
-    auto entry = log_rows::decode(std::move(row));
-    if (!entry)
-      fatal_storage_error("log entry " + std::to_string(expected.value) + " cannot be read");
-    out.part.entries.push_back(std::move(*entry));
+    out.part.entries.push_back(log_rows::read(std::move(row)));
     expected = expected.next();
   }
   return out;

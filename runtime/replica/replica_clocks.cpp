@@ -2,7 +2,6 @@
 // How a shard's replica wakes resting clocks: for a request, for a checkpoint, and for a deadline.
 #include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
-#include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/state/machine_view.hpp"
 
@@ -33,11 +32,9 @@ void replica::observe_clocks(out& o) {
 std::vector<command> replica::commands_of(const std::vector<resting_clocks::skip>& skips) {
   std::vector<command> commands;
   for (const auto& skip : skips) {
-    auto& c = commands.emplace_back();
-    c.kind = command_kind::node;
-    c.id = {no_session, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
-    c.body = payload{machine_extensions::of(*setup_.machine)
-                         .skip_clock(skip.clock, skip.to_ms, skip.rest_until_ms, setup_.self)};
+    auto body = machine_extensions::of(*setup_.machine)
+                    .skip_clock(skip.clock, skip.to_ms, skip.rest_until_ms, setup_.self);
+    commands.push_back(intake_.own_command(command_kind::node, payload{std::move(body)}, group()));
   }
   return commands;
 }
@@ -57,7 +54,7 @@ bool replica::hold_for_clocks(const query& read, out& o) {
   if (!resting_.lags(o.node_now()))
     return false;
   if (held_reads_.empty())
-    held_until_ = o.now() + setup_.account->suspect_after(read_waits_for_clock, ids_of(roster_.members));
+    held_until_ = o.now() + group().timeout(read_waits_for_clock);
   held_reads_.push_back(read);
   keep_awake(shard_sleep::work::shared, o);
   propose skips;
@@ -79,16 +76,16 @@ void replica::serve_clocks(out& o) {
     return;
   auto reads = std::exchange(held_reads_, {});
   // Otherwise the edge has been told the reason, and has refused them itself.
-  if (quarantine_.active() || (!is_member() && !follows()))
+  if (!group().takes_reads())
     return;
   for (auto& read : reads)
-    reads_.add(std::move(read));
-  ask_for_barrier(reads_.open(o.now()), o);
+    reads_.pending().add(std::move(read));
+  open_barrier(o);
 }
 
 void replica::set_wake_up(out& o) {
   if (const auto due = resting_.next_due(); due && may_skip_clocks())
-    o.set_alarm(wake_up_alarm, std::max(*due - o.node_now(), duration{0}));
+    o.set_alarm(replica_timers::wake_up, std::max(*due - o.node_now(), duration{0}));
 }
 
 }  // namespace quorate

@@ -2,7 +2,6 @@
 // How a replica gives replicated actors the time, and carries out their timers and messages.
 #include "actors/machine_extensions.hpp"
 #include "runtime/effects/effects_driver.hpp"
-#include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <algorithm>
@@ -43,24 +42,24 @@ void replica::stamp(propose& fresh, out& o) {
     return (c.kind == command_kind::machine || c.kind == command_kind::node) &&
            machine.needs_time({c.id, c.done_below, c.kind, c.key, c.body.view()});
   };
-  if (unstamped_.empty() && std::ranges::none_of(fresh.commands, needs_time))
+  if (intake_.unstamped().empty() && std::ranges::none_of(fresh.commands, needs_time))
     return;
   if (const auto time_ms = effects_->clock().stamp(roster_.members, effects_patience)) {
-    fresh.commands.insert(fresh.commands.begin(), unstamped_.begin(), unstamped_.end());
-    unstamped_.clear();
+    fresh.commands.insert(fresh.commands.begin(), intake_.unstamped().begin(), intake_.unstamped().end());
+    intake_.unstamped().clear();
     for (auto& c : fresh.commands)
       if (needs_time(c))
         c.time_ms = *time_ms;
     return;
   }
   // This node's clock alone could move the group's time forward for good.
-  const auto asked = !unstamped_.empty();
+  const auto asked = !intake_.unstamped().empty();
   std::erase_if(fresh.commands, [&](const command& c) {
     if (!needs_time(c))
       return false;
     // An Ack is dropped here; the courier repeats it.
     if (c.id.session != no_session)
-      unstamped_.push_back(c);
+      intake_.unstamped().push_back(c);
     return true;
   });
   if (!asked)
@@ -68,12 +67,12 @@ void replica::stamp(propose& fresh, out& o) {
 }
 
 void replica::ask_for_clocks(out& o) {
-  if (unstamped_.empty())
+  if (intake_.unstamped().empty())
     return;
   keep_awake(shard_sleep::work::shared, o);
   auto question = progress();
   question.set_question(UINT64_MAX);
-  tell_progress(other_members(), std::move(question), o);
+  tell_progress(group().other_members(), std::move(question), o);
 }
 
 void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
@@ -81,7 +80,7 @@ void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
     return;
   effects_->clock().set_own(o.node_now(), o.wall_time());
   effects_->clock().heard(from, msg.wall_ms());
-  if (!unstamped_.empty())
+  if (!intake_.unstamped().empty())
     propose_now({}, o);
 }
 
@@ -103,25 +102,20 @@ void replica::serve_effects(out& o) {
   if (!is_member() || quarantine_.active() || newest().ended() || is_superseded)
     return effects_->stop();
   effects_->clock().set_own(o.node_now(), o.wall_time());
-  const auto patience = setup_.account->suspect_after(effects_patience, ids_of(roster_.members));
+  const auto patience = group().timeout(effects_patience);
   auto todo = effects_->step(*setup_.state, roster_.members, patience, o.now());
   if (todo.busy)
     keep_awake(shard_sleep::work::shared, o);
   if (todo.again_at != time_point::max())
-    o.set_timer(effects_timer, std::max(todo.again_at - o.now(), duration{0}));
+    o.set_timer(replica_timers::run_effects, std::max(todo.again_at - o.now(), duration{0}));
   // send_now: these result from executed batches, which a majority has on disk.
   for (auto& request : todo.requests)
     if (request.shards.keyspace.empty() && !shard_)
       o.send_now(setup_.self, client_requests{{std::move(request)}});
     else
       o.send_now(setup_.self, keyspace_requests{{std::move(request)}});
-  if (!todo.ack)
-    return;
-  command ack;
-  ack.kind = command_kind::node;
-  ack.id = {no_session, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
-  ack.body = std::move(*todo.ack);
-  propose_now(propose{{std::move(ack)}}, o);
+  if (todo.ack)
+    propose_own(command_kind::node, std::move(*todo.ack), o);
 }
 
 void replica::watch_timers(out& o) {
@@ -132,14 +126,14 @@ void replica::watch_timers(out& o) {
   if (wait && *wait < effects_driver::awake_before_timer)
     keep_awake(shard_sleep::work::shared, o);
   else if (wait)
-    o.set_alarm(effects_alarm, timers_watched_every);
+    o.set_alarm(replica_timers::watch_timers, timers_watched_every);
 }
 
 std::shared_ptr<const store_view> replica::view_for_queries(const out& o) {
   if (!effects_)
-    return state_view();
+    return state_.view();
   effects_->clock().set_own(o.node_now(), o.wall_time());
-  return with_query_time(state_view(), effects_->clock().guess(roster_.members));
+  return with_query_time(state_.view(), effects_->clock().guess(roster_.members));
 }
 
 }  // namespace quorate

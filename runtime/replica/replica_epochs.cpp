@@ -13,18 +13,9 @@ std::map<std::string, std::string> replica::forced_rows(const wire::Epoch& recor
   return epoch_lifecycle::forced_rows(record);
 }
 
-bool replica::follows() const {
-  return observer_with_id(newest(), setup_.self) != nullptr;
-}
-
-bool replica::only_follows() const {
-  const auto* self = observer_with_id(newest(), setup_.self);
-  return self != nullptr && self->purpose() != wire::Observer::JOINING;
-}
-
 cursor replica::here() const {
   // Cursors of two protocols, or of two epochs, have nothing to do with one another.
-  return point().epoch == epoch() ? point().at : cursor{0};
+  return state_.point().epoch == epoch() ? state_.point().at : cursor{0};
 }
 
 std::vector<replica::own_epoch> replica::epochs_to_run() const {
@@ -35,18 +26,18 @@ std::vector<replica::own_epoch> replica::epochs_to_run() const {
 }
 
 void replica::count_members() {
-  roster_ = make_roster(setup_.self, newest(), idle_executor().record_version(), epochs_, setup_.known);
+  roster_ = make_roster(setup_.self, newest(), state_.idle().record_version(), epochs_, setup_.known);
   const auto ids = ids_of(roster_.members);
   peers_.count(ids);
   divergence_.set_members(ids);
   desk_.look(*roster_.record);
-  update_read_links();
+  reads_.update_links(group());
 }
 
 void replica::mind_seal(out& o) {
   if (!epochs_.has_begun(epoch())) {
     begin_epoch(o);
-  } else if (roster_.version != idle_executor().record_version()) {
+  } else if (roster_.version != state_.idle().record_version()) {
     const auto before = roster_.record;
     count_members();
     if (before->SerializeAsString() != roster_.record->SerializeAsString()) {
@@ -65,7 +56,7 @@ void replica::begin_epoch(out& o) {
   const auto& record = newest();
   const auto before = roster_.record;
   generation_ = 0;
-  epochs_.begin(record, epoch_id{before->number()}, here(), log_, o);
+  epochs_.begin(record, epoch_id{before->number()}, here(), log_.entries(), o);
   count_members();
   if (before->number() != record.number())
     desk_.changed(*before, record);
@@ -77,43 +68,28 @@ void replica::begin_epoch(out& o) {
 }
 
 void replica::adopt(const epoch_view& newest, out& o) {
-  if (running_)
+  if (state_.running())
     return defer_step([newest](replica& self, out& later) { self.adopt(newest, later); }, o);
   if (!epochs_.open(newest.number, this->newest()))
     return;
   o.send_now(setup_.self, ready{});
   if (generation_ > 0)
-    o.send_now(to_epoch(), setup_.self, fast_forward{here(), generation_});
-  // Under their old ids: whatever the last epoch has ordered behind its end is void.
-  unstamped_.clear();
-  propose_now(propose{waiting_.commands()}, o);
-  const auto questions = std::exchange(withdrawing_, {});
-  for (const auto& [id, asked] : questions) {
-    const token again{++questions_};
-    withdrawing_[again] = asked;
-    o.send_now(to_epoch(), setup_.self, withdraw_proposal{asked.ids, again});
-  }
-  auto wanted = reads_.reopen(o.now());
-  ask_for_barrier(wanted ? wanted : reads_.open(o.now()), o);
-}
-
-payload replica::why_moved() const {
-  return payload{"this node is not a member; members are " + names_of(newest())};
+    o.send_now(group().to_epoch(), setup_.self, fast_forward{here(), generation_});
+  propose_now(intake_.for_new_epoch(), o);
+  intake_.repeat_withdrawals(group(), o);
+  auto wanted = reads_.pending().reopen(o.now());
+  ask_for_barrier(wanted ? wanted : reads_.pending().open(o.now()), o);
 }
 
 void replica::turn_away(out& o) {
-  const auto why = why_moved();
+  const auto why = group().why_moved();
   // Nothing of this node is ever proposed again: they never will be executed.
-  auto left = waiting_.take_all(errc::moved, why);
+  auto left = intake_.waiting().take_all(errc::moved, why);
   answer(std::move(left), o);
-  unstamped_.clear();
-  for (const auto& [id, asked] : std::exchange(withdrawing_, {}))
-    tell_taken(asked, {}, o);
+  intake_.stop(o);
   // The edge asks those again that can be answered here.
-  static_cast<void>(reads_.clear());
-  points_.clear();
-  point_.reset();
-  o.send_now(setup_.self, not_a_member{why, follows()});
+  static_cast<void>(reads_.stop());
+  o.send_now(setup_.self, not_a_member{why, group().follows()});
   tell_news(o);
 }
 
@@ -162,7 +138,7 @@ void replica::on(node_id from, const node_stops& msg, out& o) {
     return;
   keep_awake(shard_sleep::work::shared, o);
   if (epochs_.is_open() && is_member())
-    o.send_now(to_epoch(), setup_.self, step_aside{msg.id});
+    o.send_now(group().to_epoch(), setup_.self, step_aside{msg.id});
   else
     on(setup_.self, stepped_aside{msg.id}, o);  // nobody waits for this one
 }
@@ -202,22 +178,21 @@ void replica::on(node_id from, const change_requests& msg, out& o) {
 void replica::serve_desk(out& o) {
   if (desk_.idle())
     return;
-  auto steps =
-      desk_.turn({newest(), epochs_.closed_below(), next(), peers_, o.now(),
-                  setup_.account->longest_round_trip(others()), idle_executor().shards(), beliefs_.get()});
+  auto steps = desk_.turn({newest(), epochs_.closed_below(), next(), peers_, o.now(),
+                           setup_.account->longest_round_trip(others()), state_.shards(), beliefs_.get()});
   for (const auto& line : steps.notes)
     o.note(severity::info, line);
   for (const auto& line : steps.warnings)
     o.note(severity::warning, line);
   propose fresh;
   for (auto& planned : steps.commands) {
-    auto c = as_ordered(std::move(planned));
+    auto c = command_intake::as_ordered(std::move(planned), group());
     // An observer describes itself through a member, and sees the result in the record.
     if (!is_member()) {
-      o.send_now(roster_.members[point_count_++ % roster_.members.size()].id, handover{{std::move(c)}});
+      o.send_now(reads_.next_member(group()), handover{{std::move(c)}});
       continue;
     }
-    static_cast<void>(waiting_.add(c.id, {setup_.self, false, 0, true, c}));
+    static_cast<void>(intake_.waiting().add(c.id, {setup_.self, false, 0, true, c}));
     fresh.commands.push_back(std::move(c));
   }
   propose_now(std::move(fresh), o);

@@ -2,8 +2,6 @@
 // How a replica serves queries: behind a barrier at a member, and behind a read point at an observer.
 #include "runtime/replica/replica.hpp"
 
-#include "actors/members.hpp"
-#include "protocols/barriers.hpp"
 #include "runtime/access/view_with_rules.hpp"
 
 #include <algorithm>
@@ -15,16 +13,16 @@ void replica::on(node_id from, const queries& msg, out& o) {
   if (!takes_reads() && defer(from, msg, o))
     return;
   // The edge is told the reason, and refuses these queries itself.
-  if (quarantine_.active() || (!is_member() && !follows()))
+  if (!group().takes_reads())
     return;
   std::vector<query> local;
   for (const auto& q : msg.list)
     if (!q.linearizable)
       local.push_back(q);
     else if (!hold_for_clocks(q, o))
-      reads_.add(q);
+      reads_.pending().add(q);
   run_queries(std::move(local), o);
-  ask_for_barrier(reads_.open(o.now()), o);
+  open_barrier(o);
   probe_for_reads(o);
 }
 
@@ -33,69 +31,28 @@ void replica::on(node_id from, const drop_queries& msg, out& o) {
     return;
   std::erase_if(held_reads_,
                 [&](const query& q) { return std::ranges::find(msg.ids, q.id) != msg.ids.end(); });
-  const auto closed = reads_.drop(msg.ids);
+  const auto closed = reads_.pending().drop(msg.ids);
   if (!closed)
     return;
   // A barrier for the later reads also replaces the dropped one.
-  const auto next = reads_.open(o.now());
+  const auto next = reads_.pending().open(o.now());
   ask_for_barrier(next ? next : closed, o);
 }
 
-void replica::update_read_links() {
-  // A member keeps only the newest read point of each observer.
-  const auto allowed =
-      is_member() && setup_.barriers_max ? setup_.barriers_max(newest().protocol()) : std::size_t{1};
-  const auto members = ids_of(roster_.members);
-  reads_.set_links(std::min(allowed, open_barriers::overlapping_max),
-                   setup_.account->round_trip_to_nearest(majority{members.size()}.size(), members),
-                   setup_.account->longest_round_trip(members));
-}
-
-duration replica::barrier_timeout() const {
-  // An observer's request travels to a member, which then consults its majority.
-  return is_member() ? setup_.timings.barrier_again
-                     : setup_.account->suspect_after(setup_.timings.barrier_again, ids_of(roster_.members));
-}
-
-node_id replica::read_point_source(token id, time_point now) {
-  constexpr duration nearer_by = 10ms;
-  constexpr duration heard_within = 1500ms;  // members report once a second
-  auto source = roster_.members[point_count_++ % roster_.members.size()].id;
-  if (std::exchange(point_requested_, id) == id)
-    return source;
-  for (const auto& m : roster_.members)
-    if (const auto heard = peers_.heard_at(m.id);
-        heard && now - *heard < heard_within &&
-        setup_.account->round_trip(m.id) + nearer_by < setup_.account->round_trip(source))
-      source = m.id;
-  return source;
-}
-
 void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
-  if (const auto at = reads_.next_opening())
-    o.set_timer(next_barrier_timer, std::max<duration>(*at - o.now(), 100us));
-  if (wanted)
-    keep_awake(shard_sleep::work::shared, o);
-  if (wanted && !is_member()) {
-    // The members take turns, unless one is much nearer. A request without a response is repeated in turn.
-    wire::ReadPoint question;
-    question.set_token(wanted->id.value);
-    question.set_boot(setup_.boot.value);
-    o.send_now(read_point_source(wanted->id, o.now()), std::move(question));
+  if (const auto at = reads_.pending().next_opening())
+    o.set_timer(replica_timers::next_barrier, std::max<duration>(*at - o.now(), 100us));
+  if (!wanted)
     return;
-  }
-  // Between two epochs the barrier waits. The new epoch begins one for all waiting reads.
-  if (wanted && epochs_.is_open())
-    o.send_now(to_epoch(), setup_.self, barrier{*wanted});
+  keep_awake(shard_sleep::work::shared, o);
+  reads_.request(*wanted, group(), o);
 }
 
 void replica::on(node_id from, const reached& msg, out& o) {
   if (defer(from, msg, o) || !counts(o))
     return;
-  auto released = reads_.reached(msg.id, o.now());
-  passed_barrier_ = passed_barrier_ || !released.empty();
-  run_queries(std::move(released), o);
-  ask_for_barrier(reads_.open(o.now()), o);
+  run_queries(reads_.reached(msg.id, o.now()), o);
+  open_barrier(o);
 }
 
 void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
@@ -104,57 +61,72 @@ void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
   if (!takes_reads() && defer(from, msg, o))
     return;
   if (msg.answer()) {
-    // The first response counts, because a later one to the same request can only name a later index.
-    if (msg.boot() == setup_.boot.value && !is_member() && (!point_ || point_->first.value < msg.token()))
-      point_ = {token{msg.token()}, log_index{msg.next()}};
+    reads_.hear_point(msg, group());
     release_reads(o);
-    return;
+  } else if (group().takes_commands() && !reads_.has_request(from, msg)) {
+    ask_for_barrier(reads_.add_request(from, msg, o.now()), o);
+    probe_for_reads(o);
   }
-  if (quarantine_.active() || !is_member())
-    return;  // the observer tries another member
-  for (const auto& [id, point] : points_)
-    if (point.first == from && point.second.token() == msg.token() && point.second.boot() == msg.boot())
-      return;  // its barrier is in progress
-  // A node's new request replaces its previous one.
-  constexpr std::uint64_t of_others = std::uint64_t{1} << 63;
-  std::vector<token> old;
-  for (const auto& [id, point] : points_)
-    if (point.first == from)
-      old.push_back(id);
-  for (const auto id : old)
-    points_.erase(id);
-  const auto closed = reads_.drop(old);
-  query waits;
-  waits.id = token{of_others | ++point_count_};
-  points_[waits.id] = {from, msg};
-  reads_.add(std::move(waits));
-  const auto wanted = reads_.open(o.now());
-  ask_for_barrier(wanted ? wanted : closed, o);
-  probe_for_reads(o);
 }
 
-/// At an observer: runs the reads whose read point it has reached.
 void replica::release_reads(out& o) {
-  if (!point_ || next() < point_->second)
-    return;
-  run_queries(reads_.reached(std::exchange(point_, std::nullopt)->first), o);
-  ask_for_barrier(reads_.open(o.now()), o);
+  if (auto due = reads_.take_due(group())) {
+    run_queries(std::move(*due), o);
+    open_barrier(o);
+  }
 }
 
 void replica::run_queries(std::vector<query> list, out& o) {
   std::erase_if(list, [&](const query& q) {
-    const auto asked = points_.extract(q.id);
-    if (!asked)
-      return q.id == first_read || answer_feed_read(q.id, o) || read_cut(q, o);
-    auto& [node, msg] = asked.mapped();
-    msg.set_answer(true);
-    msg.set_next(next().value);
-    o.send_now(node, std::move(msg));
-    return true;
+    return reads_.complete(q.id, next(), o) || watchers_.complete(q.id, group(), o) ||
+           cuts_.read(q, group(), o);
   });
   if (list.empty())
     return;
-  o.send_now(setup_.self, read_job{with_rules(view_for_queries(o), rules()), next(), std::move(list)});
+  o.send_now(setup_.self, read_job{with_rules(view_for_queries(o), state_.rules()), next(), std::move(list)});
+}
+
+void replica::probe_for_reads(out& o) {
+  if (!takes_reads() || !reads_.may_probe(group(), o))
+    return;
+  const auto release = [&] {
+    if (auto ids = state_.probe().take_released(); !ids.empty()) {
+      run_queries(reads_.pending().find(ids), o);
+      on(setup_.self, drop_queries{std::move(ids)}, o);
+    }
+  };
+  release();
+  reads_.begin_probe(state_.probe(), group(), o);
+  release();
+}
+
+void replica::hear_probe(node_id from, const wire::ReadPoint& msg, out& o) {
+  reads_.answer_probe(from, msg, next(), o);
+  if (!state_.running())
+    return;
+  state_.probe().heard(from, msg);
+  probe_for_reads(o);
+  finish_batch(o);
+}
+
+void replica::on(node_id from, const watch_state& msg, out& o) {
+  if (!takes_reads() && defer(from, msg, o))
+    return;
+  if (msg.barrier == 0) {
+    watchers_.add(msg, o.now());
+    tell_news(o);
+  } else if (group().takes_reads()) {
+    reads_.pending().add(state_watchers::read_for(msg));
+    open_barrier(o);
+    probe_for_reads(o);
+  }
+}
+
+void replica::on(node_id from, const watch_clock& msg, out& o) {
+  if (defer(from, msg, o))
+    return;
+  watchers_.add(msg);
+  tell_news(o);
 }
 
 }  // namespace quorate

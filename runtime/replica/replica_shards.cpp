@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The replica's messages about shards: the map in group 0, and moves and sleep in a shard.
 #include "actors/limits.hpp"
-#include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <algorithm>
@@ -26,11 +25,11 @@ void replica::announce_cluster(out& o) {
   // A diverged state may hold a wrong map, and acting on it could erase data.
   if (!setup_.announces_cluster || quarantine_.active())
     return;
-  cluster_changed now{idle_executor().shards(), roster_.record, rules()};
+  cluster_changed now{state_.shards(), roster_.record, state_.rules()};
   if (now.map == announced_.map && now.record == announced_.record && now.rules == announced_.rules)
     return;
-  if (!is_member() && !follows() && !precedes_admission(newest(), setup_.self))
-    now.moved = why_moved().view();
+  if (!is_member() && !group().follows() && !precedes_admission(newest(), setup_.self))
+    now.moved = group().why_moved().view();
   announced_ = now;
   o.send_now(setup_.self, std::move(now));  // a majority has executed batches on disk
 }
@@ -41,14 +40,16 @@ bool replica::may_have_been_removed(time_point now) const {
     return at && now - *at < members_silent_after;
   };
   // A removed node may have executed the start of a later epoch. It is not safe to stop until it hears of the close.
-  if (!shard_ && !follows() && epochs_.closed_below() < epoch() && std::ranges::none_of(others(), is_heard))
+  if (!shard_ && !group().follows() && epochs_.closed_below() < epoch() &&
+      std::ranges::none_of(others(), is_heard))
     return true;
   const auto& map = announced_.map;
   if (!map || map->keyspaces().empty())
     return false;
   const auto is_held = [&](const shard_row& row) { return is_holder(*row, setup_.self); };
   // After a forced removal, the plans that release its replicas come later in the log.
-  return std::ranges::none_of(others(), is_heard) && (follows() || std::ranges::any_of(map->rows(), is_held));
+  return std::ranges::none_of(others(), is_heard) &&
+         (group().follows() || std::ranges::any_of(map->rows(), is_held));
 }
 
 void replica::on(node_id from, const shard_assignment& msg, out& o) {
@@ -115,25 +116,22 @@ void replica::serve_shard(out& o) {
     o.send_now(setup_.self, shard_progress{*news});  // of executed batches, which a majority has on disk
 
   // A watch on a replica that is cut off must see time pass, so that it ends.
-  if (waiting_.size() > 0 || !reads_.empty() || quarantine_.active() || epochs_.retired_below() < epoch() ||
-      shard_->unsettled(record, next(), peers_) || (watched_ && shard_->majority_unreachable(record)))
+  if (intake_.size() > 0 || !reads_.empty() || quarantine_.active() || epochs_.retired_below() < epoch() ||
+      shard_->unsettled(record, next(), peers_) ||
+      (watchers_.feed_waits() && shard_->majority_unreachable(record)))
     keep_awake(shard_sleep::work::shared, o);
 
   if (!member || !epochs_.is_open() || quarantine_.active() || shard_->assigned().paused)
     return;
   if (const auto change = shard_->mover.next_change(shard_->assigned(), record, next(), peers_, o.now())) {
     // The mover repeats it until the record shows it, so its outcome is not needed.
-    command c;
-    c.kind = command_kind::change_cluster;
-    c.id = {session_id{0}, sequence{change_nonce(setup_.self, setup_.boot, ++shard_changes_)}};
-    c.body = payload{change->SerializeAsString()};
-    propose_now(propose{{std::move(c)}}, o);
+    propose_own(command_kind::change_cluster, payload{change->SerializeAsString()}, o);
   }
   if (auto probe = shard_->mover.take_probe()) {
     auto question = progress();
     question.set_question(probe->id);
     question.set_protocol(record.protocol());
-    tell_progress(std::move(probe->to), std::move(question), o);
+    tell_progress(probe->to, std::move(question), o);
   }
 }
 
@@ -146,10 +144,8 @@ void replica::sleep_when_idle(out& o) {
     keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.about_to_sleep(o.now()))
     return;
-  const auto flushed = setup_.state->flushed().value_or(log_index{0});
-  if (flushes_.due_at_rest(next(), flushed, o.now(), setup_.state->advise_flush()))
-    setup_.state->start_flush();
-  if (flushes_.running(flushed) || hashes_.running() || !shard_->sleep.try_to_sleep(o.now()))
+  if (!log_.flush_at_rest(*setup_.state, o.now()) || hashes_.running() ||
+      !shard_->sleep.try_to_sleep(o.now()))
     return;
   set_wake_up(o);
   o.send_now(setup_.self, shard_sleeps{true});

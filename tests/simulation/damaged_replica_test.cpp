@@ -57,15 +57,22 @@ struct spoil<waiters> {
 };
 
 template <>
+struct spoil<executed_log> {
+  static replica_log& entries(executed_log& l) { return l.log_; }
+  static log_index& forgotten(executed_log& l) { return l.forgotten_; }
+};
+
+template <>
 struct spoil<replica> {
   using role = replica;
+  using log = spoil<executed_log>;
 
-  static bool miscount_log(role& r) { return spoil<replica_log>::miscount(r.log_); }
-  static bool lose_entry(role& r) { return spoil<replica_log>::lose_entry(r.log_); }
-  static bool forget_barrier(role& r) { return spoil<pending_reads>::close(r.reads_); }
-  static bool miscount_clients(role& r) { return spoil<waiters>::miscount(r.waiting_); }
+  static bool miscount_log(role& r) { return spoil<replica_log>::miscount(log::entries(r.log_)); }
+  static bool lose_entry(role& r) { return spoil<replica_log>::lose_entry(log::entries(r.log_)); }
+  static bool forget_barrier(role& r) { return spoil<pending_reads>::close(r.reads_.pending()); }
+  static bool miscount_clients(role& r) { return spoil<waiters>::miscount(r.intake_.waiting()); }
   static bool wait_in_quarantine(role& r) {
-    if (r.waiting_.size() == 0)
+    if (r.intake_.waiting().size() == 0)
       return false;
     replica::out ignored;
     r.quarantine_.enter(r.next(), r.next(), ignored);
@@ -76,7 +83,7 @@ struct spoil<replica> {
     return true;
   }
   static bool forget_more(role& r) {
-    r.forgotten_ = r.next().next();
+    log::forgotten(r.log_) = r.next().next();
     return true;
   }
   static bool count_stranger(role& r) {
@@ -86,9 +93,9 @@ struct spoil<replica> {
     return true;
   }
   static bool drop_unflushed(role& r) {
-    if (r.log_.next() <= r.setup_.state->flushed().value_or(log_index{0}))
+    if (log::entries(r.log_).next() <= r.setup_.state->flushed().value_or(log_index{0}))
       return false;
-    r.log_.drop_below(r.log_.next());
+    log::entries(r.log_).drop_below(log::entries(r.log_).next());
     return true;
   }
   static bool wait_for_executed(role& r) {
@@ -96,8 +103,8 @@ struct spoil<replica> {
     for (std::uint64_t index = 0; index < r.next().value; ++index)
       for (std::uint64_t number = 0; number < 3; ++number) {
         const command_id id{session_id{index * limits::batch_commands_max}, sequence{number}};
-        if (r.executor_->open_sessions().find(id) != nullptr)
-          return r.waiting_.add(id, waiters::waiter{node_id{1}});
+        if (r.state_.idle().open_sessions().find(id) != nullptr)
+          return r.intake_.waiting().add(id, waiters::waiter{node_id{1}});
       }
     return false;
   }

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides when a replica reports its position, and to which nodes.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/replica/replica_view.hpp"
+
+namespace quorate {
+
+/// Members get a report at each tick while there is news, and all recipients get one a second. Each includes this replica,
+/// which so learns what is durable.
+/// Invariant: a position is saved before it is reported.
+class progress_reporter {
+public:
+  /// At a tick: the recipients of a report, or none. `working`: the other replicas of a shard must stay awake.
+  [[nodiscard]] std::vector<node_id> take_due(const replica_view& group, bool working, time_point now);
+  /// The recipients of a report that cannot wait for the tick.
+  [[nodiscard]] std::vector<node_id> take_all(const replica_view& group, time_point now);
+  [[nodiscard]] time_point told_at() const { return told_at_; }
+  void report_soon() { told_ = {}; }
+  /// Sends the report once the log below its position is durable.
+  void send(const std::vector<node_id>& to, wire::Applied msg, replica_out& o);
+
+  void verify(const replica_view& group) const;
+
+private:
+  log_index marked_;  ///< the log is durable up to here, once the journal has synced
+  log_index told_;
+  time_point told_at_{};
+  time_point told_observers_at_{};
+};
+
+}  // namespace quorate
