@@ -11,9 +11,11 @@ namespace {
 /// Takes the roles of a group after they have recovered, and starts none of them.
 class idle_runner final : public role_runner {
 public:
-  void run(std::unique_ptr<any_role> role, const role_identity&) override {
+  void run(std::unique_ptr<any_role> role, const role_identity& who) override {
     if (auto* host = dynamic_cast<role_host<replica>*>(role.get())) {
-      const auto& stopped = host->role();
+      auto& stopped = host->role();
+      if (backlog != nullptr)
+        static_cast<void>(stopped.execute_backlog(*backlog->view(who.at)));
       figures.next = stopped.stands_at().value;
       figures.epoch = std::make_shared<const wire::Epoch>(stopped.newest());
       figures.quarantine = stopped.quarantine();
@@ -23,6 +25,7 @@ public:
   void retire(group_id, epoch_id) override {}
   void restart() override {}
 
+  const journal* backlog = nullptr;
   replica_stats figures;
 };
 
@@ -37,9 +40,10 @@ group_setup shard_group_setup(group_setup::shard_parts shard) {
   return setup;
 }
 
-replica_stats replay_group(const node_setup& node, group_setup setup) {
+replica_stats replay_group(const node_setup& node, group_setup setup, const journal* backlog) {
   node_identity who{0, node.self, node.disk, node.boot, {}};
   idle_runner runner;
+  runner.backlog = backlog;
   group{node, std::move(setup), runner}.start(who);
   return std::move(runner.figures);
 }

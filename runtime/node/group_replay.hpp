@@ -13,6 +13,7 @@ namespace quorate {
 
 /// Applies the journal's log to the group's store, and returns the replica's position, epoch and quarantine. It goes
 /// through `group`, because a replica with other limits would compute another state. Throws `replay_mismatch`.
-replica_stats replay_group(const node_setup& node, group_setup setup);
+/// With `backlog`, it also executes the batches in that journal that the node had not reached.
+replica_stats replay_group(const node_setup& node, group_setup setup, const journal* backlog = nullptr);
 
 }  // namespace quorate

@@ -66,6 +66,7 @@ struct stopped_node {
   std::unique_ptr<quorate::journal> journal;
   wire::Hello cluster;
   std::unique_ptr<replica> log;
+  std::vector<journal_op> backlog_rows;  ///< see replica::execute_backlog
 
   /// Locks the directory and opens the journal.
   [[nodiscard]] status open_journal(const std::string& path);
@@ -143,7 +144,9 @@ status stopped_node::replay(const std::shared_ptr<const store_view>& stored,
   r.state = state.get();
   log = std::make_unique<replica>(std::move(r));
   return catching_failures([this] {
-    log->recover(*journal->view(lasting_role(replica::kind)));
+    const auto saved = journal->view(lasting_role(replica::kind));
+    log->recover(*saved);
+    backlog_rows = log->execute_backlog(*saved);
     return status{};
   });
 }
@@ -167,6 +170,7 @@ status stopped_node::force(const std::function<void(const char* line)>& warn, st
   auto rows = rows_by_force(next, cluster, lineage_id_for(origin, random_number()), wall_clock_ms());
   if (const auto earlier = epoch_lifecycle::forced_epoch_in(*journal->view(lasting_role(replica::kind))))
     rows.push_back(earlier_forced_row(*earlier));
+  rows.insert(rows.begin(), backlog_rows.begin(), backlog_rows.end());
   return commit(std::move(rows));
 }
 

@@ -147,12 +147,6 @@ void command_intake::on(const proposal_withdrawn& msg, replica_out& o) {
   report(asked.mapped(), msg.ids, o);
 }
 
-void command_intake::answer_edges_early(replica_out& o) const {
-  for (const auto& [id, asked] : withdrawing_)
-    if (asked.id != token{})
-      report(asked, {}, o);
-}
-
 void command_intake::report(const withdrawal& asked, std::vector<command_id> taken, replica_out& o) const {
   taken.insert(taken.end(), asked.unproposed.begin(), asked.unproposed.end());
   std::erase_if(taken, [this](const command_id& id) { return proposed_twice_.contains(id); });

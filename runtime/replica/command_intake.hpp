@@ -38,7 +38,6 @@ public:
   };
   void withdraw(withdrawal asked, const replica_view& group, replica_out& o);
   void on(const proposal_withdrawn& msg, replica_out& o);
-  void answer_edges_early(replica_out& o) const;
 
   /// Returns all waiting commands for a new epoch. Call `repeat_withdrawals` after proposing them.
   [[nodiscard]] propose for_new_epoch();

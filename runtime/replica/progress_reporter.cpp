@@ -15,7 +15,7 @@ std::vector<node_id> progress_reporter::take_due(const replica_view& group, bool
   const auto begins = group.epoch() > group.setup.epoch && now - group.epochs.began_at() < 10s &&
                       std::ranges::any_of(group.roster.members, is_before);
   const auto news = group.next() > marked_ || told_ != group.next() ||
-                    group.epochs.closed_below() < group.epoch() || begins || working;
+                    group.epochs.closed_below() < group.epoch() || begins || working || wants_sync_;
   const auto* observer = observer_with_id(record, group.self());
   const auto only_follows = observer != nullptr && observer->purpose() != wire::Observer::JOINING;
   if ((!news || only_follows) && now - told_at_ < 1s)
@@ -42,7 +42,7 @@ std::vector<node_id> progress_reporter::take_all(const replica_view& group, time
 
 void progress_reporter::send(const std::vector<node_id>& to, wire::Applied msg, replica_out& o) {
   // The save makes every lazy save before it durable.
-  if (msg.next() > marked_.value)
+  if (std::exchange(wants_sync_, false) || msg.next() > marked_.value)
     o.save(std::string{replica_rows::mark}, ordered_key(msg.next()));
   marked_ = log_index{msg.next()};
   o.send(to, std::move(msg));

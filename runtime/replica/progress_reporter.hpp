@@ -16,8 +16,9 @@ public:
   [[nodiscard]] std::vector<node_id> take_due(const replica_view& group, bool working, time_point now);
   /// The recipients of a report that cannot wait for the tick.
   [[nodiscard]] std::vector<node_id> take_all(const replica_view& group, time_point now);
-  [[nodiscard]] time_point told_at() const { return told_at_; }
   void report_soon() { told_ = {}; }
+  /// The next tick syncs the journal, even if the position has not changed.
+  void sync_soon() { wants_sync_ = true; }
   /// Sends the report once the log below its position is durable.
   void send(const std::vector<node_id>& to, wire::Applied msg, replica_out& o);
 
@@ -26,6 +27,7 @@ public:
 private:
   log_index marked_;  ///< the log is durable up to here, once the journal has synced
   log_index told_;
+  bool wants_sync_ = false;
   time_point told_at_{};
   time_point told_observers_at_{};
 };

@@ -69,23 +69,24 @@ void read_path::request(const barrier& wanted, const replica_view& group, replic
   }
 }
 
-std::vector<query> read_path::reached(token id, time_point now) {
-  auto released = pending_.reached(id, now);
+void read_path::add_point(token id, log_index at) {
+  if (!points_.empty() && id.value <= points_.back().first.value)
+    return;
+  // Only this many barriers are open, and a later one stands for the earlier ones.
+  if (points_.size() == open_barriers::overlapping_max)
+    points_.pop_front();
+  points_.emplace_back(id, at);
+}
+
+std::optional<std::vector<query>> read_path::take_due(const replica_view& group, time_point now) {
+  std::optional<token> newest;
+  for (; !points_.empty() && points_.front().second <= group.next(); points_.pop_front())
+    newest = points_.front().first;
+  if (!newest)
+    return std::nullopt;
+  auto released = pending_.reached(*newest, now);
   passed_barrier_ = passed_barrier_ || !released.empty();
   return released;
-}
-
-void read_path::hear_point(const wire::ReadPoint& msg, const replica_view& group) {
-  // The first response counts, because a later one to the same request can only name a later index.
-  if (msg.boot() == group.setup.boot.value && !group.is_member() &&
-      (!point_ || point_->first.value < msg.token()))
-    point_ = {token{msg.token()}, log_index{msg.next()}};
-}
-
-std::optional<std::vector<query>> read_path::take_due(const replica_view& group) {
-  if (!point_ || group.next() < point_->second)
-    return std::nullopt;
-  return pending_.reached(std::exchange(point_, std::nullopt)->first);
 }
 
 bool read_path::has_request(node_id from, const wire::ReadPoint& msg) const {
@@ -158,7 +159,8 @@ void read_path::begin_probe(read_probe& probe, const replica_view& group, replic
 
 std::optional<barrier> read_path::stop() {
   requests_.clear();
-  point_.reset();
+  points_.clear();
+  passed_barrier_ = false;
   return pending_.clear();
 }
 

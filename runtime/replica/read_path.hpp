@@ -23,11 +23,12 @@ public:
   /// Returns the members in turn.
   [[nodiscard]] node_id next_member(const replica_view& group);
 
-  [[nodiscard]] std::vector<query> reached(token id, time_point now);
-  /// At an observer: takes a member's response.
-  void hear_point(const wire::ReadPoint& msg, const replica_view& group);
-  /// Returns the reads whose read point the state has reached; nothing if there is no such point.
-  [[nodiscard]] std::optional<std::vector<query>> take_due(const replica_view& group);
+  /// The reads of this barrier may run once the state has reached `at`. The first point of a barrier counts.
+  void add_point(token id, log_index at);
+  /// After a seal, other members may have acknowledged writes that the old epoch's barriers do not cover.
+  void void_points() { points_.clear(); }
+  /// Returns the reads whose points the state has reached; nothing if there is no such point.
+  [[nodiscard]] std::optional<std::vector<query>> take_due(const replica_view& group, time_point now);
 
   /// Whether this request of an observer already waits for its barrier.
   [[nodiscard]] bool has_request(node_id from, const wire::ReadPoint& msg) const;
@@ -44,7 +45,6 @@ public:
   [[nodiscard]] bool may_probe(const replica_view& group, replica_out& o) const;
   void begin_probe(read_probe& probe, const replica_view& group, replica_out& o);
 
-  void distrust() { passed_barrier_ = false; }
   /// Forgets all reads. Returns the barrier that cancels the open one.
   [[nodiscard]] std::optional<barrier> stop();
   void verify() const { pending_.verify(); }
@@ -55,8 +55,8 @@ private:
   pending_reads pending_;
   /// The observers' requests, by the IDs under which they wait among the reads.
   std::map<token, std::pair<node_id, wire::ReadPoint>> requests_;
-  std::optional<std::pair<token, log_index>> point_;
-  token last_requested_;  ///< at an observer
+  std::deque<std::pair<token, log_index>> points_;  ///< ascending by token
+  token last_requested_;                            ///< at an observer
   std::uint64_t turns_ = 0;
   std::uint64_t probes_ = 0;
   bool passed_barrier_ = false;

@@ -7,7 +7,6 @@
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
 #include "runtime/effects/majority_clock.hpp"
-#include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
@@ -16,14 +15,6 @@
 namespace quorate {
 
 namespace {
-
-/// The text of the last one that failed.
-std::string why_thrown(const std::vector<outcome>& results) {
-  for (auto i = results.rbegin(); i != results.rend(); ++i)
-    if (i->code == errc::invalid_command)
-      return ": " + display_text(i->code, i->body.view());
-  return {};
-}
 
 /// The record from which the first epoch's roles start.
 wire::Epoch first_epoch_of(const replica_setup& setup) {
@@ -51,7 +42,8 @@ constexpr std::uint64_t far_behind = 1'024;
 
 replica::replica(replica_setup setup)
     : setup_(std::move(setup)), far_behind_(setup_.memory.of("replica.far_behind", far_behind)),
-      state_(setup_, founding_of(setup_)), log_(setup_), peers_(setup_.self, ids_of(setup_.members)),
+      state_(setup_, founding_of(setup_)), log_(setup_), backlog_(setup_),
+      peers_(setup_.self, ids_of(setup_.members)),
       divergence_(setup_.self, ids_of(setup_.members), setup_.memory), hashes_(setup_.memory),
       quarantine_(setup_.self),
       epochs_(setup_.self, first_epoch_of(setup_)), roster_{nullptr, 0, setup_.members, {}, {}},
@@ -70,6 +62,7 @@ void replica::recover(const journal_view& saved) {
   // The journal belongs to a later state than a placeholder, so it is neither read nor written.
   if (const auto lowest = state_restore::awaited_index(*setup_.state)) {
     quarantine_.await_restore(next(), *lowest, state_restore::was_dropped(*setup_.state));
+    backlog_.advance(next());
     epochs_.recover_without_roles(epoch());
     count_members();
     return;
@@ -77,13 +70,40 @@ void replica::recover(const journal_view& saved) {
   quarantine_.recover(saved);
   // The first results of a quarantined state are known to be wrong.
   log_.recover(saved, setup_, state_.idle(), setup_.checks_replay && !quarantine_.active());
+  backlog_.recover(saved, next(), epoch());
   epochs_.recover(saved, epoch(), here(), log_.entries());
   count_members();
+}
+
+std::vector<journal_op> replica::execute_backlog(const journal_view& saved) {
+  if (backlog_.empty())
+    return {};
+  out o;
+  log_.start(*setup_.state, o);
+  batch_backlog::scan(saved, next(), [&](const placed_batch& entry) {
+    if (entry.epoch != epoch())
+      return false;
+    static_cast<void>(state_.idle().apply(entry.value.body.view(), entry.epoch, entry.at, false));
+    log_.append(entry, state_.idle(), o);
+    return true;
+  });
+  backlog_.clear(o);
+  const auto space = key_prefix_of(lasting_role(kind, group_id{shard_ ? setup_.shard->row->group() : 0}));
+  std::vector<journal_op> rows;
+  for (const auto& one : o.list())
+    if (const auto* erase = std::get_if<erase_effect>(&one))
+      rows.push_back({space + erase->from, space + erase->to, std::nullopt, true});
+    // No digests: the machine may be a stand-in.
+    else if (const auto* save = std::get_if<save_effect>(&one); save != nullptr && save->batch)
+      rows.push_back({space + save->key, save->value, save->batch, false});
+  return rows;
 }
 
 void replica::start(out& o) {
   thrown_ = state_.idle().thrown();
   log_.start(*setup_.state, o);
+  if (backlog_.empty())
+    backlog_.clear(o);  // rows that are void
   start_effects(o);
   peers_.begin(next(), o.now());
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
@@ -98,6 +118,8 @@ void replica::start(out& o) {
   }
   // What has executed a seal without having said so goes on from there.
   mind_seal(o);
+  serve_hold(o);
+  announce_cluster(o);
   o.send_now(setup_.self, came_to{{}, next()});
   broadcast_progress(o);
   publish_stats(o);
@@ -108,60 +130,9 @@ void replica::start(out& o) {
   serve_shard(o);
 }
 
-// --- execution -----------------------------------------------------------------------------------
-
 void replica::tell_rules() {
   if (const auto now = state_.rules(); now != told_rules_ && setup_.rules_changed)
     setup_.rules_changed(told_rules_ = now);
-}
-
-void replica::on(node_id from, const delivered& msg, out& o) {
-  if (defer_delivery(from, msg, o))
-    return;
-  // Behind the seal of an epoch nothing of it counts.
-  if (!counts(o)) {
-    rare(o, "replica: is delivered what an epoch has ordered behind its end");
-    return;
-  }
-  // There is no state to apply it to. The fast-forward after the snapshot has it delivered again.
-  if (quarantine_.restoring())
-    return;
-  // What was under way when a fast-forward overtook it has been applied already.
-  if (msg.generation != generation_) {
-    rare(o, "replica: is delivered what a fast-forward has overtaken");
-    return;
-  }
-  const auto then = [](replica& self, out& later) {
-    self.mind_seal(later);
-    self.serve_clocks(later);
-    self.serve_effects(later);
-  };
-  if (execute({epoch(), msg.at, msg.value}, then, o))
-    then(*this, o);
-}
-
-void replica::take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o) {
-  const auto& value = entry.value;
-  const auto thrown = std::exchange(thrown_, state_.idle().thrown());
-  // Once, and whenever there are twice as many: anybody may send such commands.
-  if (std::bit_width(thrown_) > std::bit_width(thrown))
-    o.note(severity::warning, "the state machine threw an exception for " + std::to_string(thrown_) +
-                                  " commands" + why_thrown(results));
-  if (shard_)
-    shard_->load.executed(results);
-  log_.append(entry, state_.idle(), o);
-  cuts_.update_views(group(), o);
-  tell_rules();
-  divergence_.applied(next(), state_.point().state_hash);
-  if (hashes_.due(next(), o.now()))
-    hash_own_state(o);
-  auto told = intake_.waiting().take(std::move(results));
-  if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {
-    own->second.batch = value.id;
-    o.mark(value.id, batch_stage::delivered, began);
-    o.mark(value.id, batch_stage::executed);
-  }
-  answer(std::move(told), o);
 }
 
 void replica::answer(waiters::answers results, out& o) {
@@ -180,8 +151,6 @@ void replica::on(timer_tag tag, out& o) {
     return probe_for_reads(o);
   if (tag == replica_timers::show_batch)
     return finish_batch(o);
-  if (defer_timer(tag, tag == replica_timers::tick, o))
-    return;
   if (tag == replica_timers::wake_up) {
     // The next tick proposes the skip, or a later sleep sets the alarm again.
     if (resting_.next_due())
@@ -194,12 +163,17 @@ void replica::on(timer_tag tag, out& o) {
     return serve_effects(o);
   if (tag == replica_timers::watch_timers)
     return watch_timers(o);
-  if (tag == replica_timers::next_barrier) {
-    open_barrier(o);
-    return;
-  }
+  if (tag == replica_timers::next_barrier)
+    return open_barrier(o);
+  tick(o);
+}
+
+void replica::tick(out& o) {
   o.set_timer(replica_timers::tick, setup_.timings.applied_every);
-  log_.flush_when_due(*setup_.state, o.now());
+  if (backlog_.tick(o))
+    reports_.sync_soon();
+  state_.warn_if_stalled(o);
+  upkeep(o);
   compare_states(o);
   broadcast_progress(o);
   // Who follows has nobody's batches to go by, and the others say how far they are once a second at rest.
@@ -216,12 +190,10 @@ void replica::on(timer_tag tag, out& o) {
   reads_.update_links(group());
   // The learner may have lost it while it was being started: asking again for an open one is harmless.
   ask_for_barrier(reads_.overdue(group(), o.now()), o);
-  if (quarantine_.repairing()) {
-    advance_repair(o);
-  } else if (quarantine_.may_leave()) {
+  if (quarantine_.repairing() || quarantine_.may_leave()) {
     if (auto request = quarantine_.request_snapshot(next(), peers_, o.now()))
       o.send_now(setup_.self, std::move(*request));
-  } else if (peers_.stuck(next(), batches_arrive(), o.now())) {
+  } else if (peers_.stuck(next(), batches_arrive(), o.now()) && backlog_.empty()) {
     ask_for_sync(o);
   }
   if (hashes_.due_at_rest(next(), o.now()))
@@ -231,6 +203,18 @@ void replica::on(timer_tag tag, out& o) {
   ask_for_clocks(o);
   serve_effects(o);
   sleep_when_idle(o);
+  run_backlog(o);
+}
+
+void replica::upkeep(out& o) {
+  upkeep_due_ = state_.running();
+  if (upkeep_due_)
+    return;
+  log_.flush_when_due(*setup_.state, o.now());
+  advance_repair(o);
+  if (shard_)
+    shard_->load.sample(*setup_.machine, *setup_.state, next(), shard_->sleep.about_to_sleep(o.now()),
+                        o.now());
 }
 
 bool replica::batches_arrive() const {
@@ -278,11 +262,6 @@ void replica::tell_progress(const std::vector<node_id>& to, wire::Applied msg, o
 
 void replica::on(node_id from, const wire::Applied& msg, out& o) {
   peers_.heard_now(from, o.now());
-  // Watches need to know at once whether the others are ahead.
-  if (state_.running())
-    peers_.heard(from, log_index{msg.next()}, peers_.durable_of(from), peers_.quarantined().contains(from));
-  if (defer_or_drop(from, msg, o))
-    return;
   // Until it has passed a barrier, this replica keeps reads at all members from overtaking a slow batch.
   if (setup_.threads && group().takes_commands() && (from != setup_.self || roster_.members.size() == 1) &&
       reads_.add_first_read())
@@ -301,7 +280,8 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
   if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !quarantine_.active() &&
       !msg.quarantined())
     o.send_now(setup_.self, peer_lags{from, log_index{msg.next()}});
-  if (msg.next() > next().value + far_behind_ && peers_.stands_at(next()) && !msg.quarantined()) {
+  if (msg.next() > next().value + far_behind_ && peers_.stands_at(next()) && backlog_.empty() &&
+      !msg.quarantined()) {
     rare(o, "replica: is far behind");
     ask_for_sync(o);
   }
@@ -320,6 +300,7 @@ void replica::publish_stats(out& o) {
   figures.next = next().value;
   figures.durable = peers_.durable_of(setup_.self).value;
   figures.log_first = log_.entries().first().value;
+  figures.backlog = backlog_.size();
   figures.waiting = intake_.size();
   figures.sessions = state_.sessions();
   figures.thrown = thrown_;
@@ -353,11 +334,9 @@ void replica::verify() const {
   ENSURE(peers_.durable().size() == roster_.members.size() && !peers_.quarantined().contains(setup_.self),
          who() + "counts nodes that are no members");
   quarantine_.verify();
-  ENSURE(state_.running() || (deferred_.empty() && deferred_bytes_ == 0 && !drops_deliveries_),
-         who() + "has deferred messages, and no batch is running");
-  // Fetched entries may span several epochs, of which only the last begins.
-  if (takes_reads())
-    epochs_.verify(newest());
+  backlog_.verify(next());
+  ENSURE(state_.running() || postponed_.empty(), who() + "has postponed messages, and no batch is running");
+  epochs_.verify(newest());
 }
 
 }  // namespace quorate

@@ -4,12 +4,14 @@
 
 #include "actors/role.hpp"
 #include "runtime/messages/execution_messages.hpp"
+#include "runtime/replica/batch_backlog.hpp"
 #include "runtime/replica/change_desk.hpp"
 #include "runtime/replica/command_intake.hpp"
 #include "runtime/replica/cut_hold.hpp"
 #include "runtime/replica/divergence_detector.hpp"
 #include "runtime/replica/executed_log.hpp"
 #include "runtime/replica/hash_schedule.hpp"
+#include "runtime/replica/postponed_messages.hpp"
 #include "runtime/replica/progress_reporter.hpp"
 #include "runtime/replica/read_path.hpp"
 #include "runtime/replica/resting_clocks.hpp"
@@ -55,6 +57,9 @@ public:
   [[nodiscard]] std::string quarantine() const { return quarantine_.reason(); }
 
   void recover(const journal_view& saved);
+  /// For a stopped node: executes the batches that are logged and not yet executed. Returns the changes of the journal with
+  /// which `recover` reaches the same position. The replica cannot be started afterwards. \pre recovered
+  [[nodiscard]] std::vector<journal_op> execute_backlog(const journal_view& saved);
   void start(out& o);
   /// The roles of the newest epoch take commands now, where this node is a member.
   void adopt(const epoch_view& newest, out& o);
@@ -107,7 +112,7 @@ private:
   // --- epochs
   [[nodiscard]] epoch_id epoch() const { return group().epoch(); }
   [[nodiscard]] bool is_member() const { return group().is_member(); }
-  /// Where this replica stands in the newest epoch.
+  /// Where the log ends in the newest epoch.
   [[nodiscard]] cursor here() const;
   void count_members();
   /// Whether a role of the newest epoch has sent what is being taken.
@@ -162,58 +167,32 @@ private:
   /// Ends a hold that lasts too long, and proposes the waiting commands again once it has ended.
   void serve_hold(out& o);
 
-  // --- execution on another thread (replica_execution.cpp)
-  using step = std::function<void(replica&, out&)>;
-  /// Steps about clients' commands go before the others. At a replica that lags, a command would otherwise wait for the
-  /// queued batches twice: to be proposed, and to be executed.
-  enum class step_kind : std::uint8_t { command, delivery, other };
-  template <class Message>
-  [[nodiscard]] static constexpr step_kind kind_of_step() {
-    if (std::is_same_v<Message, submission> || std::is_same_v<Message, client_submission> ||
-        std::is_same_v<Message, withdraw> || std::is_same_v<Message, client_withdrawal>)
-      return step_kind::command;
-    return std::is_same_v<Message, delivered> ? step_kind::delivery : step_kind::other;
-  }
-  struct deferred_step {
-    step run;
-    role_address sender;
-    std::size_t bytes = 0;
-    step_kind what = step_kind::other;
-  };
-
-  /// Executes the next batch, and returns true. Or hands it to another thread, returns false, and calls `then` afterwards.
-  [[nodiscard]] bool execute(const placed_batch& entry, step then, out& o);
-  /// If the batch has ended and need not be held, shows its results and takes the deferred steps.
+  // --- the log and its execution (replica_execution.cpp)
+  /// Whether the learner's deliveries and barriers continue the log.
+  [[nodiscard]] bool follows_learner() const;
+  /// Executes batches until one has to run on another thread.
+  void run_backlog(out& o);
+  /// Shows the running batch if it has ended, and goes on.
   void finish_batch(out& o);
-  /// While a batch runs elsewhere, keeps a message until it has ended, and returns true.
+  /// Does all that follows from a new state, whether a delivery, sync's entries or a snapshot led to it.
+  void state_advanced(out& o);
+  void answer_transfers(bool all, out& o);
+  /// While a batch is running, keeps the message until its end, and returns true.
   template <class Message>
-  [[nodiscard]] bool defer(node_id from, const Message& msg, out& o, std::size_t bytes = 0) {
+  [[nodiscard]] bool postpone(node_id from, const Message& msg) {
     if (state_.running())
-      defer_step([from, msg](replica& self, out& later) { self.on(from, msg, later); }, o, bytes,
-                 kind_of_step<Message>());
+      postponed_.add(from, msg);
     return state_.running();
   }
-  /// The same for a message whose sender copes with its loss. It is dropped if too much waits.
-  template <class Message>
-  [[nodiscard]] bool defer_or_drop(node_id from, const Message& msg, out& o) {
-    return state_.running() && (is_backlog_full() || defer(from, msg, o, wire_size(msg)));
-  }
-  /// The same for a delivery. Those that do not fit are requested again later.
-  [[nodiscard]] bool defer_delivery(node_id from, const delivered& msg, out& o);
-  /// The same for a timer, except for the parts that need no executor.
-  [[nodiscard]] bool defer_timer(timer_tag tag, bool is_tick, out& o);
-  void defer_step(step run, const out& o, std::size_t bytes = 0, step_kind what = step_kind::other);
-  [[nodiscard]] bool is_backlog_full() const;
-  /// False only while sync's entries are executed after one that has changed the epoch record.
-  [[nodiscard]] bool takes_reads() const;
+  void tick(out& o);
+  /// The part of a tick that needs the store or the machine. It waits for a running batch.
+  void upkeep(out& o);
   /// Lets the waiting reads overtake a slow batch if they may; see read_probe.
   void probe_for_reads(out& o);
   void hear_probe(node_id from, const wire::ReadPoint& msg, out& o);
 
   /// Logs the batch that has just been executed, and answers its clients.
   void take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o);
-  /// Executes those entries that follow the state. `before`: the next index when they arrived.
-  void apply_from(const std::shared_ptr<const apply_entries>& msg, log_index before, out& o);
   /// Whoever looks at the rules beside the replica has these from now on.
   void tell_rules();
   void propose_now(propose fresh, out& o);
@@ -254,17 +233,13 @@ private:
   replica_setup setup_;
   std::uint64_t far_behind_;
   batch_execution state_;
-  std::pair<placed_batch, step> started_;
-  bool settled_ = false;
-  std::deque<deferred_step> deferred_;  ///< commands first, and otherwise in the order of arrival
-  std::size_t deferred_bytes_ = 0;
-  std::size_t deferred_delivery_bytes_ = 0;
-  bool drops_deliveries_ = false;  ///< until the deferred fast-forward
-  bool tick_deferred_ = false;
-  std::size_t executed_in_step_ = 0;
+  postponed_messages postponed_;
+  bool upkeep_due_ = false;
   std::uint64_t thrown_ = 0;  ///< the executor's count after the last batch
   executed_log log_;
-  std::uint64_t generation_ = 0;  ///< of deliveries, as the learner begins; a fast-forward raises it
+  batch_backlog backlog_;
+  bool skips_deliveries_ = false;  ///< from a full backlog until the next fast-forward
+  std::uint64_t generation_ = 0;   ///< of deliveries, as the learner begins; a fast-forward raises it
 
   command_intake intake_;
   read_path reads_;

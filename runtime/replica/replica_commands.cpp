@@ -7,7 +7,7 @@
 namespace quorate {
 
 void replica::on(node_id from, const submission& msg, out& o) {
-  if (defer_or_drop(from, msg, o))
+  if (postpone(from, msg))
     return;
   auto fresh = intake_.take(from, msg, group(), o);
   if (group().takes_commands())
@@ -17,7 +17,7 @@ void replica::on(node_id from, const submission& msg, out& o) {
 }
 
 void replica::on(node_id from, const client_submission& msg, out& o) {
-  if (!defer_or_drop(from, msg, o))
+  if (!postpone(from, msg))
     propose_now(intake_.take(from, msg, group(), o), o);
 }
 
@@ -33,22 +33,17 @@ void replica::propose_now(propose fresh, out& o) {
 }
 
 void replica::on(node_id from, const withdraw& msg, out& o) {
-  // The clients' deadlines have passed, so they do not wait for the batch. The edge ignores the second response.
-  if (state_.running())
-    o.send_now(from, withdrawn{{}, msg.id});
-  if ((state_.running() && is_backlog_full()) || defer(from, msg, o))
-    return;
-  intake_.withdraw({from, msg.id, msg.ids}, group(), o);
+  auto unproposed = postponed_.withdraw(from, msg.ids);
+  std::erase_if(unproposed, [&](const command_id& id) { return intake_.waiting().contains(id); });
+  intake_.withdraw({from, msg.id, msg.ids, {}, std::move(unproposed)}, group(), o);
 }
 
 void replica::on(node_id from, const client_withdrawal& msg, out& o) {
-  if (!defer(from, msg, o))
+  if (!postpone(from, msg))
     intake_.withdraw({from, {}, msg.ids, msg.by}, group(), o);
 }
 
-void replica::on(node_id from, const proposal_withdrawn& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const proposal_withdrawn& msg, out& o) {
   // A withdrawal in an earlier epoch proves nothing, because the command has been proposed again.
   if (counts(o))
     intake_.on(msg, o);
@@ -59,6 +54,8 @@ void replica::propose_own(command_kind of_kind, payload body, out& o) {
 }
 
 void replica::serve_hold(out& o) {
+  if (state_.running())
+    return;
   const auto has_ended = cuts_.observe(state_.idle().cut(), group(), o.now());
   if ((!has_ended && !cuts_.is_held()) || !group().takes_commands())
     return;
@@ -70,10 +67,10 @@ void replica::serve_hold(out& o) {
 }
 
 void replica::on(node_id from, const node_command& msg, out& o) {
-  if (defer_or_drop(from, msg, o))
+  if (postpone(from, msg))
     return;
   // What older programs run does not know such commands.
-  if (quarantine_.active() || !is_member() || newest().level() < 2)
+  if (!group().takes_commands() || newest().level() < 2)
     return;
   command c;
   c.kind = command_kind::node;

@@ -84,9 +84,7 @@ void replica::hear_clock(node_id from, const wire::Applied& msg, out& o) {
     propose_now({}, o);
 }
 
-void replica::on(node_id from, const courier_replies& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const courier_replies& msg, out& o) {
   if (!effects_)
     return;
   for (const auto& reply : msg.list)
@@ -95,7 +93,7 @@ void replica::on(node_id from, const courier_replies& msg, out& o) {
 }
 
 void replica::serve_effects(out& o) {
-  if (!has_effects())
+  if (!has_effects() || state_.running())
     return;
   // Another group has taken this one's place, and may run the same timers.
   const auto is_superseded = shard_ && !shard_->assigned().row->original_keyspace().empty();

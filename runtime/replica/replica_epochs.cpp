@@ -13,7 +13,13 @@ std::map<std::string, std::string> replica::forced_rows(const wire::Epoch& recor
   return epoch_lifecycle::forced_rows(record);
 }
 
+const wire::Epoch& replica::newest() const {
+  return state_.record();
+}
+
 cursor replica::here() const {
+  if (!backlog_.empty() && backlog_.back().epoch == epoch())
+    return backlog_.back().at;
   // Cursors of two protocols, or of two epochs, have nothing to do with one another.
   return state_.point().epoch == epoch() ? state_.point().at : cursor{0};
 }
@@ -26,7 +32,8 @@ std::vector<replica::own_epoch> replica::epochs_to_run() const {
 }
 
 void replica::count_members() {
-  roster_ = make_roster(setup_.self, newest(), state_.idle().record_version(), epochs_, setup_.known);
+  const auto version = state_.running() ? roster_.version : state_.idle().record_version();
+  roster_ = make_roster(setup_.self, newest(), version, epochs_, setup_.known);
   const auto ids = ids_of(roster_.members);
   peers_.count(ids);
   divergence_.set_members(ids);
@@ -46,16 +53,14 @@ void replica::mind_seal(out& o) {
         turn_away(o);
     }
   }
-  serve_hold(o);
-  release_reads(o);
-  tell_news(o);
-  announce_cluster(o);
 }
 
 void replica::begin_epoch(out& o) {
   const auto& record = newest();
   const auto before = roster_.record;
   generation_ = 0;
+  skips_deliveries_ = false;
+  reads_.void_points();
   epochs_.begin(record, epoch_id{before->number()}, here(), log_.entries(), o);
   count_members();
   if (before->number() != record.number())
@@ -68,8 +73,6 @@ void replica::begin_epoch(out& o) {
 }
 
 void replica::adopt(const epoch_view& newest, out& o) {
-  if (state_.running())
-    return defer_step([newest](replica& self, out& later) { self.adopt(newest, later); }, o);
   if (!epochs_.open(newest.number, this->newest()))
     return;
   o.send_now(setup_.self, ready{});
@@ -121,21 +124,18 @@ void replica::hear_of_epochs(node_id from, const wire::Applied& msg, out& o) {
     tell_progress({from}, std::move(answer), o);
   }
   // Members hear batches from their protocol; all others, and who has missed an epoch's end, from sync.
-  if (!msg.quarantined() && msg.next() > next().value && (msg.epoch() > epoch().value || !is_member()))
+  if (!msg.quarantined() && msg.next() > backlog_.end().value &&
+      (msg.epoch() > epoch().value || !is_member()))
     ask_for_sync(o);
 }
 
 // --- changes -------------------------------------------------------------------------------------
 
-void replica::on(node_id from, const newcomer& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const newcomer& msg, out& o) {
   desk_.met(msg.node, o.now());
 }
 
-void replica::on(node_id from, const node_stops& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const node_stops& msg, out& o) {
   keep_awake(shard_sleep::work::shared, o);
   if (epochs_.is_open() && is_member())
     o.send_now(group().to_epoch(), setup_.self, step_aside{msg.id});
@@ -143,15 +143,11 @@ void replica::on(node_id from, const node_stops& msg, out& o) {
     on(setup_.self, stepped_aside{msg.id}, o);  // nobody waits for this one
 }
 
-void replica::on(node_id from, const stepped_aside& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const stepped_aside& msg, out& o) {
   o.send_now(setup_.self, client_replies{{{msg.id, errc::ok, {}}}});
 }
 
-void replica::on(node_id from, const change_requests& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const change_requests& msg, out& o) {
   client_replies refused;
   for (const auto& one : msg.list) {
     if (one.what.what == cluster_wish::kind::look_up) {

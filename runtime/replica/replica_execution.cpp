@@ -1,49 +1,91 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How a replica has a batch executed on another thread. Meanwhile it serves reads from the state before the batch, and
-// keeps all other messages in their order, as a mailbox would. Only those about clients' commands go first.
-#include "actors/machine_extensions.hpp"
-#include "actors/members.hpp"
-#include "runtime/replica/read_probe.hpp"
+// How a replica appends batches to its log, and has the executor follow it.
+#include "actors/rare.hpp"
+#include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/replica.hpp"
 
-#include <algorithm>
-#include <atomic>
-#include <exception>
+#include <bit>
 
 namespace quorate {
 
 namespace {
 
-constexpr std::size_t deferred_deliveries_bytes_max = std::size_t{64} << 20;
-constexpr std::size_t deferred_bytes_max = std::size_t{512} << 20;
-constexpr std::size_t deferred_step_overhead = 256;
+/// The text of the last one that failed.
+std::string why_thrown(const std::vector<outcome>& results) {
+  for (auto i = results.rbegin(); i != results.rend(); ++i)
+    if (i->code == errc::invalid_command)
+      return ": " + display_text(i->code, i->body.view());
+  return {};
+}
 
 }  // namespace
 
-const wire::Epoch& replica::newest() const {
-  return state_.record();
+bool replica::follows_learner() const {
+  // Sync may have appended batches of a later epoch.
+  return !skips_deliveries_ && (backlog_.empty() || backlog_.back().epoch == epoch());
 }
 
-bool replica::takes_reads() const {
-  return !state_.running() || settled_;
+void replica::on(node_id, const delivered& msg, out& o) {
+  if (!counts(o))
+    return rare(o, "replica: is delivered what an epoch has ordered behind its end");
+  // There is no state to apply it to. The fast-forward after the snapshot has it delivered again.
+  if (quarantine_.restoring())
+    return;
+  if (msg.generation != generation_)
+    return rare(o, "replica: is delivered what a fast-forward has overtaken");
+  skips_deliveries_ = skips_deliveries_ || backlog_.is_full();
+  if (!follows_learner())
+    return;
+  backlog_.append({epoch(), msg.at, msg.value});
+  run_backlog(o);
 }
 
-bool replica::execute(const placed_batch& entry, step then, out& o) {
-  keep_awake(shard_sleep::work::shared, o);
-  if (auto results = state_.try_here(entry, intake_.size() > 0, executed_in_step_++)) {
-    take_in(entry, std::move(*results), o.now(), o);
-    return true;
+void replica::on(node_id, const apply_entries& msg, out& o) {
+  if (quarantine_.restoring())
+    return o.send_now(setup_.self, came_to{msg.transfer, next()});
+  if (backlog_.append(msg, epoch()) && backlog_.back().epoch == epoch())
+    pass_on(o);
+  run_backlog(o);
+}
+
+void replica::pass_on(out& o) {
+  ++generation_;
+  skips_deliveries_ = false;
+  // If the epoch's roles do not run yet, their learner is told when they do.
+  if (!epochs_.is_open())
+    return;
+  o.send_now(group().to_epoch(), setup_.self, fast_forward{here(), generation_});
+  reads_.void_points();
+  ask_for_barrier(reads_.pending().reopen(o.now()), o);  // a fast-forward voids it
+}
+
+void replica::run_backlog(out& o) {
+  for (std::size_t executed = 0; !state_.running(); ++executed) {
+    const auto* entry = backlog_.front(o);
+    if (entry == nullptr)
+      break;
+    ENSURE(entry->epoch == epoch(), "a batch is executed after the seal of its epoch");
+    keep_awake(shard_sleep::work::shared, o);
+    if (auto results = state_.try_here(*entry, intake_.size() > 0, executed)) {
+      take_in(*entry, std::move(*results), o.now(), o);
+      continue;
+    }
+    // Proposals and reads consult the clocks, and must not find a reason to read the changing store.
+    if (shard_)
+      observe_clocks(o);
+    state_.start(*entry, intake_.size() > 0, roster_.record, o.now());
+    probe_for_reads(o);
   }
-  // A read consults the clocks, and must not find a reason to read the changing store.
-  if (shard_)
-    observe_clocks(o);
-  settled_ = epochs_.has_begun(epoch()) && roster_.version == state_.idle().record_version();
-  started_ = {entry, std::move(then)};
-  state_.start(entry, intake_.size() > 0,
-               settled_ ? roster_.record : std::make_shared<const wire::Epoch>(newest()), o.now());
-  intake_.answer_edges_early(o);  // as for a withdrawal that arrives during the batch
-  probe_for_reads(o);
-  return false;
+  if (backlog_.size() > 1)
+    backlog_.save(o);
+  if (skips_deliveries_ && backlog_.empty())
+    pass_on(o);
+  answer_transfers(false, o);
+}
+
+void replica::answer_transfers(bool all, out& o) {
+  while (const auto transfer = backlog_.take_finished_transfer(all))
+    o.send_now(setup_.self, came_to{*transfer, next()});
 }
 
 void replica::on(node_id, const batch_executed& msg, out& o) {
@@ -61,82 +103,62 @@ void replica::finish_batch(out& o) {
   if (*hidden > duration{})
     return o.set_timer(replica_timers::show_batch, std::chrono::ceil<std::chrono::milliseconds>(*hidden));
   const auto began = o.now() - state_.running_for(o.now());
-  const auto [entry, then] = std::exchange(started_, {});
-  executed_in_step_ = 0;
-  take_in(entry, state_.finish(), began, o);
-  then(*this, o);
-  while (!state_.running() && !deferred_.empty()) {
-    const auto first = std::move(deferred_.front());
-    deferred_.pop_front();
-    deferred_bytes_ -= first.bytes;
-    deferred_delivery_bytes_ -= first.what == step_kind::delivery ? first.bytes : 0;
-    o.set_sender(first.sender);
-    first.run(*this, o);
-  }
-}
-
-// --- deferred messages ---------------------------------------------------------------------------
-
-void replica::defer_step(step run, const out& o, std::size_t bytes, step_kind what) {
-  ENSURE(state_.running(), "a step is deferred, and no batch is running");
-  bytes += deferred_step_overhead;
-  deferred_bytes_ += bytes;
-  deferred_delivery_bytes_ += what == step_kind::delivery ? bytes : 0;
-  const auto is_command = [](const deferred_step& one) { return one.what == step_kind::command; };
-  const auto position =
-      what == step_kind::command ? std::ranges::partition_point(deferred_, is_command) : deferred_.end();
-  deferred_.insert(position, {std::move(run), o.sender(), bytes, what});
-}
-
-bool replica::is_backlog_full() const {
-  return deferred_bytes_ > deferred_bytes_max;
-}
-
-bool replica::defer_delivery(node_id from, const delivered& msg, out& o) {
-  if (!state_.running()) {
-    if (deferred_.empty())
-      executed_in_step_ = 0;
-    return false;
-  }
-  if (drops_deliveries_)
-    return true;
-  const auto& limits = setup_.memory;
-  const auto whole = limits.of("replica.deferred_bytes_max", deferred_deliveries_bytes_max);
-  if (deferred_delivery_bytes_ <= std::max(limits.share().of(whole), whole / 8))
-    return defer(from, msg, o, msg.value.body.size());
-  // The fast-forward takes the place of the first dropped batch, so it also voids the barriers reached after that.
-  drops_deliveries_ = true;
-  defer_step(
-      [](replica& self, out& later) {
-        self.drops_deliveries_ = false;
-        self.pass_on(later);
-      },
-      o);
-  return true;
-}
-
-bool replica::defer_timer(timer_tag tag, bool is_tick, out& o) {
-  if (!state_.running())
-    return false;
-  if (!is_tick || !std::exchange(tick_deferred_, true))
-    defer_step(
-        [tag, is_tick](replica& self, out& later) {
-          self.tick_deferred_ = self.tick_deferred_ && !is_tick;
-          self.on(tag, later);
+  const auto* entry = backlog_.front(o);
+  ENSURE(entry != nullptr, "the running batch has left the backlog");
+  take_in(*entry, state_.finish(), began, o);
+  for (auto& postponed : postponed_.take())
+    std::visit(
+        [&]<class Message>(Message& msg) {
+          if constexpr (std::is_same_v<Message, journal_rows>)
+            on(std::move(msg), o);
+          else
+            on(postponed.first, msg, o);
         },
-        o);
-  if (!is_tick)
-    return true;
-  o.set_timer(tag, setup_.timings.applied_every);
-  // Otherwise the other members would take this one for unreachable, and end their watches.
-  if (takes_reads() && o.now() - reports_.told_at() >= 2 * setup_.timings.applied_every)
-    broadcast_progress(o);
-  if (takes_reads())
-    check_currency(o);
-  if (state_.stalled_for(o.now()).count() > 0)
-    publish_stats(o);
-  state_.warn_if_stalled(o);
-  return true;
+        postponed.second);
+  if (upkeep_due_)
+    upkeep(o);
+  run_backlog(o);
+}
+
+void replica::take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o) {
+  const auto& value = entry.value;
+  const auto thrown = std::exchange(thrown_, state_.idle().thrown());
+  // Once, and whenever there are twice as many: anybody may send such commands.
+  if (std::bit_width(thrown_) > std::bit_width(thrown))
+    o.note(severity::warning, "the state machine threw an exception for " + std::to_string(thrown_) +
+                                  " commands" + why_thrown(results));
+  if (shard_)
+    shard_->load.executed(results);
+  log_.append(entry, state_.idle(), o);
+  cuts_.update_views(group(), o);
+  tell_rules();
+  divergence_.applied(next(), state_.point().state_hash);
+  if (hashes_.due(next(), o.now()))
+    hash_own_state(o);
+  auto told = intake_.waiting().take(std::move(results));
+  if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {
+    own->second.batch = value.id;
+    o.mark(value.id, batch_stage::delivered, began);
+    o.mark(value.id, batch_stage::executed);
+  }
+  answer(std::move(told), o);
+  state_advanced(o);
+}
+
+void replica::state_advanced(out& o) {
+  backlog_.advance(next());
+  if (backlog_.drop_void(epoch(), o) && epochs_.has_begun(epoch()))
+    pass_on(o);
+  mind_seal(o);
+  // The states within one message of sync are known to be outdated.
+  if (backlog_.continues_chunk())
+    return;
+  serve_hold(o);
+  release_reads(o);
+  tell_news(o);
+  announce_cluster(o);
+  serve_clocks(o);
+  serve_effects(o);
 }
 
 }  // namespace quorate

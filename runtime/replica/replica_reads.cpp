@@ -9,9 +9,7 @@
 
 namespace quorate {
 
-void replica::on(node_id from, const queries& msg, out& o) {
-  if (!takes_reads() && defer(from, msg, o))
-    return;
+void replica::on(node_id, const queries& msg, out& o) {
   // The edge is told the reason, and refuses these queries itself.
   if (!group().takes_reads())
     return;
@@ -26,9 +24,7 @@ void replica::on(node_id from, const queries& msg, out& o) {
   probe_for_reads(o);
 }
 
-void replica::on(node_id from, const drop_queries& msg, out& o) {
-  if (!takes_reads() && defer(from, msg, o))
-    return;
+void replica::on(node_id, const drop_queries& msg, out& o) {
   std::erase_if(held_reads_,
                 [&](const query& q) { return std::ranges::find(msg.ids, q.id) != msg.ids.end(); });
   const auto closed = reads_.pending().drop(msg.ids);
@@ -48,20 +44,19 @@ void replica::ask_for_barrier(const std::optional<barrier>& wanted, out& o) {
   reads_.request(*wanted, group(), o);
 }
 
-void replica::on(node_id from, const reached& msg, out& o) {
-  if (defer(from, msg, o) || !counts(o))
+void replica::on(node_id, const reached& msg, out& o) {
+  if (!counts(o) || !follows_learner())
     return;
-  run_queries(reads_.reached(msg.id, o.now()), o);
-  open_barrier(o);
+  reads_.add_point(msg.id, backlog_.end());
+  release_reads(o);
 }
 
 void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
   if (msg.probe())
     return hear_probe(from, msg, o);
-  if (!takes_reads() && defer(from, msg, o))
-    return;
   if (msg.answer()) {
-    reads_.hear_point(msg, group());
+    if (msg.boot() == setup_.boot.value && !is_member())
+      reads_.add_point(token{msg.token()}, log_index{msg.next()});
     release_reads(o);
   } else if (group().takes_commands() && !reads_.has_request(from, msg)) {
     ask_for_barrier(reads_.add_request(from, msg, o.now()), o);
@@ -70,7 +65,7 @@ void replica::on(node_id from, const wire::ReadPoint& msg, out& o) {
 }
 
 void replica::release_reads(out& o) {
-  if (auto due = reads_.take_due(group())) {
+  if (auto due = reads_.take_due(group(), o.now())) {
     run_queries(std::move(*due), o);
     open_barrier(o);
   }
@@ -87,7 +82,7 @@ void replica::run_queries(std::vector<query> list, out& o) {
 }
 
 void replica::probe_for_reads(out& o) {
-  if (!takes_reads() || !reads_.may_probe(group(), o))
+  if (!reads_.may_probe(group(), o))
     return;
   const auto release = [&] {
     if (auto ids = state_.probe().take_released(); !ids.empty()) {
@@ -109,9 +104,7 @@ void replica::hear_probe(node_id from, const wire::ReadPoint& msg, out& o) {
   finish_batch(o);
 }
 
-void replica::on(node_id from, const watch_state& msg, out& o) {
-  if (!takes_reads() && defer(from, msg, o))
-    return;
+void replica::on(node_id, const watch_state& msg, out& o) {
   if (msg.barrier == 0) {
     watchers_.add(msg, o.now());
     tell_news(o);
@@ -122,9 +115,7 @@ void replica::on(node_id from, const watch_state& msg, out& o) {
   }
 }
 
-void replica::on(node_id from, const watch_clock& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const watch_clock& msg, out& o) {
   watchers_.add(msg);
   tell_news(o);
 }

@@ -52,9 +52,7 @@ bool replica::may_have_been_removed(time_point now) const {
          (group().follows() || std::ranges::any_of(map->rows(), is_held));
 }
 
-void replica::on(node_id from, const shard_assignment& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const shard_assignment& msg, out& o) {
   if (!shard_)
     return;
   const auto new_row = msg.row != shard_->assigned().row;
@@ -69,9 +67,7 @@ void replica::on(node_id from, const shard_assignment& msg, out& o) {
   serve_shard(o);
 }
 
-void replica::on(node_id from, const coordinator_view& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const coordinator_view& msg, out&) {
   beliefs_ = msg.view;
 }
 
@@ -110,8 +106,7 @@ void replica::serve_shard(out& o) {
   else if (!member)
     now.state = replica_state::copying;
   now.behind = shard_->gap.is_behind(shard_->assigned(), record, next(), peers_);
-  now.load = shard_->load.sample(*setup_.machine, *setup_.state, next(),
-                                 shard_->sleep.about_to_sleep(o.now()), o.now());
+  now.load = shard_->load.figures();
   if (const auto news = shard_->changed(now))
     o.send_now(setup_.self, shard_progress{*news});  // of executed batches, which a majority has on disk
 
@@ -140,6 +135,8 @@ void replica::sleep_when_idle(out& o) {
     return;
   serve_shard(o);
   serve_clocks(o);
+  if (!backlog_.empty())
+    return keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.working() && shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
     keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.about_to_sleep(o.now()))

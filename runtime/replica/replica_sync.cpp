@@ -8,13 +8,10 @@
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
-#include <numeric>
 
 namespace quorate {
 
-void replica::on(node_id from, const fell_behind& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const fell_behind&, out& o) {
   if (counts(o))
     ask_for_sync(o);
 }
@@ -35,7 +32,7 @@ void replica::ask_for_sync(out& o) {
 }
 
 void replica::on(node_id from, const fetch_log& msg, out& o) {
-  if (defer(from, msg, o))
+  if (postpone(from, msg))
     return;
   if (quarantine_.active())
     return;  // sync has been told
@@ -64,9 +61,7 @@ void replica::hash_own_state(out& o) {
   o.send_now(setup_.self, hash_state{hashes_.id(), setup_.state->view(), next()});
 }
 
-void replica::on(node_id from, const state_hashed& msg, out& o) {
-  if (defer(from, msg, o))
-    return;
+void replica::on(node_id, const state_hashed& msg, out& o) {
   if (!hashes_.done(msg.id, o.now(), msg.rested))
     return;
   divergence_.summed(msg.at, msg.hash);
@@ -74,9 +69,10 @@ void replica::on(node_id from, const state_hashed& msg, out& o) {
 }
 
 void replica::on(journal_rows rows, out& o) {
+  if (backlog_.take_rows(rows))
+    return run_backlog(o);
   if (state_.running())
-    return defer_step(
-        [rows = std::move(rows)](replica& self, out& later) mutable { self.on(std::move(rows), later); }, o);
+    return postponed_.add(setup_.self, std::move(rows));
   const auto complete = rows.complete;
   auto found = log_.server().rows(std::move(rows), next());
   if (!found)
@@ -91,47 +87,10 @@ void replica::on(journal_rows rows, out& o) {
     advance_repair(o);
 }
 
-void replica::on(node_id from, const apply_entries& msg, out& o) {
-  // Sync fetches the entries again if it gets no response.
-  const auto bytes =
-      std::transform_reduce(msg.entries.begin(), msg.entries.end(), std::size_t{0}, std::plus{},
-                            [](const placed_batch& entry) { return entry.value.body.size(); });
-  if (state_.running() && (is_backlog_full() || defer(from, msg, o, bytes)))
-    return;
-  if (deferred_.empty())
-    executed_in_step_ = 0;
-  apply_from(std::make_shared<apply_entries>(msg), next(), o);
-}
-
-void replica::apply_from(const std::shared_ptr<const apply_entries>& msg, log_index before, out& o) {
-  while (!quarantine_.restoring() && msg->from <= next() &&
-         next().value - msg->from.value < msg->entries.size()) {
-    const auto& entry = msg->entries[next().value - msg->from.value];
-    if (entry.epoch != epoch())
-      break;  // of another history than this one
-    if (!execute(
-            entry, [msg, before](replica& self, out& later) { self.apply_from(msg, before, later); }, o))
-      return;
-  }
-  const auto sealed = !epochs_.has_begun(epoch());
-  if (next() > before && !sealed)
-    pass_on(o);
-  mind_seal(o);
-  o.send_now(setup_.self, came_to{msg->transfer, next()});
-}
-
-void replica::pass_on(out& o) {
-  ++generation_;
-  // Where the epoch's roles do not run yet, their learner is told when they do.
-  if (!epochs_.is_open())
-    return;
-  o.send_now(group().to_epoch(), setup_.self, fast_forward{here(), generation_});
-  ask_for_barrier(reads_.pending().reopen(o.now()), o);  // a fast-forward voids it
-}
-
 void replica::on(node_id from, const begin_other& msg, out& o) {
-  if (defer(from, msg, o))
+  if (postpone(from, msg))
     return;
+  answer_transfers(true, o);
   quarantine_.cancel_repair();
   const auto make_room = [&] { drop_state(o); };
   o.send_now(setup_.self, staging_.begin(msg, group(), make_room, o));
@@ -140,6 +99,7 @@ void replica::on(node_id from, const begin_other& msg, out& o) {
 /// One write does it, so a crash leaves the old state or a placeholder. The journal, which has the votes, is not touched.
 void replica::drop_state(out& o) {
   cuts_.drop_views();
+  backlog_.clear(o);
   quarantine_.state_dropped(next());
   release_clients(o);
   if (const auto failed =
@@ -152,8 +112,9 @@ void replica::drop_state(out& o) {
 }
 
 void replica::on(node_id from, const other_whole& msg, out& o) {
-  if (defer(from, msg, o))
+  if (postpone(from, msg))
     return;
+  answer_transfers(true, o);
   if (!msg.other) {
     if (auto* disk = disk_backed::of(*setup_.state); disk != nullptr && disk->take_files()) {
       o.note(severity::info, "the snapshot was copied as files");
@@ -200,6 +161,7 @@ void replica::load_replaced_state(log_index at, out& o) {
   divergence_.state_replaced(next(), state_.point().state_hash);
   hashes_.replaced();
   log_.state_replaced(next(), o);
+  backlog_.advance(next());
   if (quarantine_.active()) {
     // The new state is no successor of the old one, so the reader must drop its cache.
     o.send_now(setup_.self, read_job{nullptr, next(), {}});
@@ -208,7 +170,7 @@ void replica::load_replaced_state(log_index at, out& o) {
   answer(intake_.after_snapshot(state_.idle()), o);
   if (epochs_.has_begun(epoch()) && (at != before || ignored_deliveries))
     pass_on(o);
-  mind_seal(o);
+  state_advanced(o);
   compare_states(o);
 }
 
@@ -241,8 +203,8 @@ void replica::release_clients(out& o) {
 }
 
 void replica::stop_service(out& o) {
-  reads_.distrust();
-  ask_for_barrier(reads_.pending().clear(), o);
+  intake_.stop(o);
+  ask_for_barrier(reads_.stop(), o);
   // send_now: refusing service reveals nothing.
   o.send_now(setup_.self, quarantined{payload{quarantine_.reason()}});
   o.send_now(setup_.self, stop_serving{});

@@ -32,11 +32,11 @@ void shard_load_meter::executed(std::span<const outcome> results) {
   }));
 }
 
-const shard_load& shard_load_meter::sample(const state_machine& machine, const changing_state& state,
-                                           log_index next, bool resting, time_point now) {
+void shard_load_meter::sample(const state_machine& machine, const changing_state& state, log_index next,
+                              bool resting, time_point now) {
   const auto elapsed = sampled_at_ ? now - *sampled_at_ : load_sample_interval;
   if (elapsed < load_sample_interval && !resting)
-    return load_;
+    return;
   sampled_at_ = now;
   const auto writes = static_cast<double>(std::exchange(writes_, 0));
   load_.writes_per_second =
@@ -45,7 +45,6 @@ const shard_load& shard_load_meter::sample(const state_machine& machine, const c
           : static_cast<std::uint64_t>(std::ceil(writes / std::chrono::duration<double>(elapsed).count()));
   if (std::exchange(counted_at_, next) != next)
     load_.keys = count_keys(machine, state);
-  return load_;
 }
 
 }  // namespace quorate

@@ -16,10 +16,11 @@ class shard_load_meter {
 public:
   /// Counts the clients' commands of an executed batch.
   void executed(std::span<const outcome> results);
-  /// Returns the figures without `bytes`. They change at most once a second, and once more when the shard is about to
+  /// Updates the figures without `bytes`. They change at most once a second, and once more when the shard is about to
   /// sleep (`resting`), which sets the rate to 0.
-  [[nodiscard]] const shard_load& sample(const state_machine& machine, const changing_state& state,
-                                         log_index next, bool resting, time_point now);
+  void sample(const state_machine& machine, const changing_state& state, log_index next, bool resting,
+              time_point now);
+  [[nodiscard]] const shard_load& figures() const { return load_; }
 
 private:
   shard_load load_;

@@ -77,7 +77,8 @@ void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_
       log.write(severity::error, "storage", failed->message + "; this replica cannot be saved");
       continue;
     }
-    auto figures = replay_group(setup, shard_group_setup({row, {}, std::get<0>(opened).get()}));
+    auto figures =
+        replay_group(setup, shard_group_setup({row, {}, std::get<0>(opened).get()}), &*storage.journal);
     figures.member = is_member(*figures.epoch, setup.self);
     board.add(*row);
     board.report(group_id{row->group()}, figures);

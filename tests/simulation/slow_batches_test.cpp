@@ -23,6 +23,8 @@ void slow_batches(scenario& s) {
   s.memory.set("proposer.gathered_commands", random.chance(50) ? 64 : 0);
   if (random.chance(30))
     s.memory.set("replica.deferred_bytes_max", random.below(2'000));
+  if (random.chance(30))
+    s.memory.set("replica.backlog_max", random.below(8));
   // A node may have to execute all batches of the run again.
   s.answer_within += 100 * s.execution_max;
   s.converge_within += 100 * s.execution_max;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "protocols/messages.hpp"
+#include "runtime/messages/local_messages.hpp"
 #include "runtime/replica/cut_query.hpp"
 #include "tests/harness/checks/checks.hpp"
 
@@ -24,12 +25,13 @@ public:
   void durable(node_id node, log_index index) override { durable_[node] = index; }
   void erased(node_id node, disk_id) override {
     durable_.erase(node);
+    logged_.erase(node);
     reached_.erase(node);
   }
   // From its disk.
   void started(const role_start& p) override {
     if (p.role == role_kind::learner && p.epoch == ordered_.epoch())
-      reached_[p.node] = durable_[p.node];
+      reached_[p.node] = std::max(durable_[p.node], logged_[p.node]);
   }
 
   void taken(const role_start& by, node_id, const box& message) override {
@@ -41,6 +43,8 @@ public:
     if (const auto* d = message.get<delivered>()) {
       if (from.epoch == ordered_.epoch())
         reached_[from.node] = ordered_.upto(from.epoch, d->at);
+    } else if (const auto* figures = message.get<replica_stats>()) {
+      logged_[from.node] = log_index{figures->next + figures->backlog};
     } else if (const auto* b = message.get<barrier>()) {
       // One that is asked for again need not be behind more than it was at first.
       barriers_.emplace(key{from.node, from.boot, b->id}, acknowledged_);
@@ -70,6 +74,7 @@ private:
   const ledger& ordered_;
   log_index acknowledged_;  ///< batches up to the last one with a command that a client knows to be done
   std::map<node_id, log_index> durable_;
+  std::map<node_id, log_index> logged_;   ///< a learner starts after its replica's backlog
   std::map<node_id, log_index> reached_;  ///< batches that the learner has delivered or was told to skip
   std::map<key, log_index> barriers_;     ///< what was acknowledged when they were asked for
   std::map<key, log_index> reads_;

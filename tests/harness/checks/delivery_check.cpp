@@ -54,7 +54,7 @@ public:
       for (const auto& id : back->ids)
         open_[from.node].erase(id);
     } else if (const auto* figures = message.get<replica_stats>()) {
-      stands_[from.node] = log_index{figures->next};
+      stands_[from.node] = log_index{figures->next + figures->backlog};
     }
   }
 
@@ -179,7 +179,7 @@ private:
   std::map<command_id, std::uint64_t> places_;
   std::map<place, log_index> last_;      ///< delivered since the learner's start, or its last fast-forward
   std::map<place, log_index> begins_;    ///< where that was
-  std::map<node_id, log_index> stands_;  ///< of replicas
+  std::map<node_id, log_index> stands_;  ///< the ends of the replicas' logs
   std::map<node_id, std::set<command_id>> open_;  ///< asked of proposers, and not delivered there
   std::set<command_id> copied_;                   ///< were handed to another node, which may propose them too
   std::set<command_id> submitted_;                ///< to any replica of a shard

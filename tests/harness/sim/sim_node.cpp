@@ -243,8 +243,10 @@ wire::Epoch sim_node::force(std::uint64_t lineage) {
   r.memory = setup_.memory;
   replica stopped{std::move(r)};
   stopped.recover(*disk_->journal().view(lasting_role(role_kind::replica)));
+  auto rows = stopped.execute_backlog(*disk_->journal().view(lasting_role(role_kind::replica)));
   auto next = epoch_by_force(stopped, {id(), setup_.name, disk_->id()});
-  disk_->end_sync(*disk_->write(rows_by_force(next, *cluster, lineage)));
+  std::ranges::move(rows_by_force(next, *cluster, lineage), std::back_inserter(rows));
+  disk_->end_sync(*disk_->write(std::move(rows)));
   around_.log.line(around_.events.now(), quorate::text(id()),
                    "goes on alone, from index " + std::to_string(next.start()));
   return next;
