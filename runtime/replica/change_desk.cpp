@@ -19,7 +19,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t caught_up_within = 1'024;  // batches behind this node
 constexpr duration answer_within = 1s;
 constexpr duration ask_again = 200ms;
 constexpr duration executed_within = 5s;    // then it may have been lost, and is proposed again
@@ -249,9 +248,7 @@ void change_desk::adopt_left_behind(const surroundings& around) {
     const auto heard = around.peers.heard_at(node_id{id});
     return heard && around.now - *heard <= reconfiguration_planner::present_for;
   };
-  const auto is_behind = [&](std::uint32_t id) {
-    return around.peers.durable_of(node_id{id}).value + caught_up_within < around.next.value;
-  };
+  const auto is_behind = [&](std::uint32_t id) { return around.peers.is_lagging(node_id{id}); };
   // Several may be meant to come at once.
   const auto waits = std::ranges::any_of(
       joining_, [&](const auto& one) { return is_here(one.first) && is_behind(one.first); });
@@ -421,6 +418,37 @@ bool change_desk::move_listing(wish& w, const surroundings& around, steps& out) 
   return true;
 }
 
+bool change_desk::have_caught_up(wish& w, const plan& p, const surroundings& around, steps& out) {
+  const auto& record = around.record;
+  std::vector<node_id> members;
+  for (const auto id : p.members) {
+    members.emplace_back(id);
+    const auto durable = around.peers.durable_of(node_id{id});
+    if (is_member(record, node_id{id}))
+      continue;
+    if (!around.peers.heard_at(node_id{id})) {
+      if (w.at != stage::catching_up || around.now - w.began >= question_timeout(around)) {
+        w.began = around.now;
+        out.questions.push_back(
+            {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});
+      }
+      enter(w, stage::catching_up, around.now, name_in_epoch(record, id) + " has not responded yet");
+      return false;
+    }
+    if (w.joiners[id].caught_up(durable, around.next, around.now) && !around.peers.is_lagging(node_id{id}))
+      continue;
+    enter(w, stage::catching_up, around.now,
+          name_in_epoch(record, id) + " is " +
+              std::to_string(around.next.value - std::min(around.next, durable).value) + " batches behind");
+    return false;
+  }
+  const auto late = w.asked.what.force ? std::nullopt : around.peers.vote_at_risk(members, around.now);
+  if (late)
+    enter(w, stage::catching_up, around.now,
+          name_in_epoch(record, late->value) + " lags, and could not vote after the change");
+  return !late;
+}
+
 bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   if (w.asked.what.what == cluster_wish::kind::listing)
     return move_listing(w, around, out);
@@ -537,27 +565,8 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
     return false;
   }
   if (w.at != stage::proposed) {
-    for (const auto id : p.members) {
-      const auto durable = around.peers.durable_of(node_id{id});
-      if (is_member(record, node_id{id}))
-        continue;
-      if (!around.peers.heard_at(node_id{id})) {
-        if (w.at != stage::catching_up || around.now - w.began >= question_timeout(around)) {
-          w.began = around.now;
-          out.questions.push_back(
-              {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});
-        }
-        enter(w, stage::catching_up, around.now, name_in_epoch(record, id) + " has not responded yet");
-        return false;
-      }
-      if (w.joiners[id].caught_up(durable, around.next, around.now) &&
-          durable.value + caught_up_within >= around.next.value)
-        continue;
-      enter(w, stage::catching_up, around.now,
-            name_in_epoch(record, id) + " is " + std::to_string(around.next.value - durable.value) +
-                " batches behind");
+    if (!have_caught_up(w, p, around, out))
       return false;
-    }
     if (!w.asked.what.force && !ask_members(w, p, around, out))
       return w.failed.has_value();
     for (const auto& [id, answer] : w.answers)

@@ -124,6 +124,8 @@ private:
   [[nodiscard]] bool move_listing(wish& w, const surroundings& around, steps& out);
   /// Follows a change that has been executed. Returns whether it is complete.
   [[nodiscard]] bool complete(wish& w, const surroundings& around, steps& out);
+  /// Whether the next epoch's members are current enough to vote in it.
+  [[nodiscard]] bool have_caught_up(wish& w, const plan& p, const surroundings& around, steps& out);
   [[nodiscard]] bool ask_members(wish& w, const plan& p, const surroundings& around, steps& out);
   [[nodiscard]] std::optional<bool> holder_answers(wish& w, const plan& p, const surroundings& around,
                                                    steps& out);

@@ -10,6 +10,7 @@ namespace quorate {
 namespace {
 
 constexpr duration stuck_after = std::chrono::seconds{1};
+constexpr duration up_if_heard_within = std::chrono::seconds{3};
 // On a slow link the next batch alone takes seconds, and sync would send it once more.
 constexpr duration batches_arrive_for = std::chrono::seconds{10};
 
@@ -98,11 +99,10 @@ bool peer_progress::lags(node_id node, log_index at, log_index own, time_point n
 std::map<node_id, std::uint32_t> peer_progress::burdens(const std::vector<node_id>& nodes,
                                                         time_point now) const {
   constexpr std::uint32_t needed_by_all = 16;
-  constexpr duration heard_within = std::chrono::seconds{3};
   std::size_t there = 0;
   for (const auto& [member, durable] : durable_) {
     const auto heard = heard_at(member);
-    there += member == self_ || (heard && now - *heard < heard_within) ? 1 : 0;
+    there += member == self_ || (heard && now - *heard < up_if_heard_within) ? 1 : 0;
   }
   // Where one member less would be no majority, each of them is needed by all clients.
   const auto scarce = there <= majority{durable_.size()}.size();
@@ -112,6 +112,33 @@ std::map<node_id, std::uint32_t> peer_progress::burdens(const std::vector<node_i
     out[n] = (work == busy_.end() ? 0 : work->second) + (scarce && durable_.contains(n) ? needed_by_all : 0);
   }
   return out;
+}
+
+void peer_progress::set_lagging(node_id node, bool lagging) {
+  if (lagging)
+    behind_.insert(node);
+  else
+    behind_.erase(node);
+}
+
+std::optional<node_id> peer_progress::vote_at_risk(const std::vector<node_id>& next_members,
+                                                   time_point now) const {
+  const auto is_up = [&](node_id node) {
+    const auto heard = heard_at(node);
+    return node == self_ || (heard && now - *heard < up_if_heard_within);
+  };
+  const auto late =
+      std::ranges::find_if(next_members, [&](node_id node) { return is_up(node) && is_lagging(node); });
+  if (late == next_members.end())
+    return std::nullopt;
+  const auto spare_votes = [](const auto& members, const auto& votes) {
+    return std::ranges::count_if(members, votes) -
+           static_cast<std::ptrdiff_t>(majority{members.size()}.size());
+  };
+  const auto before = spare_votes(durable_, [&](const auto& member) { return is_up(member.first); });
+  const auto after =
+      spare_votes(next_members, [&](node_id node) { return is_up(node) && !is_lagging(node); });
+  return after < before ? std::optional{*late} : std::nullopt;
 }
 
 void peer_progress::begin(log_index next, time_point now) {

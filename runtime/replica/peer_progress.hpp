@@ -50,6 +50,14 @@ public:
   [[nodiscard]] std::map<node_id, std::uint32_t> burdens(const std::vector<node_id>& nodes,
                                                          time_point now) const;
 
+  /// Records the verdict of lag_meter, also about this node.
+  void set_lagging(node_id node, bool lagging);
+  [[nodiscard]] bool is_lagging(node_id node) const { return behind_.contains(node); }
+  /// A member votes in a new epoch only once it has executed the old one. Returns a lagging one of these next members, if
+  /// without the votes of such members the group would survive fewer failures than now.
+  [[nodiscard]] std::optional<node_id> vote_at_risk(const std::vector<node_id>& next_members,
+                                                    time_point now) const;
+
   /// This replica begins at `next`.
   void begin(log_index next, time_point now);
   /// Now and then. `batches_arrive`: parts of a long batch are coming in from some member. \returns whether others have had
@@ -65,6 +73,7 @@ private:
   std::map<node_id, log_index> others_durable_;  ///< of nodes that are none
   std::map<node_id, time_point> heard_at_;
   std::set<node_id> quarantined_;
+  std::set<node_id> behind_;
   std::map<node_id, std::uint32_t> busy_;
   std::map<node_id, std::pair<log_index, time_point>> lagging_;
   log_index progress_;  ///< where this replica stood when it last moved

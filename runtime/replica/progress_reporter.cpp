@@ -9,6 +9,9 @@
 namespace quorate {
 
 std::vector<node_id> progress_reporter::take_due(const replica_view& group, bool working, time_point now) {
+  // While the disk hangs, further reports would only pile up.
+  if (unsynced_for(now) > 1min)
+    return {};
   const auto& record = group.state.record();
   // Until the previous epoch is closed, some node needs to hear of its end, and nothing else may say so.
   const auto is_before = [&](const member& m) { return group.peers.applied(m.id).value < record.start(); };
@@ -25,24 +28,25 @@ std::vector<node_id> progress_reporter::take_due(const replica_view& group, bool
     told_observers_at_ = now;
     return take_all(group, now);
   }
-  told_ = group.next();
-  told_at_ = now;
-  auto to = group.roster.prompt_recipients;
-  to.push_back(group.self());
-  return to;
+  return take(group.roster.prompt_recipients, group, now);
 }
 
 std::vector<node_id> progress_reporter::take_all(const replica_view& group, time_point now) {
+  return take(group.roster.recipients, group, now);
+}
+
+std::vector<node_id> progress_reporter::take(std::vector<node_id> to, const replica_view& group,
+                                             time_point now) {
   told_ = group.next();
   told_at_ = now;
-  auto to = group.roster.recipients;
+  unsynced_since_ = unsynced_since_.value_or(now);
   to.push_back(group.self());
   return to;
 }
 
 void progress_reporter::send(const std::vector<node_id>& to, wire::Applied msg, replica_out& o) {
-  // The save makes every lazy save before it durable.
-  if (std::exchange(wants_sync_, false) || msg.next() > marked_.value)
+  // The save makes every lazy save before it durable. If commands wait without progress, it shows whether the disk hangs.
+  if (std::exchange(wants_sync_, false) || msg.next() > marked_.value || msg.busy() > 0)
     o.save(std::string{replica_rows::mark}, ordered_key(msg.next()));
   marked_ = log_index{msg.next()};
   o.send(to, std::move(msg));

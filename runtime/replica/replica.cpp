@@ -173,6 +173,7 @@ void replica::tick(out& o) {
   if (backlog_.tick(o))
     reports_.sync_soon();
   state_.warn_if_stalled(o);
+  measure_lag(o);
   upkeep(o);
   compare_states(o);
   broadcast_progress(o);
@@ -204,6 +205,28 @@ void replica::tick(out& o) {
   serve_effects(o);
   sleep_when_idle(o);
   run_backlog(o);
+}
+
+void replica::measure_lag(out& o) {
+  const auto before = lag_.own();
+  lag_.tick({next(), backlog_.end(), reports_.unsynced_for(o.now())}, peers_, o.now());
+  lag_.estimate_queue(backlog_.commands() + postponed_.commands(), state_.running_for(o.now()));
+  const auto& own = lag_.own();
+  const auto is_lagging = own.pace == member_pace::lagging;
+  peers_.set_lagging(setup_.self, is_lagging);
+  for (const auto node : others())
+    peers_.set_lagging(node, lag_.of(peers_.applied(node)).pace == member_pace::lagging);
+  if (shard_ && own != before)
+    o.send_now(setup_.self, own);
+  if (own != lag_status{})
+    keep_awake(shard_sleep::work::local, o);
+  if (is_lagging == (before.pace == member_pace::lagging) || !lag_.has_caught_up())
+    return;
+  if (is_lagging)
+    o.note(severity::warning, "this replica is " + std::to_string(own.lag / 1s) +
+                                  " s behind its group; check this node's disk, CPU and network");
+  else
+    o.note(severity::info, "this replica no longer lags behind its group");
 }
 
 void replica::upkeep(out& o) {
@@ -261,6 +284,10 @@ void replica::tell_progress(const std::vector<node_id>& to, wire::Applied msg, o
 }
 
 void replica::on(node_id from, const wire::Applied& msg, out& o) {
+  if (from == setup_.self)
+    reports_.synced();
+  else if (const auto last = peers_.heard_at(from); !last || o.now() - *last > 1500ms)
+    reports_.report_soon();  // a node that has started is not ready until it has heard a majority
   peers_.heard_now(from, o.now());
   // Until it has passed a barrier, this replica keeps reads at all members from overtaking a slow batch.
   if (setup_.threads && group().takes_commands() && (from != setup_.self || roster_.members.size() == 1) &&
@@ -301,6 +328,12 @@ void replica::publish_stats(out& o) {
   figures.durable = peers_.durable_of(setup_.self).value;
   figures.log_first = log_.entries().first().value;
   figures.backlog = backlog_.size();
+  figures.lag = lag_.own();
+  for (const auto node : others())
+    if (peers_.heard_at(node))
+      figures.lag_of_others[node] = lag_.of(peers_.applied(node));
+  lag_.check_start(next(), peers_);
+  figures.catching_up = !lag_.has_caught_up();
   figures.waiting = intake_.size();
   figures.sessions = state_.sessions();
   figures.thrown = thrown_;
@@ -319,7 +352,7 @@ void replica::publish_stats(out& o) {
   figures.backup_bytes = cuts_.observed().saved().bytes();
   o.send_now(setup_.self, std::move(figures));
   if (!shard_)
-    o.send_now(setup_.self, replica_load{intake_.size(), quarantine_.active()});
+    o.send_now(setup_.self, replica_load{intake_.size(), quarantine_.active(), lag_.own()});
 }
 
 void replica::verify() const {

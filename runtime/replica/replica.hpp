@@ -11,6 +11,7 @@
 #include "runtime/replica/divergence_detector.hpp"
 #include "runtime/replica/executed_log.hpp"
 #include "runtime/replica/hash_schedule.hpp"
+#include "runtime/replica/lag_meter.hpp"
 #include "runtime/replica/postponed_messages.hpp"
 #include "runtime/replica/progress_reporter.hpp"
 #include "runtime/replica/read_path.hpp"
@@ -185,6 +186,7 @@ private:
     return state_.running();
   }
   void tick(out& o);
+  void measure_lag(out& o);
   /// The part of a tick that needs the store or the machine. It waits for a running batch.
   void upkeep(out& o);
   /// Lets the waiting reads overtake a slow batch if they may; see read_probe.
@@ -248,6 +250,7 @@ private:
 
   peer_progress peers_;
   progress_reporter reports_;
+  lag_meter lag_{setup_.self, setup_.timings.applied_every};
   divergence_detector divergence_;
   hash_schedule hashes_;
   quorate::quarantine quarantine_;

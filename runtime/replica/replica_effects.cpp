@@ -97,7 +97,8 @@ void replica::serve_effects(out& o) {
     return;
   // Another group has taken this one's place, and may run the same timers.
   const auto is_superseded = shard_ && !shard_->assigned().row->original_keyspace().empty();
-  if (!is_member() || quarantine_.active() || newest().ended() || is_superseded)
+  // A lagging replica would repeat what other members have done.
+  if (!group().takes_commands() || newest().ended() || is_superseded || peers_.is_lagging(setup_.self))
     return effects_->stop();
   effects_->clock().set_own(o.node_now(), o.wall_time());
   const auto patience = group().timeout(effects_patience);

@@ -100,11 +100,17 @@ void replica::serve_shard(out& o) {
                      record.ended(), shard_->copying()};
   for (const auto& one : record.members())
     now.members.emplace_back(one.id());
-  now.state = shard_->lag.update(record, next(), peers_, shard_->assigned().unreachable, o.now());
+  lag_.check_start(next(), peers_);
   if (quarantine_.active())
     now.state = quarantine_.may_leave() ? replica_state::quarantined : replica_state::stopped;
   else if (!member)
     now.state = replica_state::copying;
+  else if (!lag_.has_heard_majority())
+    now.state = replica_state::starting;
+  else if (!lag_.has_caught_up() || peers_.is_lagging(setup_.self))
+    now.state = replica_state::catching_up;
+  else
+    now.state = replica_state::serving;
   now.behind = shard_->gap.is_behind(shard_->assigned(), record, next(), peers_);
   now.load = shard_->load.figures();
   if (const auto news = shard_->changed(now))

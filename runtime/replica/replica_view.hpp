@@ -31,7 +31,7 @@ using replica_out =
            other_begun, peer_lags, hash_state, replica_stats, replica_load, ready, client_outcomes,
            quarantined, stop_serving, serve_again, state_moved, clock_moved, handover, epoch_began,
            record_changed, epochs_retired, not_a_member, client_replies, cluster_changed, shard_progress,
-           shard_sleeps, client_requests, keyspace_requests>;
+           shard_sleeps, client_requests, keyspace_requests, lag_status>;
 
 namespace replica_timers {
 

@@ -5,7 +5,6 @@
 #include "actors/origin.hpp"
 #include "actors/state_machine.hpp"
 #include "runtime/replica/catch_up_gap.hpp"
-#include "runtime/replica/replica_lag.hpp"
 #include "runtime/replica/shard_load_meter.hpp"
 #include "runtime/replica/shard_mover.hpp"
 #include "runtime/replica/shard_sleep.hpp"
@@ -25,8 +24,7 @@ struct shard_replica_setup {
 class shard_duties {
 public:
   shard_duties(node_id self, const shard_replica_setup& setup, boot_id boot = {})
-      : mover(self, boot), lag(self), sleep(setup.sleep_after), gap(self),
-        self_(self), assigned_{setup.row, {}, 0} {}
+      : mover(self, boot), sleep(setup.sleep_after), gap(self), self_(self), assigned_{setup.row, {}, 0} {}
 
   void assign(const shard_assignment& assigned) { assigned_ = assigned; }
   [[nodiscard]] const shard_assignment& assigned() const { return assigned_; }
@@ -47,7 +45,6 @@ public:
   [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
 
   shard_mover mover;
-  replica_lag lag;
   shard_sleep sleep;
   catch_up_gap gap;
   shard_load_meter load;

@@ -13,7 +13,6 @@ namespace {
 constexpr duration mover_stagger = std::chrono::milliseconds{500};  // between one member and the next
 constexpr duration move_proposed_again = std::chrono::seconds{1};
 constexpr duration target_heard_within = std::chrono::seconds{2};  // replicas report at least once a second
-constexpr std::uint64_t joiner_lag_max = 1'024;                    // batches
 /// An answer waits for the disk, so each further round lasts twice as long.
 constexpr duration first_probe_lasts = std::chrono::milliseconds{250};
 constexpr unsigned probe_doublings_max = 5;
@@ -76,8 +75,10 @@ bool shard_mover::target_is_ready(const shard_assignment& assigned, const wire::
   const auto& row = *assigned.row;
   std::size_t responding = 0;
   auto joiners_ready = true;
+  std::vector<node_id> target;
   for (const auto& one : row.target()) {
     const node_id node{one.id()};
+    target.push_back(node);
     const auto heard = peers.heard_at(node);
     const auto responds =
         node == self_ || (heard && now - *heard < target_heard_within &&
@@ -87,11 +88,10 @@ bool shard_mover::target_is_ready(const shard_assignment& assigned, const wire::
       continue;
     const auto durable = peers.durable_of(node);
     const auto ready = responds && assigned_[node] >= row.plan() &&
-                       joiners_[node].caught_up(durable, next, now) &&
-                       durable.value + joiner_lag_max >= next.value;
+                       joiners_[node].caught_up(durable, next, now) && !peers.is_lagging(node);
     joiners_ready = joiners_ready && ready;
   }
-  return joiners_ready && majority{static_cast<std::size_t>(row.target_size())}.reached(responding);
+  return joiners_ready && majority{target.size()}.reached(responding) && !peers.vote_at_risk(target, now);
 }
 
 std::optional<wire::Change> shard_mover::next_change(const shard_assignment& assigned,
