@@ -15,7 +15,6 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag heartbeat{1};
-constexpr int queue_delay_ms_field = 16;  // of a heartbeat
 constexpr double phi_max = 8.0;
 constexpr std::chrono::milliseconds figures_every{900};  // the heartbeat after that
 constexpr std::size_t traced_max = 64;  // between two heartbeats; beyond, traces lack what others did
@@ -155,10 +154,7 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
              before.figures,
              before.figures_at,
              slow_interval};
-  const auto& added = wire::Heartbeat::GetReflection()->GetUnknownFields(msg);
-  if (!added.empty() && added.field(0).number() == queue_delay_ms_field &&
-      added.field(0).type() == google::protobuf::UnknownField::TYPE_VARINT)
-    now.queue_delay = std::chrono::milliseconds{static_cast<std::uint32_t>(added.field(0).varint())};
+  now.queue_delay = std::chrono::milliseconds{msg.queue_delay_ms()};
   if (msg.partial()) {
     auto& unheard = now.unheard.emplace();
     for (const auto id : msg.unheard())
@@ -245,9 +241,7 @@ wire::Heartbeat membership::own_heartbeat(time_point now) {
   wire::Heartbeat msg;
   msg.set_number(number_);
   msg.set_fill_percent(own.fill_percent);
-  if (lag_.queue_delay > duration{})
-    wire::Heartbeat::GetReflection()->MutableUnknownFields(&msg)->AddVarint(
-        queue_delay_ms_field, static_cast<std::uint32_t>(lag_.queue_delay / std::chrono::milliseconds{1}));
+  msg.set_queue_delay_ms(static_cast<std::uint32_t>(lag_.queue_delay / std::chrono::milliseconds{1}));
   msg.set_hears_majority(majority_);
   msg.set_disk(static_cast<std::uint32_t>(own.disk));
   msg.set_boot(setup_.boot.value);
