@@ -104,8 +104,9 @@ error error_of(const denial& why) {
   case denial_reason::malformed:
   case denial_reason::invalid_change:
     return own_error(grpc_code::invalid_argument, why.message);
-  case denial_reason::audit_failed:
   case denial_reason::rules_outdated:
+    return errors::not_executed;  // so that clients also repeat a write at another node
+  case denial_reason::audit_failed:
     return own_error(grpc_code::unavailable, why.message);
   case denial_reason::forbidden:
     break;
