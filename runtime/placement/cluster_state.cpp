@@ -191,17 +191,27 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   }
 
   auto placed = placement_of(map, nodes);
+  // A copy can finish before its node has measured the space that it took.
+  std::map<node_id, std::uint64_t> unmeasured;
   for (auto& keyspace : placed)
     for (const auto& row : map.find(keyspace.name)->shards) {
       auto& shard = keyspace.shards[row->shard()];
       shard.barred = history.barred(group_id{row->group()});
       shard.bytes = std::max(shard.bytes, history.bytes_before_move(group_id{row->group()}));
+      for (const auto node : shard.members)
+        if (const auto* report = find_report(view.reports, node, group_id{row->group()});
+            report != nullptr ? report->load.bytes == 0
+                              : view.reports.contains(node) && !view.reports.at(node)->partial)
+          unmeasured[node] += history.bytes_before_move(group_id{row->group()});
       std::erase_if(shard.outdated, [&](const auto& one) { return history.has_just_filled(one.first); });
     }
   auto candidates = placement_nodes(nodes);
-  for (auto& node : candidates)
+  for (auto& node : candidates) {
     if (history.is_erasing(node.id))
       node.excess_bytes = 0;
+    if (node.free_bytes)
+      *node.free_bytes -= std::min(*node.free_bytes, unmeasured[node.id]);
+  }
   place_replicas(candidates, placed);
   for (const auto& keyspace : placed) {
     const auto& rows = map.find(keyspace.name)->shards;
