@@ -7,6 +7,7 @@
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
+#include "tests/known_seeds.hpp"
 #include "tests/shards/recoverable_node.hpp"
 #include "tests/tier.hpp"
 
@@ -323,10 +324,9 @@ void swap_keyspaces(router_view& told) {
 }
 
 bool is_caught(std::string_view check, lost_history what, const std::function<defect()>& mutant) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed)
-    if (disaster{seed, mutant}.play(what).starts_with(check))
-      return true;
-  return false;
+  return any_seed("recovery of group 0: " + std::string{check}, 200, [&](std::uint64_t seed) {
+    return disaster{seed, mutant}.play(what).starts_with(check);
+  });
 }
 
 }  // namespace

@@ -119,6 +119,10 @@ private:
     run_until(converged_by, [this] { return cluster_->members_equal(); });
     if (!result_.failed() && !cluster_->members_equal())
       result_.fail("termination", "the replicas have not become equal: " + indices());
+    // A member that has just caught up refuses reads until its next tick.
+    for (std::size_t i = 0; i < cluster_->size(); ++i)
+      if (cluster_->serves(i) && cluster_->node(i).readiness_fault().find("lagging") != std::string::npos)
+        run_until(events_.now() + 2 * node_timings{}.applied_every, [] { return false; });
     probe(true);
     if (convergence_ && !result_.failed())
       convergence_->probe();
