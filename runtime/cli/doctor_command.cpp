@@ -201,7 +201,7 @@ int run_doctor(const invocation& args) {
     if (stuck.contains(change))
       findings.push_back(
           {"reconfiguration", "", "a reconfiguration is stuck: " + change,
-           "Start the node that it waits for, or cancel its addition with quorate member remove."});
+           "Start the node that it waits for, let it catch up, or take it out with quorate member remove."});
     else
       findings.push_back({"reconfiguration", "", "a reconfiguration is in progress: " + change,
                           "Wait for it to finish.", true});

@@ -33,9 +33,10 @@ struct lag_status {
   /// How long a new command would wait for the executor. A single slow batch does not count.
   duration queue_delay{};
 
-  /// Whether a client's write with this timeout is refused as `overloaded`, unless another member takes it.
+  /// Whether a client's write with this timeout is refused as `overloaded`, unless another member takes it. The share is
+  /// small, because a queue drains slowly beside the usual load.
   [[nodiscard]] bool refuses_write(duration timeout) const {
-    return queue_delay > std::min<duration>(timeout / 2, queue_delay_max);
+    return queue_delay > std::min<duration>(timeout / 4, queue_delay_max);
   }
   /// Whether a linearizable read with this timeout is refused. It may have to wait for two barriers.
   [[nodiscard]] bool refuses_read(duration timeout) const {

@@ -118,7 +118,7 @@ void shard_writes::send_queued(time_point now) {
       const auto& request = e.routed.request;
       const auto is_excess = !request.from_node && !request.about_cut && lag.refuses_write(request.timeout);
       const auto code = is_excess ? errc::overloaded : choice_for(e, among).refusal;
-      const auto refused = code == errc::disk_full || (code != errc::ok && !request.wait);
+      const auto refused = is_excess || code == errc::disk_full || (code != errc::ok && !request.wait);
       if (refused)
         give_up(e, code, is_excess ? payload{lag_errors::overload(lag.queue_delay)} : payload{});
       return refused;
@@ -284,11 +284,13 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
     return;
   }
   auto& request = e->routed.request;
+  // Waiting would only prolong an overload of the executors.
+  const auto may_wait = request.wait && !refusal.body.view().starts_with(lag_errors::overload_prefix);
   if (awaited) {
     give_up(*e, e->refusal, e->why);
   } else if (code == errc::no_such_keyspace && e->copies == 0) {
     context_.reroute(std::move(e->routed), holders_.route().group);
-  } else if (!may_submit_elsewhere(code) || (code == errc::overloaded && e->copies == 0 && !request.wait)) {
+  } else if (!may_submit_elsewhere(code) || (code == errc::overloaded && e->copies == 0 && !may_wait)) {
     give_up(*e, code, refusal.body);
   } else {
     if (code == errc::disk_full && request.frees_space) {
