@@ -108,12 +108,13 @@ void lag_meter::estimate_queue(std::size_t commands, duration running_for) {
     sum.took += counted.took;
   }
   // The backlog's age alone would react too late: at three times the capacity, it is a third of the work that waits.
+  // The running batch counts whole, in place of the commands that wait for its end at other members.
   const auto predicted = sum.took * static_cast<duration::rep>(commands) /
                          static_cast<duration::rep>(std::max<std::size_t>(sum.commands, 1));
   const auto waited = backlog_age_ - std::max(slowest.took, running_for);
   // Many cheap commands may follow a few costly ones, so a prediction counts only as the backlog really ages.
   const auto credible = 10 * std::max(backlog_age_, running_for);
-  own_.queue_delay = above_resolution(std::max(std::min(predicted - running_for, credible), waited));
+  own_.queue_delay = above_resolution(std::max(std::min(predicted, credible), waited));
 }
 
 }  // namespace quorate

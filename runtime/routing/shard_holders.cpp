@@ -42,7 +42,11 @@ void shard_holders::update(const shard_route& route) {
 
 duration shard_holders::timeout_min(node_id node) const {
   const auto& account = *context_.setup.account;
-  return 2 * (account.round_trip(node) + account.longest_round_trip(route_.nodes));
+  // A second copy would wait in the same queue.
+  const auto at = position(node);
+  const auto queue =
+      at < holders_.size() && !holders_[at].behind() ? holders_[at].status.may.lag.queue_delay : duration{};
+  return 2 * (account.round_trip(node) + account.longest_round_trip(route_.nodes)) + queue / 2;
 }
 
 duration shard_holders::timeout_min() const {

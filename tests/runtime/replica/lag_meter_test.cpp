@@ -102,7 +102,7 @@ TEST_CASE("the queue delay follows the cost of commands, but not one slow batch"
   CHECK(g.meter.own().queue_delay == 0s);
   g.meter.executed(10, 100ms);
   g.meter.estimate_queue(300, 500ms);
-  CHECK(g.meter.own().queue_delay == 2500ms);
+  CHECK(g.meter.own().queue_delay == 3s);
   g.meter.estimate_queue(300, 1ms);
   CHECK(g.meter.own().queue_delay == 0s);
 }
