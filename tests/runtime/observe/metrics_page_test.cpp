@@ -26,6 +26,7 @@ metric_facts full() {
   f.board.peers.peers[node_id{2}].reachable = true;
   f.board.peers.peers[node_id{2}].round_trip = std::chrono::milliseconds{3};
   f.board.replica.others[node_id{2}] = 7;
+  f.board.replica.lag_of_others[node_id{2}];
   f.board.balancer.of[node_id{2}];
   f.http.pages["POST /append_log"].statuses[200] = 3;
   f.http.pages["POST /append_log"].took.add(std::chrono::milliseconds{2});

@@ -43,6 +43,7 @@ struct slow_replica : replica_fixture {
     wire::Change change;
     change.set_kind(wire::Change::RECONFIGURE);
     change.set_protocol("mencius");
+    change.set_level(level_implied);
     change.add_seats()->set_id(1);
     change.add_seats()->set_id(2);
     command c;

@@ -188,12 +188,17 @@ TEST_CASE("where no majority agrees nobody can know: that is said once, after a 
   d.open();
   const auto own = told_by(d);
   CHECK(d.on(n2, otherwise(own)) == "");
-  d.pass_and_tick(1s);
+  // Without its own reports, the replica would take its disk for hung.
+  const auto pass = [&](duration time) {
+    d.on(n1, own);
+    d.pass_and_tick(time);
+  };
+  pass(1s);
   CHECK(d.role().notes() == "");
-  d.pass_and_tick(1500ms);
+  pass(1500ms);
   CHECK(d.role().notes() == "the members' states differ at index 1 (this node differs from n2), and no "
                             "majority agrees: the correct state is unknown, so all members keep serving");
-  d.pass_and_tick(10s);
+  pass(10s);
   CHECK(d.role().notes() == "");
   CHECK(d.sent<replica_stats>().at(0).divergences == 1);
   d.on(n1, queries{{local(1)}});
