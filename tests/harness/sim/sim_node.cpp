@@ -398,7 +398,7 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
       assembly_->on_shard(from.group, message);
     else
       assembly_->on(from.node, message);
-    if (around_.plan.checks_service && from.group == group_id{0})
+    if (from.group == group_id{0})
       update_board(message);
     return;
   }
