@@ -55,6 +55,7 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
   if (const auto health = health_of(board, facts.self); !health.ok)
     out.back() = {"cluster", health.reason, health.why, health.why == errc::disk_full};
   out.push_back({"log"});
+  const auto is_lagging = board.replica.lag.pace == member_pace::lagging;
   // A few large batches can take minutes to replace, and no read is answered meanwhile.
   if (board.sync.snapshot.active)
     out.back() = {"log", "This node is receiving a snapshot.", errc::not_caught_up};
@@ -65,7 +66,10 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
                   "This node is stalled: it has been executing one batch for " +
                       whole_seconds(board.replica.stalled_for) + ".",
                   errc::not_caught_up};
-  else if (board.replica.lag.pace == member_pace::lagging)
+  else if ((is_lagging || board.replica.catching_up) && board.peers.disk >= disk_level::full)
+    out.back() = {"log", "This node is behind, and its free disk space is below the reserve.",
+                  errc::disk_full};
+  else if (is_lagging)
     out.back() = {"log",
                   "This node is lagging by " + lag_errors::seconds_text(board.replica.lag.lag) +
                       "; check its disk and CPU.",
