@@ -24,6 +24,8 @@ const payload not_ordered_in_time{"the command could not be ordered by its deadl
 const payload not_read_in_time{
     "the read could not be confirmed by its deadline (is a majority of the members up?); it may also have "
     "waited for a slow command, which `quorate doctor` reports"};
+const payload behind_slow_batch{"the request waited until its deadline for a slow command or disk, which "
+                                "`quorate doctor` reports; it was not and will not be executed"};
 const payload no_cluster_yet{
     "this node has not joined a cluster yet; the request was not and will not be executed"};
 const payload nobody_knows{
@@ -72,7 +74,9 @@ payload edge::why_late(const payload& usual) const {
     return usual;
   if (may_.lag.pace != member_pace::current)
     return payload{lag_errors::lagging(may_.lag.lag)};
-  return may_.lag.queue_delay > duration{} ? payload{lag_errors::overload(may_.lag.queue_delay)} : usual;
+  if (may_.lag.queue_delay > duration{})
+    return payload{lag_errors::overload(may_.lag.queue_delay)};
+  return may_.lag.lag > duration{} ? behind_slow_batch : usual;
 }
 
 void edge::flush(client_replies& replies, node_id self, out& o) const {

@@ -52,10 +52,15 @@ class SlowHandler(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(total(node, slow), 5)
                 add(node, other, 10)
-            # The error is no_quorum if the deadline passes before the command is proposed.
-            late = wait_until("a proposed command", lambda: b"no_quorum" not in (
-                got := call(cluster.nodes[0], slow, "Add", timeout_ms=200, amount=0)).body and got)
-            self.assertIn(b"unknown_outcome", late.body)
+            if slow == PLAIN:
+                # The command is withdrawn before it is proposed, so the total below lacks it.
+                wait_until("the cause", lambda: b"slow command" in call(
+                    cluster.nodes[0], slow, "Add", timeout_ms=200, amount=100).body)
+            else:
+                # The error is no_quorum if the deadline passes before the command is proposed.
+                late = wait_until("a proposed command", lambda: b"no_quorum" not in (
+                    got := call(cluster.nodes[0], slow, "Add", timeout_ms=200, amount=0)).body and got)
+                self.assertIn(b"unknown_outcome", late.body)
             self.assertFalse(response.done())
         self.assertEqual(response.result().status, 200)
         self.assertEqual(total(cluster.nodes[-1], slow), 6)
