@@ -73,6 +73,7 @@ TEST_CASE("errors distinguish rejected, not executed and unknown outcome") {
   CHECK((error_of(fixture.call(a, Write{1, 1})) == request_error::unknown_outcome));
   for (const auto node : {1, 2, 3})
     fixture.crash(node);
+  fixture.run_for(1ms);  // otherwise the seed decides whether the handle knows of the crashes
   CHECK((error_of(fixture.call(a, Write{2, 1})) == request_error::not_executed));
   CHECK((error_of(fixture.call(a, Last{2})) == request_error::not_executed));
   fixture.set_network_faults({});
