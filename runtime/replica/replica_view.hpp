@@ -16,6 +16,7 @@
 #include "runtime/replica/epoch_roster.hpp"
 #include "runtime/replica/quarantine.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/shard_view.hpp"
 
 namespace quorate {
 
