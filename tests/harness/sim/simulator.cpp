@@ -121,7 +121,8 @@ private:
       result_.fail("termination", "the replicas have not become equal: " + indices());
     // A member that has just caught up refuses reads until its next tick.
     for (std::size_t i = 0; i < cluster_->size(); ++i)
-      if (cluster_->serves(i) && cluster_->node(i).readiness_fault().find("lagging") != std::string::npos)
+      if (cluster_->serves(i) && !cluster_->node(i).quarantined() &&
+          !cluster_->node(i).readiness_fault().empty())
         run_until(events_.now() + 2 * node_timings{}.applied_every, [] { return false; });
     probe(true);
     if (convergence_ && !result_.failed())
