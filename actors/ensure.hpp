@@ -20,8 +20,8 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-[[noreturn]] void ensure_failed(std::string_view condition, std::string_view place,
-                                const std::string& message);
+[[noreturn, gnu::cold]] void ensure_failed(std::string_view condition, std::string_view place,
+                                           const std::string& message);
 
 namespace testing {
 /// Tests define it for classes that check themselves in `verify`: it damages a private member, to show that this is

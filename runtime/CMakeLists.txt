@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The program; the libraries are made of cmake/arrows (cmake/rooms.cmake).
 add_executable(node_runtime main.cpp)
-target_link_libraries(node_runtime PRIVATE quorate::program_core)
-quorate_fast_allocation(node_runtime)
+target_link_libraries(node_runtime PRIVATE quorate::fast_node quorate::program_core)
 install(TARGETS node_runtime RUNTIME DESTINATION bin COMPONENT node)
 # Under this name it takes etcd's flags. The link is not on the PATH, where it would replace an installed etcd unasked.
 file(MAKE_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/installed")

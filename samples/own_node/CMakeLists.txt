@@ -9,4 +9,4 @@ if(NOT TARGET quorate::runtime)
 endif()
 
 add_executable(own_node main.cpp)
-target_link_libraries(own_node PRIVATE quorate::runtime)
+target_link_libraries(own_node PRIVATE quorate::fast_node quorate::runtime)
