@@ -101,6 +101,11 @@ payload encode_commands(const std::vector<command>& commands) {
   return encode_commands(list);
 }
 
+std::size_t count_commands(std::string_view bytes) {
+  byte_reader in{bytes};
+  return in.little<std::uint8_t>() == format_version ? in.little<std::uint32_t>() : 0;
+}
+
 std::optional<std::vector<command_view>> decode_commands(std::string_view bytes) {
   byte_reader in{bytes};
   if (in.little<std::uint8_t>() != format_version)

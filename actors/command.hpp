@@ -92,6 +92,9 @@ bool inspect(Inspector& f, batch& x) {
 [[nodiscard]] payload encode_commands(std::span<const command* const> commands);
 [[nodiscard]] payload encode_commands(const std::vector<command>& commands);
 
+/// The number of commands that a batch's head states.
+[[nodiscard]] std::size_t count_commands(std::string_view bytes);
+
 /// The commands in a batch's bytes, pointing into them; nothing where the bytes are not a batch.
 [[nodiscard]] std::optional<std::vector<command_view>> decode_commands(std::string_view bytes);
 

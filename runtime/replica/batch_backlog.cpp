@@ -27,13 +27,6 @@ std::string backlog_key(log_index index) {
   return std::string{backlog_prefix} + log_rows::key(index).substr(log_rows::prefix.size());
 }
 
-/// Reads the head that encode_commands writes: a version and a count.
-std::size_t count_commands(std::string_view body) {
-  byte_reader in{body};
-  static_cast<void>(in.little<std::uint8_t>());
-  return in.little<std::uint32_t>();
-}
-
 }  // namespace
 
 batch_backlog::batch_backlog(const replica_setup& setup)

@@ -14,7 +14,7 @@ namespace quorate {
 namespace {
 
 // What the event loop executes itself: batches of this size, and this many of them in one step.
-constexpr std::size_t quick_commands_max = 16;
+constexpr std::size_t quick_commands_max = 32;
 constexpr std::size_t quick_bytes_max = std::size_t{32} << 10;
 constexpr std::size_t quick_batches_max = 16;
 
@@ -34,7 +34,8 @@ struct batch_execution::job {
 
 batch_execution::batch_execution(const replica_setup& setup, wire::Epoch founding)
     : machine_(setup.machine), store_(setup.state), threads_(setup.threads), boot_(setup.boot),
-      executor_(std::make_shared<executor>(*machine_, *store_, setup.sessions, std::move(founding))) {}
+      executor_(std::make_shared<executor>(*machine_, *store_, setup.sessions, std::move(founding))),
+      extensions_(&machine_extensions::of(*machine_)), disk_(disk_backed::of(*store_)) {}
 
 executor& batch_execution::idle() const {
   ENSURE(!running_, "the replica uses its executor while a batch is running");
@@ -42,16 +43,13 @@ executor& batch_execution::idle() const {
 }
 
 bool batch_execution::is_quick(const batch& value) const {
-  if (value.body.size() > quick_bytes_max)
+  if (value.body.size() > quick_bytes_max || count_commands(value.body.view()) > quick_commands_max)
     return false;
   const auto commands = decode_commands(value.body.view());
-  if (!commands || commands->size() > quick_commands_max)
-    return false;
-  const auto* disk = disk_backed::of(*store_);
-  const auto& machine = machine_extensions::of(*machine_);
-  return (disk == nullptr || !disk->may_stall()) &&
+  return commands && (disk_ == nullptr || !disk_->may_stall()) &&
          std::ranges::all_of(*commands, [&](const command_view& c) {
-           return (c.kind != command_kind::machine && c.kind != command_kind::node) || machine.is_quick(c);
+           return (c.kind != command_kind::machine && c.kind != command_kind::node) ||
+                  extensions_->is_quick(c);
          });
 }
 
@@ -72,8 +70,8 @@ void batch_execution::start(const placed_batch& entry, bool awaited,
   const auto work = std::make_shared<job>();
   running_ = running_batch{work,   point(),           rules(), shards(),      sessions(),
                            view(), std::move(record), now,     {index, boot_}};
-  if (auto* disk = disk_backed::of(*store_))
-    disk->pin_view(running_->view);
+  if (disk_ != nullptr)
+    disk_->pin_view(running_->view);
   // The executor refers to the machine.
   threads_->run_elsewhere(index, [work, machine = machine_, runner = executor_, entry, awaited] {
     try {
@@ -108,8 +106,8 @@ std::vector<outcome> batch_execution::finish() {
   ENSURE(running_ && running_->hidden_until, "a batch is shown before it has ended");
   ENSURE(executor_->point().next == point().next.next(),
          "the executor has not advanced by exactly one batch");
-  if (auto* disk = disk_backed::of(*store_))
-    disk->pin_view(nullptr);
+  if (disk_ != nullptr)
+    disk_->pin_view(nullptr);
   auto results = std::move(running_->work->results);
   running_.reset();
   return results;

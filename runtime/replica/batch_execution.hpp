@@ -9,6 +9,9 @@
 
 namespace quorate {
 
+class disk_backed;
+class machine_extensions;
+
 /// Owns the executor, and runs one batch at a time.
 /// Invariant: from `start` until `finish`, the accessors describe the state before the batch, and only the other thread
 /// uses the executor.
@@ -80,6 +83,8 @@ private:
   std::shared_ptr<execution_threads> threads_;
   boot_id boot_;
   std::shared_ptr<executor> executor_;  ///< a running batch may outlive the replica
+  const machine_extensions* extensions_;
+  disk_backed* disk_;  ///< null if the store is in memory
   std::optional<running_batch> running_;
 };
 

@@ -217,14 +217,14 @@ void node_host::spread_work(node_setup& node) {
   execution_pool_ = std::make_unique<user_query_pool>(
       [this](std::function<void()> body) { return system_.launch_thread("executor", std::move(body)); },
       user_query_limits{.threads_max = groups_max,
-                        .threads_per_type_max = groups_max,
+                        .threads_per_type_max = 1,
                         .quick_max = cpus,
                         .slow_after = std::chrono::milliseconds{10}});
   // This starts the first thread. A failure to start another one later only delays a batch.
   static_cast<void>(execution_pool_->post({}, [] {}));
   node.execution_of = [this](group_id group) {
     const auto shard = environment_->shards.find(group);
-    return pooled_execution(*execution_pool_,
+    return pooled_execution(*execution_pool_, group,
                             shard != environment_->shards.end() ? shard->second.kept : nullptr,
                             [this, group](log_index index) {
                               if (const auto handle = local_role<replica>(*environment_->links, group))

@@ -7,44 +7,64 @@
 
 #include <atomic>
 
+#include <sys/resource.h>
+
 namespace quorate {
 
 namespace {
 
-class pool_execution final : public execution_threads {
+/// How often this thread has slept, as it does for a disk. Being preempted does not count.
+long sleeps_of_thread() {
+  rusage usage{};
+  ::getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
+class pool_execution final : public execution_threads, public std::enable_shared_from_this<pool_execution> {
 public:
-  pool_execution(user_query_pool& pool, std::weak_ptr<const void> store,
+  pool_execution(user_query_pool& pool, group_id group, std::weak_ptr<const void> store,
                  std::function<void(log_index)> notify)
-      : pool_(pool), store_(std::move(store)), notify_(std::move(notify)) {}
+      : pool_(pool), lane_(std::to_string(group.value)), store_(std::move(store)),
+        notify_(std::move(notify)) {}
 
   bool try_here(const std::function<void()>& work) override {
-    const auto began = clock::now();
-    if (began < avoid_loop_until_)
+    if (clock::now() < avoid_loop_until_.load())
       return false;
-    work();
-    // Even a single row may come from a slow disk. The loop then spends at most a hundredth of its time waiting.
-    if (const auto took = clock::now() - began; took > slow_after)
-      avoid_loop_until_ = began + 100 * took;
+    run_timed(work);
     return true;
   }
 
   void run_elsewhere(log_index index, std::function<void()> work) override {
     const auto posted =
-        pool_.post({}, [index, store = store_.lock(), work = std::move(work), notify = notify_] {
-          work();
-          notify(index);
+        pool_.post(lane_, [self = shared_from_this(), index, store = store_.lock(), work = std::move(work)] {
+          self->run_timed(work);
+          self->notify_(index);
         });
     ENSURE(posted, "a replica has outlived the executor threads");
   }
 
 private:
   using clock = std::chrono::steady_clock;
-  static constexpr std::chrono::milliseconds slow_after{2};
+  static constexpr std::chrono::milliseconds blocked_slow_after{2};
+  static constexpr std::chrono::milliseconds slow_after{20};
+  static constexpr clock::duration avoided_for_max = std::chrono::seconds{10};
+
+  /// Even a single row may come from a slow disk. Batches then stay off the loop until they have been quick for a while.
+  void run_timed(const std::function<void()>& work) {
+    const auto sleeps = sleeps_of_thread();
+    const auto began = clock::now();
+    work();
+    const auto took = clock::now() - began;
+    if (took > slow_after || (took > blocked_slow_after && sleeps_of_thread() != sleeps))
+      avoid_loop_until_ =
+          std::max(avoid_loop_until_.load(), began + took + std::min(100 * took, avoided_for_max));
+  }
 
   user_query_pool& pool_;
+  std::string lane_;
   std::weak_ptr<const void> store_;
   std::function<void(log_index)> notify_;
-  clock::time_point avoid_loop_until_;
+  std::atomic<clock::time_point> avoid_loop_until_{};
 };
 
 /// Calls that are shared among threads. A thread that comes late finds none left, and does not touch `work`.
@@ -68,9 +88,10 @@ struct shared_calls {
 
 }  // namespace
 
-std::shared_ptr<execution_threads> pooled_execution(user_query_pool& pool, std::weak_ptr<const void> store,
+std::shared_ptr<execution_threads> pooled_execution(user_query_pool& pool, group_id group,
+                                                    std::weak_ptr<const void> store,
                                                     std::function<void(log_index)> notify) {
-  return std::make_shared<pool_execution>(pool, std::move(store), std::move(notify));
+  return std::make_shared<pool_execution>(pool, group, std::move(store), std::move(notify));
 }
 
 read_threads pooled_reads(worker_pool& pool, std::size_t lanes) {

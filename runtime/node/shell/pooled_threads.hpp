@@ -13,7 +13,7 @@ class user_query_pool;
 class worker_pool;
 
 /// For one group. `pool` outlives the replica. `store` is kept while a batch runs, and `notify` is called after each.
-[[nodiscard]] std::shared_ptr<execution_threads> pooled_execution(user_query_pool& pool,
+[[nodiscard]] std::shared_ptr<execution_threads> pooled_execution(user_query_pool& pool, group_id group,
                                                                   std::weak_ptr<const void> store,
                                                                   std::function<void(log_index)> notify);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/shell/user_query_pool.hpp"
 
+#include "runtime/node/shell/pooled_threads.hpp"
 #include "tests/runtime/server/disk_faults.hpp"
 
 #include <doctest/doctest.h>
@@ -65,6 +66,19 @@ TEST_CASE("a burst of quick queries starts few threads") {
     REQUIRE(p.pool.post("quick", [&p] { ++p.quick; }));
   CHECK(eventually([&] { return p.quick == 5'000; }));
   CHECK(p.threads <= 3);
+}
+
+TEST_CASE("a batch that has waited on an executor thread keeps the next one off the event loop") {
+  std::atomic<bool> ended = false;
+  blocked_pool p{{}};
+  const auto threads = pooled_execution(p.pool, group_id{0}, {}, [&](log_index) {
+    ended = true;
+    ended.notify_all();
+  });
+  CHECK(threads->try_here([] {}));
+  threads->run_elsewhere(log_index{0}, [] { std::this_thread::sleep_for(std::chrono::milliseconds{100}); });
+  ended.wait(false);
+  CHECK(!threads->try_here([] {}));
 }
 
 }  // namespace quorate::testing::user_query_pool_test
