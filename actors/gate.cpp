@@ -15,6 +15,7 @@ void gate::run(effects& out, effect_driver& driver) {
     if (auto* save = std::get_if<save_effect>(&e)) {
       sync = sync || !save->lazy;
       soon = soon || save->soon;
+      ops.reserve(2);  // a replica saves two rows for each batch
       ops.push_back({prefix_ + save->key, std::move(save->value), std::move(save->batch), false});
     } else if (auto* erase = std::get_if<erase_effect>(&e)) {
       ops.push_back({prefix_ + erase->from, prefix_ + erase->to, std::nullopt, true});

@@ -21,11 +21,13 @@ constexpr std::size_t lazy_bytes_max = 256 * 1024;
 constexpr duration lazy_wait = std::chrono::milliseconds{20};
 // Alarms of one node that are close together are one alarm.
 constexpr duration alarm_grid = std::chrono::milliseconds{1};
+constexpr duration coarse_alarm_grid = 2 * alarm_grid;  // for those that are at least this far off
 // How late a role is woken tells how much waits in its mailbox, and for the processor.
 constexpr duration probe_every = std::chrono::milliseconds{100};
 
 void enqueue(caf::scheduled_actor* self, const caf::strong_actor_ptr& to, caf::message content) {
-  to->enqueue(self->ctrl(), caf::make_message_id(), std::move(content), self->context());
+  to->enqueue(caf::make_mailbox_element(self->ctrl(), caf::make_message_id(), {}, std::move(content)),
+              self->context());
 }
 
 std::uint64_t mix(const shell_environment& environment, const role_identity& identity) {
@@ -227,7 +229,11 @@ void shell_core::schedule() {
   if (!next || (scheduled_ && *scheduled_ <= *next))
     return;
   if (environment_->alarms) {
-    scheduled_ = (*next + alarm_grid - duration{1}) / alarm_grid * alarm_grid;
+    const auto grid = *next - role_->out().node_now() >= coarse_alarm_grid ? coarse_alarm_grid : alarm_grid;
+    const auto at = (*next + grid - duration{1}) / grid * grid;
+    if (scheduled_ && *scheduled_ <= at)
+      return;
+    scheduled_ = at;
     environment_->alarms->wake(caf::actor_cast<caf::strong_actor_ptr>(self_), *scheduled_);
     return;
   }

@@ -137,14 +137,18 @@ void event_loop::run_one(caf::resumable* what) {
 void event_loop::run_ready() {
   const auto began = account_now();
   ring(began);
-  for (std::size_t n = 1; !idle(); ++n) {
-    auto& from = posted_here_.empty() ? ready_ : posted_here_;
-    auto* what = from.front();
-    from.pop_front();
+  const auto run_first = [this](std::deque<caf::resumable*>& queue) {
+    auto* what = queue.front();
+    queue.pop_front();
     run_one(what);
+  };
+  for (std::size_t n = 1; !ready_.empty(); ++n) {
+    run_first(ready_);
     if (n % between_looks == 0 && account_now() - began >= turn_time)
       break;
   }
+  for (auto left = posted_here_.size(); left > 0; --left)
+    run_first(posted_here_);
   handle_internal_events();
 }
 

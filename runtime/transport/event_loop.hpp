@@ -79,7 +79,7 @@ private:
 
   // The loop's own thread only. Each with a reference.
   std::deque<caf::resumable*> ready_;
-  /// Functions that were posted on this thread go first: they write what an actor has just said, and others wait for that.
+  /// Functions that were posted on this thread end the turn, so that one write to a socket carries all that the turn has sent.
   std::deque<caf::resumable*> posted_here_;
   std::multimap<time_point, caf::strong_actor_ptr> alarms_;
   timer timer_;

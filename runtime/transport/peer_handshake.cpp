@@ -14,7 +14,8 @@ namespace quorate {
 
 namespace {
 
-constexpr auto acknowledge_every = std::chrono::milliseconds{20};
+constexpr auto acknowledge_every = std::chrono::milliseconds{100};
+constexpr auto dial_every = std::chrono::milliseconds{20};
 constexpr auto sweep_every = std::chrono::milliseconds{500};
 constexpr auto hello_every = std::chrono::milliseconds{500};
 // Outside the mesh, a hello is sent in each of the first rounds, and then in every eighth.
@@ -257,9 +258,13 @@ void peer_handshake::maintain(node_id node, peer& p) {
 }
 
 void peer_handshake::tick() {
+  // Each tick wakes three threads here and two at each peer, so it is frequent only while a peer may have to be dialled.
+  const auto interval = !peers_.empty() && peers_.size() >= shared_->setup.links->others().size()
+                            ? acknowledge_every
+                            : dial_every;
   for (const auto& [node, p] : peers_)
     acknowledge(node);
-  since_sweep_ += acknowledge_every;
+  since_sweep_ += interval;
   if (since_sweep_ >= sweep_every) {
     since_sweep_ = {};
     shared_->guard->sweep();
@@ -271,7 +276,7 @@ void peer_handshake::tick() {
       if (link->on_demand())
         all.find(node)->expire_held(now);
   }
-  since_hello_ += acknowledge_every;
+  since_hello_ += interval;
   if (since_hello_ >= hello_every) {
     since_hello_ = {};
     for (auto& [node, p] : peers_)
@@ -281,7 +286,7 @@ void peer_handshake::tick() {
     const std::lock_guard lock{shared_->mutex};
     shared_->dial_due();
   }
-  self_->run_delayed(acknowledge_every, [this] { tick(); });
+  self_->run_delayed(interval, [this] { tick(); });
 }
 
 void peer_handshake::lost(const caf::actor_addr& source) {

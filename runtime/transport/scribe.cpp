@@ -293,6 +293,8 @@ bool guarded_scribe::hand_over(incoming_frame& frame, caf::execution_unit* conte
     rd_buf().swap(frame.payload_bytes());
   }
   frame.done();
+  if (speaker_)
+    speaker_->account->received = counts_.received;
   return ok;
 }
 
@@ -323,6 +325,9 @@ void guarded_scribe::read_head() {
 // --- what goes out -------------------------------------------------------------------------------
 
 void guarded_scribe::flush() {
+  // CAF also flushes after each part of a frame that it has read.
+  if (staged_.empty())
+    return;
   // External clients want all messages in the order in which they were sent: a short one goes behind long
   // ones that still wait, and never as a piece where none does, since strangers may not send any.
   const auto in_order =
@@ -365,14 +370,15 @@ void guarded_scribe::pump() {
 
 void guarded_scribe::take_from_queue() {
   auto& out = stream_.wr_buf();
-  for (auto size = out.size(); unwritten_ < write_bytes_max && queue_.take(now(), out); size = out.size())
+  for (auto size = out.size(); unwritten_ < write_bytes_max && !queue_.empty() && queue_.take(now(), out);
+       size = out.size())
     unwritten_ += out.size() - size;
 }
 
 void guarded_scribe::write_soon() {
   if (std::exchange(write_posted_, true))
     return;
-  // Behind all that CAF's broker has to say in its turn: one system call for it, and none to hear that the socket is ready, which it mostly is.
+  // At the end of the loop's turn: one system call for all its messages, and none to ask whether the socket is ready.
   stream_.backend().post([self = caf::intrusive_ptr<guarded_scribe>{this}] {
     self->write_posted_ = false;
     if (!self->detached() && !self->writer_busy_)

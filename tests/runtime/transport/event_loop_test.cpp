@@ -228,4 +228,20 @@ TEST_CASE("a loop with an alarm that is far away ends when its system does") {
   CHECK(notes.size() == 0);
 }
 
+TEST_CASE(
+    "a function that the loop posts runs after the actors that are ready, even if they never fall silent") {
+  std::atomic<std::uint64_t> heard{0};
+  std::atomic<std::uint64_t> heard_before{UINT64_MAX};
+  loop_system s;
+  const auto actors = two_passers(s, heard);
+  s.loop->post([&] {
+    s.loop->post([&] { heard_before = heard.load(); });
+    caf::anon_send(actors.first, std::uint64_t{1} << 62);
+  });
+  until([&] { return heard_before != UINT64_MAX; });
+  CHECK(heard_before > 0);
+  for (const auto& a : {actors.first, actors.second})
+    caf::anon_send_exit(a, caf::exit_reason::kill);
+}
+
 }  // namespace event_loop_test
