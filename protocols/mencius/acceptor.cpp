@@ -16,9 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr timer_tag claim_timer{2};
-// So long a claim may wait for the votes beside it; where the disk is slower, for a while none does.
-constexpr duration claim_wait = 3ms;
-constexpr duration disk_slow_for = 1s;
+constexpr duration claim_wait_min = 3ms;
 
 }  // namespace
 
@@ -30,7 +28,7 @@ acceptor::acceptor(const protocol_context& context)
   options how;
   const auto wrong = read_options(context.options, how);
   ENSURE(!wrong, wrong->message);
-  objects_for_ = how.revoke_after / 2;
+  objects_for_ = objects_for_min_ = how.revoke_after / 2;
 }
 
 void acceptor::recover(const journal_view& saved) {
@@ -85,7 +83,7 @@ void acceptor::on(node_id from, const with_payload<Suggest>& msg, out& o) {
     return;
   const slot_vote v{{}, quorate::from_wire(msg.head.id()), msg.head.since()};
   const auto* promised = by_lane_[l].promises.find(lanes_.position(s));
-  const auto known = votes_.find(s);
+  const auto known = s < voted_ ? votes_.find(s) : votes_.end();
   if (known != votes_.end() && known->second.at == ballot{} &&
       by_lane_[l].noops.find(lanes_.position(s)) == nullptr) {
     ENSURE(known->second.id == v.id,
@@ -104,7 +102,7 @@ void acceptor::on(node_id from, const with_payload<Suggest>& msg, out& o) {
 }
 
 void acceptor::vote(slot s, const slot_vote& v, const payload& body, out& o) {
-  votes_[s] = v;
+  votes_.insert_or_assign(votes_.end(), s, v);
   voted_ = std::max(voted_, s + 1);
   keep_body(s, body);
   o.save(rows::vote_key(s), rows::bytes(v), {v.id, body});
@@ -134,8 +132,7 @@ void acceptor::on(node_id from, const Saved& msg, out& o) {
   if (from != self_ || !waiting_)
     return;
   waiting_ = false;
-  if (o.now() - waiting_since_ > claim_wait)
-    disk_slow_until_ = o.now() + disk_slow_for;
+  disk_is_slow_ = o.now() - waiting_since_ > claim_wait();
   for (auto i = std::exchange(durable_, msg.count()); i < durable_; ++i) {
     const auto* one = std::get_if<SlotVote>(&log_[i - log_begin_]);
     // What was suggested matters to its owner, who tells the others; what is revoked, to everybody.
@@ -217,14 +214,19 @@ void acceptor::on(node_id from, const OwnClaim& msg, out& o) {
   tell_claim(o);
 }
 
+duration acceptor::claim_wait() const {
+  // Where all members are busy, rounds are long, and a claim to everybody for each batch would only add to the load.
+  return claim_wait_min + std::max(objects_for_ - objects_for_min_, duration{0}) / 2;
+}
+
 void acceptor::tell_claim(out& o) {
   // Rides with the votes that wait for the disk; where there are none, or the disk is slow, it goes by itself:
   // others wait for it. It is durable: the proposer claims only below a saved ceiling.
-  if (pace_ || !waiting_ || o.now() < disk_slow_until_ || o.now() - waiting_since_ >= claim_wait) {
+  if (pace_ || !waiting_ || disk_is_slow_ || o.now() - waiting_since_ >= claim_wait()) {
     o.send_now(lanes_.members(), votes_message());
   } else if (!claim_armed_) {
     claim_armed_ = true;
-    o.set_timer(claim_timer, claim_wait);
+    o.set_timer(claim_timer, claim_wait());
   }
 }
 
@@ -284,13 +286,9 @@ bool acceptor::forgotten(node_id from, slot s, out& o) {
 }
 
 void acceptor::keep_body(slot s, payload body) {
-  const auto known = bodies_.find(s);
-  if (known != bodies_.end()) {
-    body_bytes_ -= known->second.size();
-    bodies_.erase(known);
-  }
-  body_bytes_ += body.size();
-  bodies_.emplace(s, std::move(body));
+  auto& kept = bodies_.try_emplace(bodies_.end(), s)->second;
+  body_bytes_ += body.size() - kept.size();
+  kept = std::move(body);
   while (body_bytes_ > limits_.share.of(limits_.recent_bytes_max)) {
     body_bytes_ -= bodies_.begin()->second.size();
     bodies_.erase(bodies_.begin());

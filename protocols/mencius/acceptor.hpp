@@ -117,6 +117,8 @@ private:
   /// \pre its save is under way
   void note_vote(vote_told v, out& o);
   void tell_due(out& o);
+  /// How long a claim may wait for the votes that are being saved, so that one message carries both.
+  [[nodiscard]] duration claim_wait() const;
   void tell_claim(out& o);
   [[nodiscard]] Votes votes_message() const;
   /// The bytes of the batches voted for in [from, what.to) of a lane, the lowest slots first.
@@ -152,6 +154,7 @@ private:
   };
   std::vector<movement> moved_;  ///< by lane
   duration objects_for_;         ///< after the lane has moved
+  duration objects_for_min_;     ///< as configured; `objects_for_` grows to two rounds
 
   std::optional<Claim> claim_;
   std::optional<std::uint64_t>
@@ -168,7 +171,7 @@ private:
   std::uint64_t durable_ = 0;
   bool waiting_ = false;  ///< for our own Saved
   time_point waiting_since_{};
-  time_point disk_slow_until_{};
+  bool disk_is_slow_ = false;  ///< the last votes took longer to save than `claim_wait`
   bool claim_armed_ = false;
 
   disk_reads<reading> reads_;

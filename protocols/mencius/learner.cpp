@@ -113,7 +113,7 @@ void learner::moved(lane l, slot upto, out& o) {
   if (l == own_)
     return;
   watch_.moved(l, o.now());
-  if (o.now() - moved_told_[l] < moved_every)
+  if (o.now() - moved_told_[l] < std::max(moved_every, watch_.round()))
     return;
   moved_told_[l] = o.now();
   Moved msg;
@@ -209,7 +209,7 @@ void learner::count(node_id voter, const SlotVote& vote, out& o) {
   hear(s + 1, o);
   // What the owner says of the slots before it is true whoever passes it on.
   if (v.at == ballot{})
-    noop(lanes_.of(s), v.since, s, o);
+    ledger_.noop(lanes_.of(s), v.since, s);
   if (s < ledger_.next() || ledger_.decided(s))
     return;
   const auto result = tallies_.add(voter, s, v, o.now());
@@ -283,10 +283,7 @@ void learner::learn(const Claim& claim, out& o, bool to_us_alone) {
   if (claim.lane() >= lanes_.size() || claim.from() >= claim.upto())
     return;
   // The owner's own proposer knows what it has skipped.
-  if (claim.lane() == own_)
-    ledger_.noop(own_, claim.from(), claim.upto());
-  else
-    noop(claim.lane(), claim.from(), claim.upto(), o);
+  ledger_.noop(claim.lane(), claim.from(), claim.upto());
   // Passed on as it was said: parts of two claims may say what nobody has said.
   auto& latest = claims_[claim.lane()];
   if (std::pair{claim.upto(), claim.from()} > std::pair{latest.upto(), latest.from()}) {
@@ -299,7 +296,11 @@ void learner::learn(const Claim& claim, out& o, bool to_us_alone) {
 void learner::on(node_id from, const with_payload<Body>& msg, out& o) {
   heard(from, o);
   const auto s = msg.head.slot();
-  hear(s + 1, o);
+  // Our acceptor has told the proposer already.
+  if (from == self_)
+    raise_high(s + 1, o);
+  else
+    hear(s + 1, o);
   // From our acceptor, as it came there. Short ones overtake, so they tell nothing of those before them.
   if (auto& came = long_batches_[lanes_.of(s)];
       from == self_ && msg.body.size() > link_account::short_bytes_max && s >= came.end) {
@@ -337,14 +338,20 @@ void learner::supply(slot s, const batch_id& id, const payload& body, out& o) {
 void learner::hear(slot high, out& o) {
   if (high <= high_)
     return;
+  InUse msg;
+  msg.set_high(high);
+  o.send(self_, std::move(msg));
+  raise_high(high, o);
+}
+
+void learner::raise_high(slot high, out& o) {
+  if (high <= high_)
+    return;
   if (!held_up()) {
     held_since_ = o.now();
     ask_later(o.now());
   }
   high_ = high;
-  InUse msg;
-  msg.set_high(high);
-  o.send(self_, std::move(msg));
   news(o);
   arm(o);
 }
@@ -455,8 +462,9 @@ void learner::arm(out& o) {
   // At the latest when a lane is to be revoked: the others wait for that.
   const auto due = watch_.next_due();
   // A wide member is held up nearly all the time.
-  const auto longest = watch_.wide() ? std::max(watch_.local_patience() / 4, quorum_trip_ / 16)
-                                     : timers_.at_least(tick, watch_.patience() / 4);
+  const auto longest = watch_.wide()
+                           ? std::max(watch_.local_patience() / 4, quorum_trip_ / 16)
+                           : timers_.at_least(std::max(tick, watch_.round()), watch_.patience() / 4);
   const auto after =
       due && *due > o.now() ? std::clamp<duration>(*due - o.now(), tick_min, longest) : longest;
   tick_due_ = o.now() + after;

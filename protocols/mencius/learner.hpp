@@ -99,6 +99,8 @@ private:
   };
 
   void hear(slot high, out& o);
+  /// Like `hear`, without telling the proposer.
+  void raise_high(slot high, out& o);
   /// Something came from this member.
   void heard(node_id from, out& o);
   /// Somebody shows that the lane's owner goes on.

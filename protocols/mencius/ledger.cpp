@@ -87,7 +87,8 @@ std::optional<std::pair<slot, batch>> ledger::take_next() {
     // Nothing but no-ops up to there.
     next_ = std::max(next_, first == chosen_.end() ? decided_below : std::min(decided_below, first->first));
     for (lane l = 0; l < lanes_.size(); ++l)
-      noops_[l].clear(0, lanes_.positions_below(l, next_));
+      if (!noops_[l].empty() && lanes_.slot_at(l, noops_[l].begin()->first) < next_)
+        noops_[l].clear(0, lanes_.positions_below(l, next_));
     return std::nullopt;
   }
   auto result = std::pair{first->first, std::move(first->second)};

@@ -13,7 +13,9 @@ namespace quorate::mencius {
 namespace {
 
 constexpr timer_tag proposer_timer{1};
+constexpr timer_tag gather_timer{3};
 constexpr duration lost_margin = std::chrono::milliseconds{1};
+constexpr duration busy_yield_after_max = std::chrono::milliseconds{100};
 constexpr duration long_idle = std::chrono::seconds{1};
 
 }  // namespace
@@ -156,6 +158,8 @@ void proposer::suggest_waiting(out& o) {
     } else if (slow(o.now()) && proven_) {
       break;  // they go to a faster member as well, when their turn comes
     } else if (gathers(o.now())) {
+      if (open_.empty())
+        o.set_timer(gather_timer, gather_until_ - o.now());
       break;
     } else {
       x.commands = queue_.take_batch();
@@ -247,6 +251,7 @@ void proposer::on(node_id from, const Decided& msg, out& o) {
                                                    " holds somebody else's batch");
   // One that was begun before a partition and ended after it says nothing about rounds: growth takes many.
   round_ += (std::min<duration>(o.now() - x.begun, round_ * 2 + hand_again_min) - round_) / 8;
+  plan_gathering(x, o.now());
   if (x.handed)
     o.send_now(x.handed->from, x.handed->receipt);  // chosen: a majority has it on disk
   // What left long before it and is not decided was lost, and everybody waits for it.
@@ -328,16 +333,22 @@ void proposer::give_way(slot s, out& o) {
 // --- time ----------------------------------------------------------------------------------------
 
 void proposer::on(timer_tag tag, out& o) {
+  if (tag == gather_timer)
+    return fill_window(o);
   if (tag == yield_timer && wide_)
     return beat(o);
   if (tag == yield_timer) {
     const auto idle_since = o.now() - active_at_;
     // Whose suggestion is under way is not idle: its client may have the next command as soon as it has its answer.
-    if (queue_.empty() && foreign_.empty() && open_.empty() && idle_since >= options_.yield_after)
+    const auto busy = !queue_.empty() || !foreign_.empty() || !open_.empty();
+    // On busy nodes that takes several rounds, and each yield costs messages between all members.
+    const auto work = round_ - account_->round_trip_to_nearest(quorum_.size(), lanes_.members());
+    const auto patience = std::max(options_.yield_after, std::min(4 * work, busy_yield_after_max));
+    if (!busy && idle_since >= patience)
       yield(o);
     else
-      o.set_timer(yield_timer, std::max(options_.yield_after - idle_since,
-                                        timers_.at_least(options_.yield_after / 4, round_)));
+      o.set_timer(yield_timer,
+                  busy ? timers_.at_least(patience, round_) : std::max(patience - idle_since, patience / 4));
     return;
   }
   armed_ = false;

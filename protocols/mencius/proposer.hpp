@@ -132,6 +132,8 @@ private:
   [[nodiscard]] bool window_has_room() const;
   /// Whether the queued commands are so few that they should wait for an open batch, and for more.
   [[nodiscard]] bool gathers(time_point now) const;
+  /// Lets a shard on busy nodes pause before its next small batch.
+  void plan_gathering(const suggestion& decided, time_point now);
   void suggest(suggestion x, out& o);
   [[nodiscard]] bool slow(time_point now) const { return now < slow_until_ && faster_ != self_; }
   void send_suggestion(slot s, const suggestion& x, const std::vector<node_id>& to, out& o);
@@ -205,6 +207,8 @@ private:
   node_id useless_{};    ///< has not
   std::map<node_id, time_point> complaints_;
   duration round_{};  ///< of our own batches, from suggestion to decision
+  duration quickest_round_ = std::chrono::seconds{1};
+  time_point gather_until_{};
   std::uint64_t hand_offs_ = 0;
   std::map<std::uint64_t, handed> handed_;
   std::deque<foreign> foreign_;  ///< wait for a slot of ours

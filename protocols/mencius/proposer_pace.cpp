@@ -79,10 +79,22 @@ bool proposer::window_has_room() const {
 /// them too, and costs every member as much as dozens of commands.
 bool proposer::gathers(time_point now) const {
   constexpr std::size_t gathered_bytes_max = 64 * 1024;
-  return !wide_ && !open_.empty() && queue_.size() < gathered_commands_ &&
-         queue_.bytes() < gathered_bytes_max &&
-         now - open_.begin()->second.begun >=
-             2 * account_->round_trip_to_nearest(quorum_.size(), lanes_.members());
+  if (wide_ || queue_.size() >= gathered_commands_ || queue_.bytes() >= gathered_bytes_max)
+    return false;
+  return open_.empty() ? now < gather_until_
+                       : now - open_.begin()->second.begun >=
+                             2 * account_->round_trip_to_nearest(quorum_.size(), lanes_.members());
+}
+
+void proposer::plan_gathering(const suggestion& decided, time_point now) {
+  // A disk that is busy with another sync explains two rounds. Beyond three, the batch has waited for other shards' work.
+  constexpr int usual_rounds = 3;
+  constexpr duration gather_for_max = std::chrono::milliseconds{20};
+  // It creeps up, in case the disks or the network have become slower.
+  quickest_round_ = std::min(quickest_round_ + quickest_round_ / 1'024, now - decided.begun);
+  const auto has_many_clients = decided.commands.size() + queue_.size() > 1;
+  if (timers_.is_shard() && has_many_clients)
+    gather_until_ = now + std::min(2 * (round_ - usual_rounds * quickest_round_), gather_for_max);
 }
 
 }  // namespace quorate::mencius

@@ -37,6 +37,7 @@ std::function<void(scenario&)> mixed_schedules(std::uint64_t short_percent, cons
       s = short_shard_scenario(s.seed, name);
     else
       draw_shard_changes(s);
+    s.memory.set("proposer.gathered_commands", s.seed % 2 * 64);
   };
 }
 

@@ -277,4 +277,38 @@ TEST_CASE("whose lane has moved lately is not revoked by one who has not heard o
   CHECK(has(all, "send n3 Promise"));
 }
 
+TEST_CASE("a claim waits longer for its votes if rounds are long, but not for a long revoke_after_ms") {
+  const auto effects_of_claim = [](const char* revoke_after_ms) {
+    memory_journal disk;
+    auto context = context_of(3);
+    context.options["revoke_after_ms"] = revoke_after_ms;
+    fixture a{disk, context};
+    me::Moved moved;
+    moved.set_lane(1);
+    moved.set_patience(100'000'000);
+    a.on(n1, moved);
+    a.on(n2, suggest(1, batch_number(n2, 1), 1));
+    me::OwnClaim claim;
+    *claim.mutable_claim() = claim_of(0, 0, 3).claim();
+    return a.on(n1, claim);
+  };
+  CHECK(has(effects_of_claim("20"), "set_timer 2 23000us"));
+  CHECK(has(effects_of_claim("100"), "set_timer 2 3000us"));
+}
+
+TEST_CASE("after one slow sync, claims ride with the votes again as soon as a sync is quick") {
+  memory_journal disk;
+  fixture a{disk, context_of(3)};
+  a.on(n2, suggest(1, batch_number(n2, 1), 1));
+  a.pass(std::chrono::milliseconds{10});
+  a.on(n1, saved(1));
+  a.on(n2, suggest(4, batch_number(n2, 2), 4));
+  a.on(n1, saved(2));
+  a.on(n2, suggest(7, batch_number(n2, 3), 7));
+  me::OwnClaim claim;
+  *claim.mutable_claim() = claim_of(0, 0, 9).claim();
+  CHECK(!has(a.on(n1, claim), "Votes"));
+  CHECK(has(a.on(n1, saved(3)), "claim { upto: 9 }"));
+}
+
 }  // namespace quorate::testing::mencius_acceptor_test

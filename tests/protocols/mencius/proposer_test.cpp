@@ -34,6 +34,24 @@ me::Revoke revoke(me::lane l, me::slot from, me::slot to) {
 constexpr me::slot block = me::lane_blocks{}.ceiling;
 constexpr me::slot beyond_reach = me::slot{1} << 29;  // who is called slow skips that far
 
+/// Has batches of `commands` decided: the first after 1 ms, and the others after `round`.
+void decide_batches(fixture& p, std::uint64_t commands, duration round) {
+  p.start();
+  p.on(n1, reserved(block));
+  for (std::uint64_t number = 1; number <= 40; ++number) {
+    p.pass(std::chrono::milliseconds{50});
+    propose some;
+    for (std::uint64_t i = 0; i < commands; ++i)
+      some.commands.push_back(one_command(number * commands + i).commands.front());
+    REQUIRE(has(p.on(n1, some), "Suggest"));
+    p.pass(number == 1 ? std::chrono::milliseconds{1} : round);
+    me::Decided decided;
+    decided.set_slot(3 * (number - 1));
+    to_wire(batch_id{n1, boot_id{1}, number}, decided.mutable_id());
+    p.on(n1, decided);
+  }
+}
+
 }  // namespace
 
 TEST_CASE(
@@ -251,6 +269,38 @@ TEST_CASE("a restarted revoker never uses a ballot again") {
   fixture p{disk, context_of(3)};
   p.start();
   CHECK(has(p.on(n1, revoke(1, 1, 31)), "ballot { round: 10001 node: 1 }"));
+}
+
+TEST_CASE("an owner whose rounds are long waits longer for its next command before it yields") {
+  memory_journal disk;
+  fixture p{disk, context_of(3)};
+  decide_batches(p, 1, std::chrono::milliseconds{10});
+  p.pass(std::chrono::milliseconds{20});
+  CHECK(!has(p.tick(2), "OwnClaim"));
+  p.pass(std::chrono::milliseconds{20});
+  CHECK(has(p.tick(2), "OwnClaim"));
+}
+
+TEST_CASE("only a shard with several clients on busy nodes pauses between small batches, for at most 20 ms") {
+  const auto pauses = [](group_id group, std::uint64_t commands, int round_ms) {
+    memory_journal disk;
+    auto context = context_of(3);
+    context.group = group;
+    context.limits.set("proposer.gathered_commands", 64);
+    fixture p{disk, context};
+    decide_batches(p, commands, std::chrono::milliseconds{round_ms});
+    const auto effects = p.on(n1, one_command(1'000));
+    if (has(effects, "Suggest"))
+      return false;
+    CHECK(has(effects, "set_timer 3 20000us"));
+    p.pass(std::chrono::milliseconds{20});
+    CHECK(has(p.tick(3), "Suggest"));
+    return true;
+  };
+  CHECK(pauses(group_id{1}, 2, 40));
+  CHECK(!pauses(group_id{1}, 1, 40));
+  CHECK(!pauses(group_id{1}, 2, 2));
+  CHECK(!pauses(group_id{0}, 2, 40));
 }
 
 }  // namespace quorate::testing::mencius_proposer_test
