@@ -11,7 +11,7 @@ namespace quorate::kvs {
 
 namespace {
 
-using tally_changes = std::span<const std::pair<std::string, key_tally>>;
+using tally_changes = std::span<const count_notes::value_type>;
 
 /// Calls `each` with the key and the tally of the current rows in [from, to), until it returns false.
 template <class Each>
@@ -22,7 +22,7 @@ void scan_tallies(const store_view& rows, std::string_view from, std::string_vie
             });
 }
 
-/// Applies one batch's changes to the tree.
+/// Applies changes to the tree.
 class count_tree_writer {
 public:
   count_tree_writer(machine_state& rows, count_root& root, const count_index_shape& shape)
@@ -129,8 +129,9 @@ private:
 };
 
 /// The live keys of `range` in a child that ends before `end`; an empty `end` is the end of all keys.
+/// \pre the child's tally includes its notes in `pending`
 std::int64_t count_in_child(const store_view& rows, const count_child& child, std::string_view end,
-                            const key_range& range) {
+                            const key_range& range, tally_changes pending) {
   if (child.tally.live == 0 || (!end.empty() && end <= range.from) ||
       (!range.to.empty() && range.to <= child.first))
     return 0;
@@ -149,15 +150,23 @@ std::int64_t count_in_child(const store_view& rows, const count_child& child, st
   std::deque<std::string> texts;
   auto children = read_count_node(rows, child.node, texts);
   children.front().first = child.first;
+  count_notes own;
+  for (const auto& note : pending)
+    if (note.first >= child.first && (end.empty() || note.first < end)) {
+      std::prev(std::ranges::upper_bound(children, note.first, {}, &count_child::first))->tally +=
+          note.second;
+      own.push_back(note);
+    }
   for (std::size_t i = 0; i < children.size(); ++i)
-    keys += count_in_child(rows, children[i], i + 1 < children.size() ? children[i + 1].first : end, range);
+    keys +=
+        count_in_child(rows, children[i], i + 1 < children.size() ? children[i + 1].first : end, range, own);
   return keys;
 }
 
 }  // namespace
 
 void count_index::clear(machine_state& rows) {
-  changes_.clear();
+  notes_.clear();
   if (rows.get(count_index_prefix))
     rows.erase_range(std::string{count_index_prefix}, behind(count_index_prefix));
 }
@@ -170,8 +179,12 @@ bool count_index::is_due(const store_view& rows, std::uint64_t keys, std::uint32
 void count_index::extend(const store_view& rows, count_root& root) {
   const auto from = *std::exchange(root.unindexed_from, std::nullopt);
   // A batch also indexes as many rows as it has changed, so that building keeps up with any load.
-  const auto added_max = shape_.rows_per_step + changes_.size();
-  std::erase_if(changes_, [&](const auto& change) { return change.first >= from; });
+  const auto own = std::exchange(notes_, {});
+  const auto changes = decode_count_notes(own);
+  const auto added_max = shape_.rows_per_step + changes.size();
+  for (const auto& [key, change] : changes)
+    if (key < from)
+      note(key, change);
   std::size_t added = 0;
   scan_tallies(rows, from, {}, [&](std::string_view key, key_tally row) {
     if (added++ < added_max)
@@ -184,18 +197,26 @@ void count_index::extend(const store_view& rows, count_root& root) {
 
 void count_index::save(machine_state& rows, std::uint64_t keys) {
   const auto is_building = is_due(rows, keys, rows.level());
-  const auto before = is_building || !changes_.empty() ? read_count_root(rows) : std::nullopt;
+  const auto before = is_building || !notes_.empty() ? read_count_root(rows) : std::nullopt;
   if (!before && !is_building)
-    return changes_.clear();
+    return notes_.clear();
   auto root = before.value_or(count_root{});
-  if (root.unindexed_from)
+  if (root.unindexed_from) {
     extend(rows, root);
-  const auto by_key = [](const auto& a, const auto& b) { return a.first < b.first; };
-  if (!std::ranges::is_sorted(changes_, by_key))
-    std::ranges::sort(changes_, by_key);
-  const auto total = count_tree_writer{rows, root, shape_}.apply(changes_);
-  changes_.clear();
-  if (!before || before->unindexed_from || before->node != root.node || before->last_id != root.last_id)
+  } else if (rows.level() >= pending_notes_level && keys >= shape_.keys_min &&
+             root.note_rows < shape_.note_rows_max &&
+             root.note_bytes + notes_.size() <= shape_.note_bytes_max) {
+    write_count_notes(rows, root, std::exchange(notes_, {}));
+    return write_count_root(rows, root);
+  }
+  const auto notes = std::exchange(notes_, {}) + read_count_notes(rows, root);
+  erase_count_notes(rows, root);
+  auto changes = decode_count_notes(notes);
+  if (!std::ranges::is_sorted(changes, {}, &count_notes::value_type::first))
+    std::ranges::sort(changes, {}, &count_notes::value_type::first);
+  const auto total = count_tree_writer{rows, root, shape_}.apply(changes);
+  if (!before || before->unindexed_from || before->note_rows > 0 || before->node != root.node ||
+      before->last_id != root.last_id)
     write_count_root(rows, root);
   // The index can be rebuilt, so a wrong total is no reason to refuse writes.
   if (!root.unindexed_from && (total.rows < shape_.range_rows_max || std::cmp_not_equal(total.live, keys)))
@@ -207,8 +228,9 @@ std::optional<std::uint64_t> indexed_count(const store_view& rows, const head& h
   const auto root = range.to.empty() || range.from < range.to ? read_count_root(rows) : std::nullopt;
   if (!root || root->unindexed_from)
     return std::nullopt;
-  const auto keys =
-      count_in_child(rows, {{}, root->node, {.live = static_cast<std::int64_t>(h.keys)}}, {}, range);
+  const auto pending = read_count_notes(rows, *root);
+  const auto keys = count_in_child(rows, {{}, root->node, {.live = static_cast<std::int64_t>(h.keys)}}, {},
+                                   range, decode_count_notes(pending));
   if (before.main > h.revision)
     return keys;
   // A change is read about as fast as a key is counted.

@@ -10,6 +10,8 @@ namespace quorate::kvs {
 
 /// From this feature level on, a store with enough keys builds the index.
 inline constexpr std::uint32_t count_index_level = 6;
+/// From this one on, batches store their notes, and the tree takes those of many batches at once.
+inline constexpr std::uint32_t pending_notes_level = 7;
 
 /// The rows depend on these, so changing a default needs a new feature level.
 struct count_index_shape {
@@ -18,20 +20,23 @@ struct count_index_shape {
   /// The index is built from this size on, and dropped with fewer rows than one range.
   std::uint64_t keys_min = 4'096;
   std::size_t rows_per_step = 2'048;  ///< that one batch adds to an incomplete index
+  /// Of pending notes, all of which a count reads.
+  std::size_t note_rows_max = 64;
+  std::size_t note_bytes_max = 16'384;
 };
 
 /// Maintains a B-tree whose leaves are ranges of current rows, and whose nodes know the number of keys in each child. It is
 /// part of the replicated state, so it is exact in every view and needs no rebuilding after a start or a snapshot.
-/// Invariant: after `save`, each child's tally is that of its rows below `count_root::unindexed_from`.
+/// Invariant: after `save`, each child's tally with its pending notes is that of its rows below `count_root::unindexed_from`.
 class count_index {
 public:
   explicit count_index(const count_index_shape& shape = {}) : shape_(shape) {}
 
   /// Records that the key's current row has appeared or gone, or has become live or deleted.
-  void note(std::string_view key, key_tally change) { changes_.emplace_back(key, change); }
+  void note(std::string_view key, key_tally change) { append_count_note(notes_, key, change); }
   /// Erases the index together with the notes.
   void clear(machine_state& rows);
-  /// Applies the notes, and extends an incomplete index. `keys`: of the store. \pre `rows` has the noted changes
+  /// Stores or applies the notes, and extends an incomplete index. `keys`: of the store. \pre `rows` has the noted changes
   void save(machine_state& rows, std::uint64_t keys);
 
   /// Whether `save` would begin or extend the index, even without notes.
@@ -42,7 +47,7 @@ private:
   void extend(const store_view& rows, count_root& root);
 
   count_index_shape shape_;
-  std::vector<std::pair<std::string, key_tally>> changes_;
+  std::string notes_;
 };
 
 /// The number of keys in `range` before the place `before`. Nothing if there is no complete index, or if the history since

@@ -10,6 +10,7 @@
 namespace quorate::kvs {
 
 /// The root's row. A node's rows add 'c' (counts) or 'k' (keys) and its ID, since counts change far more often.
+/// Rows of pending notes add 'p' and their number.
 inline constexpr std::string_view count_index_prefix = "n";
 
 /// Current rows, including those of deleted keys, and the live keys among them. Or a change of both.
@@ -36,9 +37,24 @@ struct count_root {
   std::uint64_t node = 0;  ///< 0: the index has no keys yet
   std::uint64_t last_id = 0;
   std::optional<std::string> unindexed_from = std::string{};  ///< nothing: the index is complete
+  /// Rows of notes that a complete index has not applied yet, and their size.
+  std::uint64_t note_rows = 0;
+  std::uint64_t note_bytes = 0;
 };
 
-/// Both readers throw `damaged`.
+/// Changes of single keys.
+using count_notes = std::vector<std::pair<std::string_view, key_tally>>;
+
+/// \pre both numbers of `change` are -1, 0 or 1
+void append_count_note(std::string& to, std::string_view key, key_tally change);
+/// The keys point into `bytes`.
+[[nodiscard]] count_notes decode_count_notes(std::string_view bytes);
+/// Stores the notes in the root's next row. The caller writes the root.
+void write_count_notes(machine_state& rows, count_root& root, std::string notes);
+[[nodiscard]] std::string read_count_notes(const store_view& rows, const count_root& root);
+void erase_count_notes(machine_state& rows, count_root& root);
+
+/// All readers throw `damaged`.
 [[nodiscard]] std::optional<count_root> read_count_root(const store_view& rows);
 /// The children's keys point into `texts`. The result is never empty.
 [[nodiscard]] count_children read_count_node(const store_view& rows, std::uint64_t id,

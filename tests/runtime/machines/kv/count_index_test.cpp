@@ -52,6 +52,11 @@ bool has_index_rows(const store_view& rows) {
 }  // namespace
 
 TEST_CASE("a tiny count index agrees with a scan while it is built, grows and shrinks") {
+  auto level = count_index_level;
+  SUBCASE("with each batch applied at once") {}
+  SUBCASE("with pending notes") {
+    level = pending_notes_level;
+  }
   for (std::uint64_t seed = 1; seed <= seeds_for_tier(200); ++seed) {
     CAPTURE(seed);
     prng random{seed};
@@ -62,11 +67,16 @@ TEST_CASE("a tiny count index agrees with a scan while it is built, grows and sh
       return text;
     };
     applied_store store;
-    count_index index{{.range_rows_max = 4, .children_max = 3, .keys_min = 40, .rows_per_step = 3}};
+    count_index index{{.range_rows_max = 4,
+                       .children_max = 3,
+                       .keys_min = 40,
+                       .rows_per_step = 3,
+                       .note_rows_max = 3,
+                       .note_bytes_max = 100}};
     head h;
     auto was_complete = false;
     for (int round = 0; round < 150; ++round) {
-      batch_state state{&store};
+      batch_state state{&store, level};
       const auto set = [&](const std::string& name, key_tally next) {
         const auto row = state.get(current_key(name));
         const key_tally change{next.rows - (row ? 1 : 0),
@@ -94,7 +104,9 @@ TEST_CASE("a tiny count index agrees with a scan while it is built, grows and sh
         continue;
       store.scanned = 0;
       const auto indexed = indexed_count(store, h, range, now);
-      REQUIRE(store.scanned <= 16);
+      const auto pending = read_count_notes(store, read_count_root(store).value_or(count_root{}));
+      REQUIRE((pending.empty() || level == pending_notes_level));
+      REQUIRE(store.scanned <= 16 + decode_count_notes(pending).size());
       was_complete = was_complete || indexed;
       if (was_complete)
         REQUIRE(indexed == moment{store, now}.count(range));
@@ -144,6 +156,30 @@ TEST_CASE("the count index is built in steps from level 6 on, and goes with the 
     store.execute_batch({});
   CHECK(!has_index_rows(store));
   CHECK(count_of(store, {}) == 1);
+}
+
+TEST_CASE("from level 7 on, the tree changes once for many batches of new keys, and counts stay exact") {
+  applied_store store;
+  fill(store, 10'000);
+  store.level = 7;
+  const auto then = static_cast<std::int64_t>(kvs::head_of(store).revision);
+  const key_range most{key_of(123), key_of(9'000)};
+  int changes_of_tree = 0;
+  for (std::uint64_t i = 0; i < 150; ++i) {
+    const auto counts = store.last("nc", "nd");
+    store.execute_batch({put(key_of(123 + 59 * i) + "/a", ""), put(key_of(123 + 59 * i) + "/b", ""),
+                         erase(key_of(8'999 - i))});
+    changes_of_tree += store.last("nc", "nd") != counts ? 1 : 0;
+    REQUIRE(count_of(store, most) == 8'877 + i + 1);
+    REQUIRE(store.scanned < 2'100);
+  }
+  CHECK(changes_of_tree == 2);
+  CHECK(count_of(store, most, then) == 8'877);
+  // A snapshot may be restored into a cluster of a lower level.
+  store.level = 6;
+  store.execute_batch({put(key_of(500) + "/c", "")});
+  CHECK(!store.last("np", "nq"));
+  CHECK(count_of(store, most) == 8'877 + 151);
 }
 
 }  // namespace quorate::testing::count_index_test
