@@ -16,7 +16,7 @@ public:
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): only the written part of `short_` is read
   joined_key(std::string_view prefix, std::string_view key) : size_(prefix.size() + key.size()) {
     if (size_ <= short_.size())
-      std::ranges::copy(key, std::ranges::copy(prefix, short_.begin()).out);
+      key.copy(short_.data() + prefix.copy(short_.data(), prefix.size()), key.size());
     else
       long_.append(prefix).append(key);
   }

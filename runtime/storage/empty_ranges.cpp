@@ -35,7 +35,15 @@ void empty_ranges::begin_write(const rocksdb::WriteBatch& changes) {
   ++begun_;
   if (ranges_.empty() || !changes.HasPut())
     return;
-  put_key_visitor visitor{[this](std::string_view key) { cut_out(key); }};
+  // Most keys lie in the same gap between two ranges as the key before.
+  auto next = ranges_.begin();
+  std::string_view gap_from;
+  put_key_visitor visitor{[&](std::string_view key) {
+    if (gap_from <= key && (next == ranges_.end() || key < next->first))
+      return;
+    cut_out(key);
+    next = ranges_.upper_bound(gap_from = key);
+  }};
   if (!changes.Iterate(&visitor).ok())
     ranges_.clear();
   evict();

@@ -88,6 +88,8 @@ public:
 
 private:
   static constexpr std::size_t prefetch_distance = 8;
+  static constexpr std::size_t cache_line_bytes = 64;
+  static constexpr std::size_t prefetched_entry_bytes = 3 * cache_line_bytes;
 
   [[nodiscard]] const memtable_entry* head(std::size_t r) const {
     return passed_[r] < runs_[r].size() ? runs_[r][passed_[r]] : nullptr;
@@ -102,6 +104,11 @@ private:
     if (const auto ahead = ++passed_[current_] + prefetch_distance; ahead < runs_[current_].size()) {
       __builtin_prefetch(runs_[current_][ahead]);
       __builtin_prefetch(runs_[current_][ahead]->encoded() + sizeof(memtable_entry));
+      // That oldest entry has arrived by now.
+      const auto* newest =
+          runs_[current_][ahead - prefetch_distance / 2]->newest.load(std::memory_order_relaxed);
+      for (std::size_t at = 0; at < prefetched_entry_bytes; at += cache_line_bytes)
+        __builtin_prefetch(newest->encoded() + at);
     }
     enter_key();
   }
@@ -139,7 +146,8 @@ public:
 /// outgrown stays in the arena, since readers may still be in it.
 class hashed_memtable final : public rocksdb::MemTableRep {
 public:
-  hashed_memtable(rocksdb::Allocator* allocator, std::uint64_t seed) : MemTableRep(allocator), seed_(seed) {
+  hashed_memtable(rocksdb::Allocator* allocator, std::shared_ptr<memtable_locator> locator)
+      : MemTableRep(allocator), seed_(locator->seed), locator_(std::move(locator)) {
     table_ = make_table(slots_min);
   }
 
@@ -192,11 +200,12 @@ public:
     return &reused;
   }
 
-private:
   struct slot {
     std::atomic<memtable_entry*> oldest = nullptr;
     std::uint64_t hash = 0;
   };
+
+private:
   using table = std::span<slot>;
   static constexpr std::size_t slots_min = 32;
 
@@ -227,6 +236,8 @@ private:
   [[nodiscard]] const table* make_table(std::size_t size) {
     auto* slots = static_cast<slot*>(allocate_aligned(size * sizeof(slot)));
     std::uninitialized_default_construct_n(slots, size);
+    locator_->table = reinterpret_cast<const char*>(slots);
+    locator_->slots = size;
     return new (allocate_aligned(sizeof(table))) table{slots, size};
   }
 
@@ -264,6 +275,7 @@ private:
   }
 
   const std::uint64_t seed_;
+  const std::shared_ptr<memtable_locator> locator_;
   std::atomic<const table*> table_ = nullptr;
   std::size_t key_count_ = 0;
   memtable_keys keys_;
@@ -271,27 +283,39 @@ private:
 
 class hashed_memtable_factory final : public rocksdb::MemTableRepFactory {
 public:
+  explicit hashed_memtable_factory(std::shared_ptr<memtable_locator> locator)
+      : locator_(std::move(locator)) {}
+
   using MemTableRepFactory::CreateMemTableRep;
   rocksdb::MemTableRep* CreateMemTableRep(const rocksdb::MemTableRep::KeyComparator&,
                                           rocksdb::Allocator* allocator, const rocksdb::SliceTransform*,
                                           rocksdb::Logger*) override {
-    return new hashed_memtable{allocator, seed_};  // RocksDB owns it
+    return new hashed_memtable{allocator, locator_};  // RocksDB owns it
   }
   [[nodiscard]] const char* Name() const override { return "hashed_memtable"; }
 
 private:
-  /// Random, so that clients cannot choose keys that collide.
-  const std::uint64_t seed_ = std::uint64_t{std::random_device{}()} << 32 | std::random_device{}();
+  std::shared_ptr<memtable_locator> locator_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::MemTableRepFactory> make_hashed_memtable_factory() {
+void memtable_locator::prefetch(std::string_view key) const {
+  if (const auto* first = table.load())
+    __builtin_prefetch(first + (hash_bytes(seed, key) & (slots - 1)) * sizeof(hashed_memtable::slot));
+}
+
+std::shared_ptr<rocksdb::MemTableRepFactory>
+make_hashed_memtable_factory(std::shared_ptr<memtable_locator> locator) {
   // Before adding a release, check who frees the iterators of MemTableRep::Get, and run the tests with it.
   constexpr auto is_tested_release = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR == 708;
   if (!is_tested_release)
     return std::make_shared<rocksdb::SkipListFactory>();
-  return std::make_shared<hashed_memtable_factory>();
+  return std::make_shared<hashed_memtable_factory>(std::move(locator));
+}
+
+std::shared_ptr<rocksdb::MemTableRepFactory> make_hashed_memtable_factory() {
+  return make_hashed_memtable_factory(std::make_shared<memtable_locator>());
 }
 
 }  // namespace quorate

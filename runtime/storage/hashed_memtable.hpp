@@ -4,9 +4,23 @@
 
 #include <rocksdb/memtablerep.h>
 
+#include <atomic>
 #include <memory>
+#include <random>
+#include <string_view>
 
 namespace quorate {
+
+/// Locates the hash table of a store's newest memtable, so that the CPU's cache misses for a batch of keys can overlap.
+/// Thread-safe. It may be outdated, which is harmless: nothing reads through it.
+struct memtable_locator {
+  /// Random, so that clients cannot choose keys that collide.
+  const std::uint64_t seed = std::uint64_t{std::random_device{}()} << 32 | std::random_device{}();
+  std::atomic<const char*> table = nullptr;
+  std::atomic<std::size_t> slots = 1;
+
+  void prefetch(std::string_view key) const;
+};
 
 /// Makes memtables that sort their keys only when an iterator needs them. RocksDB's skip list costs about
 /// 30 comparisons for each write, which is more than the rest of a small command.
@@ -15,5 +29,8 @@ namespace quorate {
 /// sees the keys that existed when it was created, so tailing iterators and `Refresh` are not supported.
 /// Nothing on disk depends on the memtable. With a release other than RocksDB 7.8, this makes skip lists.
 [[nodiscard]] std::shared_ptr<rocksdb::MemTableRepFactory> make_hashed_memtable_factory();
+/// The same, with memtables that keep `locator` up to date.
+[[nodiscard]] std::shared_ptr<rocksdb::MemTableRepFactory>
+make_hashed_memtable_factory(std::shared_ptr<memtable_locator> locator);
 
 }  // namespace quorate

@@ -47,6 +47,9 @@ public:
   /// What all writes have come to, in the order of the keys.
   [[nodiscard]] const auto& rows() const { return rows_; }
 
+  /// Of the keys and values of all writes.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
   void clear() {
     rows_.clear();
     bytes_ = 0;

@@ -56,6 +56,8 @@ rocksdb::DBOptions rocks_database::small_options() {
   // Spread the disk's work, so that no fsync waits behind a whole file.
   options.bytes_per_sync = 256 * 1024;
   options.strict_bytes_per_sync = true;
+  // A larger buffer is fresh memory for each file, and does not fit the CPU's cache.
+  options.writable_file_max_buffer_size = 128 * 1024;
   return options;
 }
 

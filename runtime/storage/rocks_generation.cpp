@@ -169,11 +169,13 @@ std::optional<std::string> generation_reader::get(std::string_view key) const {
 }
 
 std::vector<std::optional<std::string>> generation_reader::get_many(std::span<const std::string> keys) const {
-  std::vector<std::string> whole;
-  whole.reserve(keys.size());
+  std::string whole;
   for (const auto& key : keys)
-    whole.push_back(full_key(generation_, key));
-  const std::vector<rocksdb::Slice> slices{whole.begin(), whole.end()};
+    (whole += generation_) += key;
+  std::vector<rocksdb::Slice> slices;
+  slices.reserve(keys.size());
+  for (const auto* at = whole.data(); const auto& key : keys)
+    at += slices.emplace_back(at, 1 + key.size()).size();
   std::vector<rocksdb::PinnableSlice> found(keys.size());
   std::vector<rocksdb::Status> states(keys.size());
   database_.db().MultiGet(options_, database_.family(0), keys.size(), slices.data(), found.data(),

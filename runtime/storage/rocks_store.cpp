@@ -4,11 +4,13 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "actors/joined_key.hpp"
 #include "actors/no_rows.hpp"
 #include "runtime/storage/checkpoint_sink.hpp"
 #include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/flush_costs.hpp"
 #include "runtime/storage/generation_size.hpp"
+#include "runtime/storage/hashed_memtable.hpp"
 #include "runtime/storage/rocks_other.hpp"
 #include "runtime/storage/row_cache.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
@@ -84,7 +86,12 @@ private:
 
 }  // namespace
 
-rocks_store::rocks_store() = default;
+rocks_store::rocks_store() : memtable_(std::make_shared<memtable_locator>()) {}
+
+void rocks_store::prefetch_in_memtable(std::string_view key) const {
+  const char generation = generation_;
+  memtable_->prefetch(joined_key{{&generation, 1}, key}.view());
+}
 
 rocks_store::opened rocks_store::open(const std::filesystem::path& directory, database presence,
                                       const tuning& sizes, const damage_listener& on_damage) {
@@ -115,6 +122,7 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
     shared->apply_to(options, family);
     copy_prefix_ = directory_.filename().string() + ".";
   }
+  family.memtable_factory = make_hashed_memtable_factory(memtable_);
   costs_ = std::make_shared<flush_costs>(options.write_buffer_manager);
   options.listeners.push_back(costs_);
   family.table_properties_collector_factories.push_back(pacer_);
@@ -216,6 +224,9 @@ std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const st
     return values;
   std::vector<std::string> missed;
   std::vector<std::size_t> places;
+  missed.reserve(keys.size());
+  places.reserve(keys.size());
+  rows_->prefetch(keys);
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (rows_->find(keys[i], stamp, values[i]))
       continue;
@@ -228,6 +239,8 @@ std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const st
   }
   if (missed.empty())
     return values;
+  for (const auto& key : missed)
+    prefetch_in_memtable(key);
   auto stored = generation_reader{*database_, generation_, nullptr}.get_many(missed);
   for (std::size_t i = 0; i < missed.size(); ++i) {
     rows_->offer(missed[i], stamp, stored[i]);
@@ -301,7 +314,7 @@ std::shared_ptr<const store_view> rocks_store::recent_view() const {
 rocksdb::Status rocks_store::release_held(bool may_wait) const {
   if (!held_at_)
     return {};
-  rocksdb::WriteBatch out;
+  rocksdb::WriteBatch out{held_.bytes()};
   rocksdb::Status s;
   for (const auto& [key, value] : held_.rows())
     if (s.ok())
@@ -378,6 +391,8 @@ status rocks_store::write(const store_batch& changes, log_index index) {
   }
   if (auto failed = release_for_write())
     return failed;
+  for (const auto& op : changes.ops())
+    prefetch_in_memtable(op.key);
   rocksdb::WriteBatch out{encoded_size(changes)};
   if (auto failed = writer_->put(generation_, changes, out))
     return failed;

@@ -21,6 +21,7 @@
 namespace quorate {
 
 class flush_costs;
+struct memtable_locator;
 class row_cache;
 class row_cache_budget;
 class space_reclaimer;
@@ -137,6 +138,7 @@ private:
   void end_blank();
   [[nodiscard]] std::filesystem::path arriving() const { return directory_ / "arriving"; }
   [[nodiscard]] std::filesystem::path outgoing() const { return directory_ / "outgoing"; }
+  void prefetch_in_memtable(std::string_view key) const;
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
   /// Whether staged rows exist that no transfer has used for `keeps_staged`, counted from when that was first noticed.
@@ -174,6 +176,7 @@ private:
   std::shared_ptr<std::atomic<std::uint64_t>> pins_ =
       std::make_shared<std::atomic<std::uint64_t>>(0);  ///< see checkpoint_setup
   std::shared_ptr<row_cache> rows_;
+  std::shared_ptr<memtable_locator> memtable_;
   std::atomic<std::uint64_t> written_stamp_ = 0;            ///< of the last write; see row_cache
   mutable std::atomic<std::uint64_t> committed_stamp_ = 0;  ///< of the last one that is not held back
   std::shared_ptr<const store_view> pinned_;                ///< guarded by `switching_`

@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t absent_per_stripe_max = 128;
 constexpr std::size_t absent_key_bytes_max = 256;
+constexpr std::size_t prefetched_bytes_min = 1U << 20;  // a smaller cache stays in the CPU's
 constexpr std::size_t slots_per_eviction = 16;
 /// After this many positions with only used rows, the next ones are evicted all the same.
 constexpr int second_chances_max = 8;
@@ -105,6 +106,26 @@ row_cache::place row_cache::place_of(std::string_view key) {
   return {part, part.written[(hash >> 48) % stamps_per_stripe], static_cast<std::uint32_t>(hash)};
 }
 
+void row_cache::prefetch(std::span<const std::string> keys) {
+  constexpr std::size_t line_bytes = 64;
+  if (bytes_ < prefetched_bytes_min)
+    return;
+  std::vector<std::pair<place, std::span<const std::byte>>> wanted;
+  wanted.reserve(keys.size());
+  for (const auto& key : keys)
+    wanted.emplace_back(place_of(key), std::span<const std::byte>{});
+  for (const auto memory_of : {&row_table::slot_memory, &row_table::row_memory}) {
+    for (auto& [at, memory] : wanted) {
+      const std::lock_guard lock{at.part.mutex};
+      memory = (at.part.rows.*memory_of)(at.hash);
+    }
+    // Outside the locks, each of which would wait for the loads. Prefetching freed memory does no harm.
+    for (const auto& [at, memory] : wanted)
+      for (std::size_t offset = 0; offset < memory.size(); offset += line_bytes)
+        __builtin_prefetch(memory.data() + offset);
+  }
+}
+
 bool row_cache::find(std::string_view key, write_stamp reader, std::optional<std::string>& value) {
   const auto at = place_of(key);
   const std::lock_guard lock{at.part.mutex};
@@ -136,9 +157,11 @@ void row_cache::offer(std::string_view key, write_stamp reader, const std::optio
 
 void row_cache::make_room_for_absent(const place& at) {
   auto& part = at.part;
-  if (part.absent.size() < absent_per_stripe_max)
-    return part.absent.push_back(at.hash);
-  const auto oldest = std::exchange(part.absent[part.absent_count++ % absent_per_stripe_max], at.hash);
+  part.absent.push_back(at.hash);
+  if (part.absent.size() <= absent_per_stripe_max)
+    return;
+  const auto oldest = part.absent.front();
+  part.absent.erase(part.absent.begin());
   if (auto* row = part.rows.find_if(oldest, [](const row_table::row& one) { return !one.exists; }))
     part.rows.erase(*row);
 }
@@ -158,6 +181,9 @@ write_stamp row_cache::write(const store_batch& changes) {
     const change_lock lock{*this, at.part};
     at.written = stamp_;
     auto* row = at.part.rows.find(op.key, at.hash);
+    if (row != nullptr && !row->exists)
+      if (const auto listed = std::ranges::find(at.part.absent, at.hash); listed != at.part.absent.end())
+        at.part.absent.erase(listed);
     if (row != nullptr && op.what == kind::put && op.key.size() + op.value.size() <= row_table::row_bytes_max)
       at.part.rows.put(op.key, at.hash, &op.value, stamp_);
     else if (row != nullptr)

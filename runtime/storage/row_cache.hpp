@@ -47,6 +47,9 @@ public:
   row_cache(const row_cache&) = delete;
   row_cache& operator=(const row_cache&) = delete;
 
+  /// Lets the CPU's cache misses for these keys overlap. Call it before `find`.
+  void prefetch(std::span<const std::string> keys);
+
   /// Returns whether the key is cached for this reader. If so, sets `value`, or resets it if there is no such row.
   [[nodiscard]] bool find(std::string_view key, write_stamp reader, std::optional<std::string>& value);
   /// Caches what the reader has found in the database, unless it is too large or may have changed.
@@ -78,8 +81,7 @@ private:
     row_table rows;
     std::array<write_stamp, stamps_per_stripe>
         written{};                      ///< the last write to any key with that part of the hash
-    std::vector<std::uint32_t> absent;  ///< a ring: the hashes of the keys that were cached as missing
-    std::size_t absent_count = 0;
+    std::vector<std::uint32_t> absent;  ///< the hashes of the keys that are cached as missing, oldest first
   };
   struct place {
     stripe& part;

@@ -43,7 +43,7 @@ void row_table::put(std::string_view key, std::uint32_t hash, const std::string*
       *place = {nullptr, hash, static_cast<std::uint16_t>(key.size())};
       ++count_;
     }
-    std::ranges::copy(key, bytes.get() + sizeof since);
+    key.copy(bytes.get() + sizeof since, key.size());
     place->bytes = std::move(bytes);
     row_bytes_ += needs - had;
   }
@@ -51,7 +51,7 @@ void row_table::put(std::string_view key, std::uint32_t hash, const std::string*
   place->value_size = value_size & 0x3fffU;
   place->exists = value != nullptr;
   if (value != nullptr)
-    std::ranges::copy(*value, place->bytes.get() + sizeof since + key.size());
+    value->copy(place->bytes.get() + sizeof since + key.size(), value_size);
 }
 
 void row_table::erase(row& gone) {
