@@ -58,6 +58,7 @@ public:
   [[nodiscard]] const std::vector<op>& ops() const { return ops_; }
   [[nodiscard]] bool empty() const { return ops_.empty(); }
   void clear() { ops_.clear(); }
+  void reserve(std::size_t ops) { ops_.reserve(ops); }
 
 private:
   std::vector<op> ops_;

@@ -46,6 +46,7 @@ public:
   }
 
 protected:
+  void add_id(std::string& key) const { key.insert(key.begin(), id_); }
   [[nodiscard]] std::string full(std::string_view key) const {
     std::string out;
     out.reserve(1 + key.size());
@@ -76,12 +77,16 @@ class service_state final : public part_of<machine_state> {
 public:
   service_state(service_id id, machine_state& whole) : part_of{id, whole}, whole_(whole) {}
   void put(std::string key, std::string value) override {
-    key.insert(key.begin(), full({}).front());
+    add_id(key);
     whole_.put(std::move(key), std::move(value));
   }
   void erase(std::string key) override { whole_.erase(full(key)); }
   void erase_range(std::string from, std::string to) override { whole_.erase_range(full(from), end(to)); }
-  void prefetch(std::vector<std::string> keys) override { whole_.prefetch(all(keys)); }
+  void prefetch(std::vector<std::string> keys) override {
+    for (auto& key : keys)
+      add_id(key);
+    whole_.prefetch(std::move(keys));
+  }
   [[nodiscard]] std::uint32_t level() const override { return whole_.level(); }
 
 private:
@@ -93,6 +98,11 @@ service_id id_of(const command_view& c) {
 }
 
 }  // namespace
+
+services::services(list machines) : machines_(std::move(machines)) {
+  for (const auto& [id, machine] : machines_)
+    interfaces_[id] = {id, &admission_hooks::in(*machine), &of(*machine)};
+}
 
 bool services::all_for_one(std::span<const command_view> commands) const {
   const auto same = [&](const command_view& c) {
@@ -252,11 +262,11 @@ std::vector<access_need> services::needs_in_state(const command_view& command,
 
 services::addressed_command services::addressed(const command_view& command) const {
   auto own = unwrapped(command);
-  const auto found = own.body.empty() ? machines_.end() : machines_.find(id_of(own));
-  if (found == machines_.end())
+  const auto found = own.body.empty() ? interfaces_.end() : interfaces_.find(id_of(own));
+  if (found == interfaces_.end())
     return {};
   own.body.remove_prefix(1);
-  return {found->first, &admission_hooks::in(*found->second), own};
+  return {found->second, own};
 }
 
 status services::check_on_arrival(const command_view& command) const {
@@ -339,11 +349,12 @@ machine_answer services::query(std::string_view request, const store_view& view)
 }
 
 std::optional<event_window> services::retained_events(service_id service, const store_view& state) const {
-  return of(*machines_.at(service)).retained_events(service, part_of<store_view>{service, state});
+  return interfaces_.at(service).extensions->retained_events(service, part_of<store_view>{service, state});
 }
 
 bool services::awaits_conversion(service_id service, const store_view& state, std::uint32_t level) const {
-  return of(*machines_.at(service)).awaits_conversion(service, part_of<store_view>{service, state}, level);
+  return interfaces_.at(service).extensions->awaits_conversion(service, part_of<store_view>{service, state},
+                                                               level);
 }
 
 bool services::is_built_in() const {
@@ -352,13 +363,15 @@ bool services::is_built_in() const {
 
 bool services::is_quick(const command_view& command) const {
   const auto to = addressed(command);
-  return to.hooks == nullptr || of(*machines_.at(to.service)).is_quick(to.own);
+  return to.hooks == nullptr || to.extensions->is_quick(to.own);
 }
 
 std::optional<std::string> services::user_query_type(std::string_view request) const {
   const auto found =
       request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
-  auto type = found == machines_.end() ? std::nullopt : of(*found->second).user_query_type(request.substr(1));
+  auto type = found == machines_.end()
+                  ? std::nullopt
+                  : interfaces_.at(found->first).extensions->user_query_type(request.substr(1));
   if (type)
     type->push_back(request.front());
   return type;
@@ -367,16 +380,18 @@ std::optional<std::string> services::user_query_type(std::string_view request) c
 bool services::may_interrupt_query(std::string_view request) const {
   const auto found =
       request.empty() ? machines_.end() : machines_.find(static_cast<service_id>(request.front()));
-  return found != machines_.end() && of(*found->second).may_interrupt_query(request.substr(1));
+  return found != machines_.end() &&
+         interfaces_.at(found->first).extensions->may_interrupt_query(request.substr(1));
 }
 
 std::optional<std::uint64_t> services::clock_horizon(service_id service, const store_view& state) const {
-  return of(*machines_.at(service)).clock_horizon(service, part_of<store_view>{service, state});
+  return interfaces_.at(service).extensions->clock_horizon(service, part_of<store_view>{service, state});
 }
 
 std::optional<std::uint64_t> services::next_deadline(service_id service, const store_view& state,
                                                      std::uint32_t level) const {
-  return of(*machines_.at(service)).next_deadline(service, part_of<store_view>{service, state}, level);
+  return interfaces_.at(service).extensions->next_deadline(service, part_of<store_view>{service, state},
+                                                           level);
 }
 
 std::string services::skip_clock(const machine_clock& from, std::uint64_t to_ms, std::uint64_t rest_until_ms,

@@ -26,7 +26,7 @@ class services : public state_machine,
 public:
   using list = std::map<service_id, std::unique_ptr<state_machine>>;
 
-  explicit services(list machines) : machines_(std::move(machines)) {}
+  explicit services(list machines);
 
   [[nodiscard]] std::string_view name() const override { return "services"; }
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
@@ -86,10 +86,14 @@ protected:
   [[nodiscard]] virtual command_view unwrapped(const command_view& command) const { return command; }
 
 private:
-  struct addressed_command {
+  /// Looked up once, because a `dynamic_cast` costs as much as checking a command.
+  struct interfaces {
     service_id service = 0;
     const admission_hooks* hooks = nullptr;  ///< null if there is no such service
-    command_view own = {};                   ///< without the service's number
+    const machine_extensions* extensions = nullptr;
+  };
+  struct addressed_command : interfaces {
+    command_view own = {};  ///< without the service's number
   };
   [[nodiscard]] addressed_command addressed(const command_view& command) const;
   [[nodiscard]] const partial_access* hooks_of(service_id service) const;
@@ -99,6 +103,7 @@ private:
                  std::vector<machine_answer>& answers);
 
   list machines_;
+  std::map<service_id, interfaces> interfaces_;
 };
 
 /// What one service has of such a machine's state.

@@ -59,7 +59,9 @@ const state_machine* command_classifier::machine() {
 }
 
 status command_classifier::fault_of(const command_view& c) {
-  return machine() != nullptr ? admission_hooks::in(*machine_).check_on_arrival(c) : std::nullopt;
+  if (hooks_ == nullptr && machine() != nullptr)
+    hooks_ = &admission_hooks::in(*machine_);
+  return hooks_ != nullptr ? hooks_->check_on_arrival(c) : std::nullopt;
 }
 
 errc command_classifier::verdict(const admission& may, const client_request& request) {

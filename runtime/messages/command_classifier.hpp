@@ -7,6 +7,8 @@
 
 namespace quorate {
 
+class admission_hooks;
+
 /// Whether a command is admitted during overload: all but clients' commands for the state machine, and of these the ones that
 /// renew or revoke a lease. `machine` may be null.
 [[nodiscard]] bool is_exempt_from_overload(const state_machine* machine, const command_view& c);
@@ -40,6 +42,7 @@ private:
 
   machine_factory make_machine_;
   std::shared_ptr<const state_machine> machine_;
+  const admission_hooks* hooks_ = nullptr;  ///< of `machine_`
 };
 
 }  // namespace quorate

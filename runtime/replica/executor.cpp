@@ -36,6 +36,18 @@ outcome keyspace_dropped(const command_id& id) {
   return {id, errc::no_such_keyspace, payload{"the keyspace has been dropped; the command was not executed"}};
 }
 
+/// Each response keeps their whole buffer alive, so it must stay small.
+constexpr std::size_t joined_body_bytes_max = 64;
+
+/// One buffer for all short responses saves an allocation for each, which another thread would have to free.
+payload joined_bodies(const commands_run& run) {
+  std::string all;
+  for (const auto& [answer, thrown] : run.results)
+    if (answer.body.size() <= joined_body_bytes_max)
+      all += answer.body;
+  return payload{std::move(all)};
+}
+
 /// Enables the program features that all members have. Stops a node that lacks one, which may be an observer
 /// or a member that went back to an older program.
 void enable_common_features(const state_machine& machine, const wire::Epoch& record, const store_view& below,
@@ -249,7 +261,10 @@ struct executor::open_batch {
         runner(owner.machine_, index, &below) {
     fresh.reserve(all.size());
     places.reserve(all.size());
+    writes.reserve(all.size() + rows_per_batch);
   }
+
+  static constexpr std::size_t rows_per_batch = 16;  ///< about, beside one for each command
 
   void add_fresh(std::size_t position) {
     fresh.push_back(commands[position]);
@@ -440,11 +455,15 @@ void executor::run_machine(open_batch& batch, bool awaited) {
   auto& run = batch.runner.results();
   thrown_ += run.thrown;
   std::size_t shown_bytes = 0;
+  const auto bodies = awaited ? joined_bodies(run) : payload{};
+  byte_reader next_body{bodies.view()};
   for (std::size_t i = 0; i < fresh.size(); ++i) {
     auto& [answer, thrown] = run.results[i];
     auto& result = batch.results[batch.places[i]];
     result.code = answer.code;
-    if (awaited || thrown)
+    if (awaited && answer.body.size() <= joined_body_bytes_max)
+      result.body = bodies.slice(next_body.take(answer.body.size()));
+    else if (awaited || thrown)
       result.body = payload{answer.body};
     const auto shown = answer.more || !answer.shown.empty();
     shown_bytes += answer.shown.size();

@@ -30,7 +30,8 @@ session_id sessions::open(log_index index, std::size_t position, std::uint64_t f
 
 bool sessions::is_others(session_id session, const principal_view& who) const {
   const auto found = open_.find(session);
-  return found != open_.end() && found->second.owner != owner_of(who);
+  return found != open_.end() &&
+         (who.direct ? found->second.owner != owner_of(who) : !found->second.owner.empty());
 }
 
 void sessions::evict() {
@@ -121,13 +122,13 @@ void sessions::drop(session& s, std::map<std::uint64_t, block>::iterator from, s
 void sessions::raise_low(session& s, std::uint64_t low) {
   if (low <= s.low)
     return;
-  s.low = low;
+  const auto before = std::exchange(s.low, low);
   while (!s.blocks.empty() && s.blocks.begin()->first < low / block_slots)
     drop_first_block(s);
   const auto first = s.blocks.begin();
   if (first == s.blocks.end() || first->first > low / block_slots)
     return;
-  for (auto n = low / block_slots * block_slots; n < low; ++n)
+  for (auto n = std::max(before, low / block_slots * block_slots); n < low; ++n)
     drop(s, first, n);
   // An empty one would count as bytes, and no replica that starts again would have it.
   if (first->second.held == 0)

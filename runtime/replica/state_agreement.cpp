@@ -19,8 +19,12 @@ state_agreement::state_agreement(node_id self, const std::vector<node_id>& membe
     : self_(self), members_(members), own_kept_(memory.of("replica.hashes_max", own_kept)) {}
 
 void state_agreement::own(log_index at, std::uint64_t hash) {
-  own_[at] = hash;
-  news_.insert(at);
+  own_.insert_or_assign(own_.end(), at, hash);
+  // One hash decides nothing among several members. A later report of this index is news by itself.
+  if (members_.size() == 1 || std::ranges::any_of(told_, [at](const auto& told) {
+        return !told.second.empty() && told.second.rbegin()->first >= at;
+      }))
+    news_.insert(at);
   if (news_.size() > own_kept) {
     news_.clear();
     all_again_ = true;

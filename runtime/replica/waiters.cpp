@@ -45,6 +45,9 @@ waiters::answers waiters::take(std::vector<outcome> results) {
   for (auto& r : results) {
     if (waiting_.empty())
       break;
+    // Most commands are of other nodes' sessions.
+    if (r.id < waiting_.begin()->first || waiting_.rbegin()->first < r.id)
+      continue;
     const auto waiter = waiting_.begin()->first == r.id ? waiting_.begin() : waiting_.find(r.id);
     if (waiter == waiting_.end())
       continue;

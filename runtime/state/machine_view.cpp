@@ -2,9 +2,11 @@
 #include "runtime/state/machine_view.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/hash.hpp"
 #include "actors/joined_key.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace quorate {
@@ -13,7 +15,7 @@ namespace {
 
 std::string prefixed(std::string_view prefix, std::string_view key) {
   std::string out(prefix.size() + key.size(), '\0');
-  std::ranges::copy(key, std::ranges::copy(prefix, out.begin()).out);
+  key.copy(out.data() + prefix.copy(out.data(), prefix.size()), key.size());
   return out;
 }
 
@@ -80,11 +82,16 @@ const key_ranges::range* key_ranges::next(std::string_view key) const {
 
 // --- a batch's writes ----------------------------------------------------------------------------
 
-const std::optional<std::string>* batch_state::fetched(std::string_view key) const {
-  const auto place = std::ranges::lower_bound(fetched_keys_, key, std::less<>{});
-  if (place == fetched_keys_.end() || *place != key)
-    return nullptr;
-  return &fetched_[static_cast<std::size_t>(place - fetched_keys_.begin())];
+std::optional<std::size_t> batch_state::fetched_slot(std::string_view key) const {
+  // Prefetching is optional, so keys that collide too often are left out.
+  constexpr std::size_t probes_max = 16;
+  const auto hash = hash_bytes(0, key);
+  for (std::size_t probe = 0; probe < std::min(probes_max, fetched_slots_.size()); ++probe) {
+    const auto slot = (hash + probe) & (fetched_slots_.size() - 1);
+    if (const auto at = fetched_slots_[slot]; at == free_slot || fetched_keys_[at] == key)
+      return slot;
+  }
+  return std::nullopt;
 }
 
 std::optional<std::string> batch_state::get(std::string_view key) const {
@@ -92,16 +99,22 @@ std::optional<std::string> batch_state::get(std::string_view key) const {
     return own->second;
   if (!erased_.empty() && erased_.around(key) != nullptr)
     return std::nullopt;
-  if (const auto* known = fetched(key))
-    return *known;
+  if (const auto slot = fetched_slot(key); slot && fetched_slots_[*slot] < fetched_.size())
+    return fetched_[fetched_slots_[*slot]];
   return below_.get(key);
 }
 
 void batch_state::prefetch(std::vector<std::string> keys) {
-  std::ranges::sort(keys);
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  fetched_ = below_.get_many(keys);
-  fetched_keys_ = std::move(keys);
+  fetched_.clear();
+  fetched_keys_.clear();
+  fetched_keys_.reserve(keys.size());
+  fetched_slots_.assign(std::bit_ceil(4 * keys.size()), free_slot);
+  for (auto& key : keys)
+    if (const auto slot = fetched_slot(key); slot && fetched_slots_[*slot] == free_slot) {
+      fetched_slots_[*slot] = static_cast<std::uint32_t>(fetched_keys_.size());
+      fetched_keys_.push_back(std::move(key));
+    }
+  fetched_ = below_.get_many(fetched_keys_);
 }
 
 void batch_state::update_vacant(const std::string& key, bool has_row) {

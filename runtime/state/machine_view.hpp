@@ -67,13 +67,16 @@ private:
   void change(std::string&& key, std::optional<std::string>&& value) {
     if (!vacant_.empty())
       update_vacant(key, value.has_value());
-    changes_[std::move(key)] = std::move(value);
+    changes_.insert_or_assign(std::move(key), std::move(value));
   }
   void update_vacant(const std::string& key, bool has_row);
   /// The last pair of the view below with a key in [from, before).
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last_below(std::string_view from,
                                                                               std::string_view before) const;
-  [[nodiscard]] const std::optional<std::string>* fetched(std::string_view key) const;
+  /// The slot that has the key, or the free one where it belongs.
+  [[nodiscard]] std::optional<std::size_t> fetched_slot(std::string_view key) const;
+
+  static constexpr std::uint32_t free_slot = UINT32_MAX;
 
   const store_view& below_;
   std::uint32_t level_;
@@ -81,7 +84,8 @@ private:
   std::map<std::string, std::optional<std::string>, std::less<>> changes_;
   mutable key_ranges vacant_;  ///< a cache: with the changes applied, these ranges have no rows
   bool remembers_vacant_ = true;
-  std::vector<std::string> fetched_keys_;  ///< in order
+  std::vector<std::uint32_t> fetched_slots_;  ///< a hash table of positions in the next two
+  std::vector<std::string> fetched_keys_;
   std::vector<std::optional<std::string>> fetched_;
 };
 

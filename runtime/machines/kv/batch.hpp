@@ -39,6 +39,10 @@ public:
   /// Does what `execute` does for a put with only a key and a value, without Protobuf objects.
   /// \pre the key and the value are within their limits
   [[nodiscard]] machine_answer put_plain(std::string_view key, std::string_view value);
+  /// Reserves memory for the history of this many commands.
+  void expect(std::size_t commands) {
+    changes_.reserve(std::min(commands * 2 * inline_value_bytes_max, change_row_bytes));
+  }
   /// Writes what the batch has in common, and erases some of what is forgotten.
   void finish();
 

@@ -92,6 +92,7 @@ bool uses_leases(const msg::Command& command) {
 void key_value::apply(log_index /*index*/, std::span<const command_view> commands, machine_state& state,
                       std::vector<machine_answer>& answers) {
   kvs::batch all{state, history_};
+  all.expect(commands.size());
   answers.reserve(answers.size() + commands.size());
   struct parsed {
     std::optional<plain_put> put;
@@ -122,7 +123,8 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
         keys_of(*command, keys);
       }
     }
-    state.prefetch(std::move(keys));
+    if (keys.size() > 1)
+      state.prefetch(std::move(keys));
     for (std::size_t i = 0; i < some.size(); ++i) {
       const auto& [put, command] = read[i];
       if (put)

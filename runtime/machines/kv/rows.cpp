@@ -79,8 +79,9 @@ void change_writer::add(const change& c) {
   if (ends_.empty())
     first_ = c.at;
   last_flag_ = changes_.size();
-  put_little(changes_, c.last ? last_of_revision : std::uint8_t{0}, c.at.main, c.at.sub);
-  put_text(changes_, c.key);
+  put_little(changes_, c.last ? last_of_revision : std::uint8_t{0}, c.at.main, c.at.sub,
+             static_cast<std::uint32_t>(c.key.size()));
+  changes_ += c.key;
   put_text(changes_, c.now);
   changes_ += c.before;
   put_little(ends_, static_cast<std::uint32_t>(changes_.size()));
@@ -92,14 +93,10 @@ void change_writer::end_revision() {
 }
 
 std::string change_writer::finish() {
-  std::string out;
-  out.reserve(4 + ends_.size() + changes_.size());
-  put_little(out, static_cast<std::uint32_t>(ends_.size() / 4));
-  out += ends_;
-  out += changes_;
-  ends_.clear();
-  changes_.clear();
-  return out;
+  std::string front;
+  put_little(front, static_cast<std::uint32_t>(ends_.size() / 4));
+  changes_.insert(0, front += std::exchange(ends_, {}));
+  return std::exchange(changes_, {});
 }
 
 change_row::change_row(std::string_view bytes) {
@@ -151,9 +148,9 @@ std::optional<change> change_row::find(place where) const {
 
 std::string encode(const head& h) {
   std::string out;
-  for (const auto number : {h.revision, h.compacted, h.swept, h.clock_ms, h.keys, h.leases, h.due,
-                            h.history_bytes, h.sweeping, h.overdue, h.keeper, h.revisions_max, h.bytes_max})
-    put_little(out, number);
+  out.reserve(sizeof h);
+  put_little(out, h.revision, h.compacted, h.swept, h.clock_ms, h.keys, h.leases, h.due, h.history_bytes,
+             h.sweeping, h.overdue, h.keeper, h.revisions_max, h.bytes_max);
   if (h.layout != row_layout::inline_values)
     put_little(out, h.horizon_ms, static_cast<std::uint8_t>(h.layout), static_cast<std::uint8_t>(h.closed),
                h.live_bytes, h.loaded, h.generation);

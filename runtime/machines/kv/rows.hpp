@@ -72,6 +72,7 @@ private:
 /// What one batch has changed, packed: `count`, where each ends, the changes.
 class change_writer {
 public:
+  void reserve(std::size_t bytes) { changes_.reserve(bytes); }
   void add(const change& c);
   /// The last one that was added ends its revision.
   void end_revision();

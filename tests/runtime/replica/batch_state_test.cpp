@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "actors/hash.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"
 #include "runtime/state/machine_view.hpp"
@@ -153,6 +154,23 @@ TEST_CASE("a batch that takes many rows from either end reads each of them a few
     }
     CHECK(below.reads < 20 * rows);
   }
+}
+
+TEST_CASE("prefetched keys are read correctly when they repeat, are missing or all collide") {
+  std::vector<std::string> keys;
+  store_batch rows;
+  for (int n = 0; keys.size() < 100; ++n)
+    if (const auto key = std::to_string(n); hash_bytes(0, key) % 512 == 511) {
+      keys.insert(keys.end(), 2, key);
+      if (n % 3 != 0)
+        rows.put(key, "value of " + key);
+    }
+  memory_store below;
+  REQUIRE(!below.write(rows, log_index{1}));
+  batch_state state{&below};
+  state.prefetch(keys);
+  for (const auto& key : keys)
+    CHECK(state.get(key) == below.get(key));
 }
 
 }  // namespace quorate::testing::batch_state_test
