@@ -286,6 +286,7 @@ void edge::give_up(errc code, const payload& why, bool reads_too, out& o) {
 
 void edge::on(node_id from, const outcomes& msg, out& o) {
   client_replies replies;
+  replies.list.reserve(msg.list.size());
   bool expired = false;
   bool elsewhere = false;
   for (const auto& result : msg.list) {

@@ -33,12 +33,13 @@ void pending_writes::queue_again(const pending_write& w) {
 
 std::vector<command> pending_writes::submit(time_point now) {
   std::vector<command> batch;
-  if (!numbered_.is_open())
+  if (!numbered_.is_open() || queue_.empty())
     return batch;
-  std::deque<pending_write> later;  // behind another one of their lines
-  while (!queue_.empty() && numbered_.has_room()) {
-    auto next = std::move(queue_.front());
-    queue_.pop_front();
+  // Writes that wait for their lines may be many, and stay.
+  batch.reserve(lines_.empty() ? queue_.size() : 0);
+  std::vector<pending_write> later;  // behind another one of their lines
+  for (; !queue_.empty() && numbered_.has_room(); queue_.pop_front()) {
+    auto& next = queue_.front();
     if (next.line != 0 && !lines_.insert(next.line).second) {
       later.push_back(std::move(next));
       continue;

@@ -45,8 +45,10 @@ public:
   /// \pre its body is not among those that are coming in any more
   [[nodiscard]] admission_verdict admit(client_request&& request, Asker&& from) {
     const auto verdict = admit_unbatched(request, std::move(from));
-    if (verdict == admission_verdict::admitted)
+    if (verdict == admission_verdict::admitted) {
+      batch_.reserve(last_batch_size_);
       batch_.push_back(std::move(request));
+    }
     return verdict;
   }
 
@@ -75,7 +77,10 @@ public:
   /// Whether nothing was admitted since the last batch: whoever is the first sees to it that it is taken.
   [[nodiscard]] bool batch_empty() const { return batch_.empty(); }
   /// What one turn of the edge's loop has admitted, in order, for the node.
-  [[nodiscard]] std::vector<client_request> take_batch() { return std::exchange(batch_, {}); }
+  [[nodiscard]] std::vector<client_request> take_batch() {
+    last_batch_size_ = batch_.size();
+    return std::exchange(batch_, {});
+  }
 
   /// The node has answered: who has asked. Nothing where nobody waits for it, since it is answered already or
   /// is none of ours.
@@ -122,6 +127,7 @@ private:
   std::shared_ptr<answer_budget> answers_;
   std::unordered_map<token, waiter> waiting_;
   std::vector<client_request> batch_;
+  std::size_t last_batch_size_ = 0;
   std::uint64_t last_number_ = 0;
   std::size_t bytes_ = 0;
   std::size_t reads_ = 0;  // of waiting_

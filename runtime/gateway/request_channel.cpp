@@ -39,6 +39,11 @@ void assign_user(client_request& request, const principal& who) {
 }  // namespace
 
 struct request_channel::entry {
+  entry(client_request&& what, std::unique_ptr<request_origin> from)
+      : request(std::move(what)), origin(std::move(from)) {
+    ENSURE(origin != nullptr, "a request without an origin");
+  }
+
   client_request request;
   std::unique_ptr<request_origin> origin;
   submit_options how;
@@ -70,41 +75,44 @@ request_channel::~request_channel() = default;
 
 // --- on the way to the node ----------------------------------------------------------------------
 
-void request_channel::execute(client_request request, std::unique_ptr<request_origin> origin,
+void request_channel::execute(client_request&& request, std::unique_ptr<request_origin> origin,
                               duration patience) {
-  struct held {
-    client_request request;
-    std::unique_ptr<request_origin> origin;
-    bool charged = false;
-  } first{std::move(request), std::move(origin)};
-  const auto proceed = [this, patience](held& passed, const request_guard& guard) {
-    assign_user(passed.request, guard.who());
-    submit_options how{guard.begun(), is_command(passed.request), !guard.enforced(), patience};
-    how.repeats_stale_check = guard.enforced();
-    submit(std::move(passed.request), std::move(passed.origin), std::move(how));
+  const auto proceed = [this, patience](entry_ptr passed, const request_guard& guard) {
+    assign_user(passed->request, guard.who());
+    passed->how = {guard.begun(), is_command(passed->request), !guard.enforced(), patience};
+    passed->how.repeats_stale_check = guard.enforced();
+    admit(std::move(passed));
   };
-  const auto from = first.origin->source();
+  auto next = std::make_unique<entry>(std::move(request), std::move(origin));
+  const auto from = next->origin->source();
   request_guard guard{*backend_.access, {from.address, from.operation, from.object}, false};
-  if (guard_request(guard, *first.origin, first.request, first.charged))
-    return proceed(first, guard);
-  const auto kept = std::make_shared<held>(std::move(first));
-  const auto run = [kept](request_guard& again) {
-    return guard_request(again, *kept->origin, kept->request, kept->charged);
+  auto charged = false;
+  if (guard_request(guard, *next->origin, next->request, charged))
+    return proceed(std::move(next), guard);
+
+  const auto kept = std::make_shared<entry_ptr>(std::move(next));
+  const auto run = [kept, charged](request_guard& again) mutable {
+    return guard_request(again, *(*kept)->origin, (*kept)->request, charged);
   };
-  checks_.resume(std::make_shared<repeatable_check>(repeatable_check{
-                     from, run, [kept, proceed](const request_guard& passed) { proceed(*kept, passed); },
-                     [kept](const denial& why) { kept->origin->deny(why); },
-                     [kept] { return kept->origin->is_gone(); }}),
-                 guard, false);
+  checks_.resume(
+      std::make_shared<repeatable_check>(repeatable_check{
+          from, run, [kept, proceed](const request_guard& passed) { proceed(std::move(*kept), passed); },
+          [kept](const denial& why) { (*kept)->origin->deny(why); },
+          [kept] { return (*kept)->origin->is_gone(); }}),
+      guard, false);
 }
 
 void request_channel::submit(client_request request, std::unique_ptr<request_origin> origin,
                              submit_options how) {
-  ENSURE(origin != nullptr, "a request without an origin");
-  if (request.timeout == duration{})
-    request.timeout = settings_.default_timeout;
-  const auto deadline = thread_.now() + std::max(request.timeout, how.patience);
-  auto next = std::make_unique<entry>(entry{std::move(request), std::move(origin), std::move(how), deadline});
+  auto next = std::make_unique<entry>(std::move(request), std::move(origin));
+  next->how = std::move(how);
+  admit(std::move(next));
+}
+
+void request_channel::admit(entry_ptr next) {
+  if (next->request.timeout == duration{})
+    next->request.timeout = settings_.default_timeout;
+  next->deadline = thread_.now() + std::max(next->request.timeout, next->how.patience);
   if (stopping_)
     return refuse(std::move(next), errc::shutting_down,
                   "This node is stopping; the request was not executed.");
@@ -184,10 +192,10 @@ void request_channel::send(entry_ptr next) {
 
 void request_channel::flush() {
   if (auto done = checks_.begin_catch_up()) {
-    auto query = request_guard::catch_up_query(settings_.default_timeout);
-    const auto deadline = thread_.now() + query.timeout;
-    send(std::make_unique<entry>(
-        entry{std::move(query), std::make_unique<reply_callback>(std::move(done)), {}, deadline}));
+    auto query = std::make_unique<entry>(request_guard::catch_up_query(settings_.default_timeout),
+                                         std::make_unique<reply_callback>(std::move(done)));
+    query->deadline = thread_.now() + query->request.timeout;
+    send(std::move(query));
   }
   if (!in_flight_.batch_empty())
     backend_.submit(in_flight_.take_batch());

@@ -69,7 +69,7 @@ public:
 
   /// Authenticates, charges, authorizes and audits a command or query, and submits it. A denial may reach
   /// the origin at once.
-  void execute(client_request request, std::unique_ptr<request_origin> origin, duration patience = {});
+  void execute(client_request&& request, std::unique_ptr<request_origin> origin, duration patience = {});
   /// Adds a request to this turn's batch, or lets it wait. The caller has checked access and set `who`,
   /// which the replicas authorize. A refusal reaches the origin like a reply.
   void submit(client_request request, std::unique_ptr<request_origin> origin, submit_options how = {});
@@ -117,6 +117,7 @@ private:
   struct entry;
   using entry_ptr = std::unique_ptr<entry>;
 
+  void admit(entry_ptr next);
   void start(entry_ptr next);
   void start_waiting();
   void send(entry_ptr next);

@@ -36,7 +36,8 @@ request_kind read_kind_of(const request_summary& summary) {
 template <std::uint32_t Field, void (*Append)(std::string&, std::string_view)>
 void respond_to_write(context& node, const grpc_call_ptr& call, const payload& request, const principal& who,
                       std::string_view answer) {
-  if (continue_large_delete(node, call, request, who, answer, respond_to_write<Field, Append>))
+  if (Field != kvs::msg::Answer::kPutFieldNumber &&
+      continue_large_delete(node, call, request, who, answer, respond_to_write<Field, Append>))
     return;
   node.reply_with(*call, revision_of_command(answer),
                   [answer](std::string& out) { Append(out, bytes_in(answer, Field)); });

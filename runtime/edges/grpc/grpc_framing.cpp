@@ -66,7 +66,7 @@ std::size_t grpc_prefixed_size(std::string_view bytes) {
 
 std::optional<std::string_view> grpc_codec_of(std::string_view content_type) {
   constexpr std::string_view base = "application/grpc";
-  const auto type = content_type.substr(0, content_type.find_first_of("; "));
+  const auto type = content_type.substr(0, content_type.find_first_of("; ", base.size()));
   if (type == base)
     return "proto";
   if (type.starts_with(base) && type[base.size()] == '+')

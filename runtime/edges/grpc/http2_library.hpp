@@ -43,6 +43,8 @@ using http2_session_ptr = std::unique_ptr<nghttp2_session, http2_deleter>;
   return {
       &bytes, [](std::size_t size, void* total) { return add(std::malloc(size), total); },
       [](void* block, void* total) {
+        if (block == nullptr)
+          return;
         *static_cast<std::size_t*>(total) -= ::malloc_usable_size(block);
         std::free(block);
       },

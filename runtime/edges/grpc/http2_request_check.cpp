@@ -23,6 +23,10 @@ constexpr unsigned seen_regular_field = 32;
 constexpr std::array<std::string_view, 5> connection_specific_fields = {
     "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"};
 
+bool is_http2_value(std::string_view value) {
+  return nghttp2_check_header_value(http2_bytes(value), value.size()) != 0;
+}
+
 }  // namespace
 
 bool http2_request_check::is_valid() const {
@@ -35,17 +39,15 @@ bool http2_request_check::mark(unsigned field) {
 }
 
 bool http2_request_check::accept(std::string_view name, std::string_view value) {
-  if (nghttp2_check_header_name(http2_bytes(name), name.size()) == 0 ||
-      nghttp2_check_header_value(http2_bytes(value), value.size()) == 0)
-    return false;
   if (name.starts_with(':'))
     return kind_ == block::headers && (seen_ & seen_regular_field) == 0 && accept_pseudo_header(name, value);
   seen_ |= seen_regular_field;
   if (name == "te")
     return equals_ignoring_case(value, "trailers");
   if (name == "content-length")
-    return mark(seen_length) && parse_content_length(value).has_value();
-  return std::ranges::find(connection_specific_fields, name) == connection_specific_fields.end();
+    return mark(seen_length) && is_http2_value(value) && parse_content_length(value).has_value();
+  return nghttp2_check_header_name(http2_bytes(name), name.size()) != 0 && is_http2_value(value) &&
+         std::ranges::find(connection_specific_fields, name) == connection_specific_fields.end();
 }
 
 bool http2_request_check::accept_pseudo_header(std::string_view name, std::string_view value) {
@@ -55,8 +57,8 @@ bool http2_request_check::accept_pseudo_header(std::string_view name, std::strin
     return mark(seen_path) && (value.starts_with('/') || value == "*") &&
            nghttp2_check_path(http2_bytes(value), value.size()) != 0;
   if (name == ":scheme")
-    return mark(seen_scheme) && !value.empty();
-  return name == ":authority" && mark(seen_authority);
+    return mark(seen_scheme) && !value.empty() && is_http2_value(value);
+  return name == ":authority" && mark(seen_authority) && is_http2_value(value);
 }
 
 }  // namespace quorate
