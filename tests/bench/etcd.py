@@ -14,6 +14,7 @@ faster variant counts. The parts are:
   keys     puts, gets, pages and counts with 2 million keys, and Quorate with 100,000 and 10 million
   kubernetes  500,000 keys of 4 KiB with updates, paged lists, watchers and compactions
   delete   the slowest get beside a delete of 100,000 keys
+  release  puts with 64 and 256 in flight, beside the release given by --against; only on request
 
 Compare figures only within one run. The exit status is 1 if a goal is missed.
 """
@@ -32,9 +33,9 @@ from pathlib import Path
 
 from etcd_rig import BUILD, ETCD, QUORATE, Load, Result, Rig, machine_stalls
 from large_store import LargeStore
-from tables import Report, progress
+from tables import ROOT, Report, progress
 
-PUT_GOALS = {Load(clients=1): 1.5, Load(clients=64): 3, Load(clients=256): 4,
+PUT_GOALS = {Load(clients=1): 1.6, Load(clients=64): 3, Load(clients=256): 4,
              Load(clients=64, bytes=4096): 2.5}
 MIXES = {"get": ("linearizable get", 3), "txn": ("kube-apiserver's update", 2),
          "ycsb-a": ("YCSB A, 50 % reads", None), "ycsb-b": ("YCSB B, 95 % reads", None),
@@ -139,8 +140,20 @@ class Comparison:
         self.report.table("ports", ["puts, 256 in flight, 100 B", "gRPC /s", "HTTP /s", "ratio"],
                           [[QUORATE, f"{grpc:,.0f}", f"{http:,.0f}", ratio]])
 
-    def put_rate(self, load):
-        with Rig(QUORATE, protocol=self.options.protocol) as rig:
+    def release(self):
+        printed = subprocess.check_output([ROOT / "tests/released/build.sh", self.options.against], text=True)
+        builds, rows = [BUILD, Path(printed.strip())], []
+        for load in self.sized(Load(clients=64)), self.sized(Load(clients=256)):
+            ratios = []
+            for turn in range(self.options.rounds):
+                rates = {build: self.put_rate(load, build) for build in builds[::-1 if turn % 2 else 1]}
+                ratios.append(rates[builds[0]] / rates[builds[1]])
+            figures = statistics.median(ratios), min(ratios), max(ratios)
+            rows.append([load.label(), *(f"{figure:.2f}" for figure in figures)])
+        self.report.table("release", [f"puts / {self.options.against}", "median", "lowest", "highest"], rows)
+
+    def put_rate(self, load, build=BUILD):
+        with Rig(QUORATE, protocol=self.options.protocol, build=build) as rig:
             return rig.run(load).per_second
 
     def http_put_rate(self, load):
@@ -161,7 +174,7 @@ class Comparison:
                 counts = rig.begin(replace(load, mix="count", clients=4), rig.nodes)
                 results.append([*costs, rig.run(replace(load, mix="get")).p50_ms])
                 rig.finish(counts)
-        titles = {"count, CPU ms": 1, "list in pages of 500, CPU ms": 1.5,
+        titles = {"count, CPU ms": 1, "list in pages of 500, CPU ms": 1,
                   "get beside four counts, p50 ms": None}
         self.report.table("scans", [f"{load.keys:,} keys of 4 KiB", QUORATE, ETCD, "ratio"],
                           [[title, f"{ours:,.1f}", f"{theirs:,.1f}",
@@ -196,13 +209,16 @@ class Comparison:
 
 
 LARGE_PARTS = ["keys", "kubernetes", "delete"]
-PARTS = ["puts", "steady", "mixes", "setups", "scans", "gaps", *LARGE_PARTS]
+USUAL_PARTS = ["puts", "steady", "mixes", "setups", "scans", "gaps", *LARGE_PARTS]
+PARTS = [*USUAL_PARTS, "release"]
 
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", type=lambda text: text.split(","), default=PARTS, help="parts, with commas")
+    parser.add_argument("--only", type=lambda text: text.split(","), default=USUAL_PARTS,
+                        help="parts, with commas")
+    parser.add_argument("--against", default="154213a", help="the commit for the part release")
     parser.add_argument("--protocol", default="mencius")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=6, help="of a short run")

@@ -64,9 +64,13 @@ def process_figure(pid, file, name):
 class Rig(Cluster):
     """A running cluster. etcd gets the ports, directories and certificates that Quorate would."""
 
-    def __init__(self, system, size=3, tls=False, protocol="mencius"):
+    def __init__(self, system, size=3, tls=False, protocol="mencius", build=BUILD):
         super().__init__(size, protocol, tls=tls, etcd=True, product_timeouts=True)
         self.system = system
+        self.build = build
+
+    def start(self):
+        return super().start(build=self.build)
 
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
