@@ -44,10 +44,11 @@ class SlowMember(unittest.TestCase):
                 self.assertEqual(n1.ok("GET", "/kv/k").body, b"v")
 
                 wait_until("the lag", lambda: metric(n3, "lag_seconds") >= 3)
-                self.assertIn(b"is lagging by", n3.request("GET", "/kv/k").body)
-                code, text = etcd.error("kv/range", key=b"k")
-                self.assertEqual(code, UNAVAILABLE)
-                self.assertIn("is lagging by", text)
+                self.assertIn(b"is lagging by", n3.request("GET", "/kv/k?timeout_ms=5000").body)
+                error = n3.request("POST", "/v3/kv/range", {"key": "aw=="}, {"grpc-timeout": "5S"},
+                                   etcd=True).json()
+                self.assertEqual(error["code"], UNAVAILABLE)
+                self.assertIn("is lagging by", error["message"])
                 self.assertEqual(n3.request("GET", "/readyz").status, 503)
                 for probe in ("/readyz/linearizable_read", "/health"):
                     self.assertEqual(n3.request("GET", probe, etcd=True).status, 503)
