@@ -231,15 +231,19 @@ TEST_CASE("a loop with an alarm that is far away ends when its system does") {
 TEST_CASE(
     "a function that the loop posts runs after the actors that are ready, even if they never fall silent") {
   std::atomic<std::uint64_t> heard{0};
-  std::atomic<std::uint64_t> heard_before{UINT64_MAX};
+  std::atomic<bool> has_waited = false;
   loop_system s;
   const auto actors = two_passers(s, heard);
-  s.loop->post([&] {
-    s.loop->post([&] { heard_before = heard.load(); });
-    caf::anon_send(actors.first, std::uint64_t{1} << 62);
+  caf::anon_send(actors.first, std::uint64_t{1} << 62);
+  // New actors take their first turn on CAF's scheduler.
+  until([&] { return heard > 1'000; });
+  // A turn may end just after the outer function, so this can take several attempts.
+  until([&] {
+    s.loop->post([&, loop = s.loop] {
+      loop->post([&, before = heard.load()] { has_waited = has_waited || heard > before; });
+    });
+    return has_waited.load();
   });
-  until([&] { return heard_before != UINT64_MAX; });
-  CHECK(heard_before > 0);
   for (const auto& a : {actors.first, actors.second})
     caf::anon_send_exit(a, caf::exit_reason::kill);
 }
