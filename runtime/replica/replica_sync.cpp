@@ -58,7 +58,7 @@ void replica::hash_own_state(out& o) {
     hashes_.replaced();  // a placeholder's hash would look like a divergence
     return;
   }
-  o.send_now(setup_.self, hash_state{hashes_.id(), setup_.state->view(), next()});
+  o.send_now(setup_.self, hash_state{hashes_.id(), state_.view(), next()});
 }
 
 void replica::on(node_id, const state_hashed& msg, out& o) {

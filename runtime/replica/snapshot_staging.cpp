@@ -70,7 +70,7 @@ other_begun snapshot_staging::begin(const begin_other& msg, const replica_view& 
   staged_ = answer.other;
   staged_at_ = msg.at;
   if (!group.quarantine.restoring())
-    answer.own = group.setup.state->view();
+    answer.own = group.state.view();
   if (disk != nullptr && !group.quarantine.active())
     answer.files = disk->expect_files(copy_space::preferred_floor(disk->space(), msg.disk_bytes));
   const auto diverged = group.quarantine.diverged_at();

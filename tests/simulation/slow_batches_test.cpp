@@ -116,6 +116,16 @@ TEST_CASE("with slow batches, histories are linearizable under all faults") {
   check_seeds(with_quick_restarts, 200, 2);
 }
 
+TEST_CASE("a hash that begins during a batch is of the state before that batch") {
+  exploration what;
+  what.first = 87;
+  what.seeds = 1;
+  what.members = 2;
+  what.shape = with_quick_restarts;
+  for (const auto& p : all_protocols())
+    CHECK(explore(what, p).failures.empty());
+}
+
 TEST_CASE("with slow batches, members and protocols change") {
   check_seeds(with_changes, 200);
 }
