@@ -7,6 +7,10 @@
 #include <cstring>
 #include <string_view>
 
+#if defined(__aarch64__)
+#include <sys/auxv.h>
+#endif
+
 namespace quorate {
 
 namespace detail {
@@ -27,6 +31,18 @@ namespace detail {
   for (; left > 0; --left, ++at)
     rest = __builtin_ia32_crc32qi(rest, static_cast<unsigned char>(*at));
   return ~rest;
+}
+#elif defined(__AARCH64EL__)
+/// In assembly, because GCC and Clang enable the intrinsics for one function in different ways.
+[[nodiscard]] inline std::uint32_t crc32c_fast(std::string_view bytes, std::uint32_t before) {
+  auto crc = ~before;
+  for (std::uint64_t word = 0; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
+    std::memcpy(&word, bytes.data(), sizeof word);
+    asm volatile(".arch_extension crc\n crc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  }
+  for (const auto byte : bytes)
+    asm volatile(".arch_extension crc\n crc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(byte));
+  return ~crc;
 }
 #endif
 
@@ -53,6 +69,9 @@ namespace detail {
 [[nodiscard]] inline std::uint32_t crc32c(std::string_view bytes, std::uint32_t before = 0) {
 #if defined(__x86_64__)
   if (__builtin_cpu_supports("sse4.2"))
+    return detail::crc32c_fast(bytes, before);
+#elif defined(__AARCH64EL__)
+  if ((::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0)
     return detail::crc32c_fast(bytes, before);
 #endif
   return detail::crc32c_portable(bytes, before);
