@@ -9,6 +9,7 @@
 #   --console           only fetch the console's libraries, and print their directory
 #   --console-dir       only print that directory
 #   --cache-dir         only print the directory that holds CAF and other downloads
+#   --caf-source DIR    only unpack CAF's source into DIR
 #   --debian-mirror     only print the Debian mirror that this machine uses
 #
 # CAF is built once per machine, compiler and architecture, outside the source tree.
@@ -16,11 +17,18 @@
 #   QUORATE_CACHE=DIR   where it is kept (default: $XDG_CACHE_HOME/quorate or ~/.cache/quorate)
 #   CAF_TARBALL=FILE    use this copy of the source instead of downloading it (same checksum)
 #   CAF_URL=URL         download the source from here if the Debian mirror does not have it (same checksum)
-#   QUORATE_SKIP_PACKAGES=1  install no system packages
+#   QUORATE_SKIP_PACKAGES=1  install no system packages, and only warn of old or missing ones
 #   CXX=COMPILER        the compiler (default: c++)
 #   QUORATE_CLANG=1     install clang too, for tests/fuzz/run.sh
 #   QUORATE_TEST_TOOLS=1  also install the tools of all tests; or some of the words system, ci, full and lint
 #   QUORATE_TSAN=1      give a CAF that is built with ThreadSanitizer, kept beside the other one
+#
+# In an active conda environment made from environment.yml, no system package is installed or used.
+
+quorate_uses_conda() { [[ -d ${CONDA_PREFIX:-/nonexistent}/include/rocksdb && -x $CONDA_PREFIX/bin/c++ ]]; }
+if quorate_uses_conda && [[ :${CMAKE_PREFIX_PATH:-}: != *:"$CONDA_PREFIX":* ]]; then
+  export CMAKE_PREFIX_PATH="${CMAKE_PREFIX_PATH:+$CMAKE_PREFIX_PATH:}$CONDA_PREFIX"
+fi
 
 # Sourced: run as a child, so that the caller keeps its own shell options and traps.
 if [[ "${BASH_SOURCE[0]}" != "$0" ]]; then
@@ -62,7 +70,7 @@ packages=(
 tools=${QUORATE_TEST_TOOLS:-}
 [[ $tools =~ ^(\ |quick|system|ci|full|lint)*$ ]] || tools="full lint"
 if [[ $tools =~ system|ci|full ]]; then
-  packages+=(openssl jq zsh python3-pip python3-setuptools python3-wheel python3-yaml)
+  packages+=(openssl jq zsh python3-pip python3-setuptools python3-wheel python3-yaml python3-jsonschema)
   command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
 fi
 if [[ $tools =~ ci|full|lint ]]; then
@@ -71,12 +79,12 @@ if [[ $tools =~ ci|full|lint ]]; then
   command -v npm >/dev/null || packages+=(nodejs npm)
 fi
 if [[ $tools =~ ci|full ]]; then
-  packages+=(lld lintian buildah)
+  packages+=(lld lintian buildah pkg-config)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
   PATH=$PATH:/usr/sbin command -v runc >/dev/null || packages+=(runc)
   command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
 fi
-[[ ! $tools =~ full ]] || packages+=(valgrind)
+[[ ! $tools =~ full ]] || packages+=(valgrind clang-19 qemu-user g++-aarch64-linux-gnu)
 if [[ $tools =~ lint ]]; then
   packages+=(flake8 mypy shellcheck)
   # The format and lint checks need version 14, which later releases do not have.
@@ -87,6 +95,12 @@ fi
 
 say() { printf 'setup: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
+
+die_naming_conda() {
+  say "$*"
+  say "Or get all dependencies from conda-forge, without root (docs/installing.md), and then run this again:"
+  die "  conda env create -f environment.yml && conda activate quorate"
+}
 
 scratch=$(mktemp -d)
 # Downloads and the CAF build live here; nothing of it outlives the run.
@@ -104,8 +118,8 @@ Quorate needs Linux and the following, with development files. Versions are the 
   Tools:      GCC 12, CMake 3.25, Ninja, bash, curl, tar, gzip, flock
   Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
               Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
-              prometheus-cpp 1.0, nghttp2 1.52, wslay 1.1, yaml-cpp 0.7, libxcrypt 4.4, doctest 2.4
-  Optional:   jemalloc (faster nodes), npm (web console), ccache
+              prometheus-cpp 1.0, nghttp2 1.52, yaml-cpp 0.7, libxcrypt 4.4, doctest 2.4
+  Optional:   jemalloc (faster nodes), npm (web console), wslay 1.1 (WebSockets on the etcd port), ccache
   For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps, etcdctl 3.4
 cmake/setup.sh builds CAF 0.18.7. See docs/installing.md, "Other systems".
 TEXT
@@ -113,6 +127,7 @@ TEXT
 
 install_packages() {
   [[ -z "${QUORATE_SKIP_PACKAGES:-}" ]] || return 0
+  ! quorate_uses_conda || return 0
   if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
     say "This system has no apt, so no packages are installed."
     requirements >&2
@@ -131,12 +146,12 @@ install_packages() {
   local as_root=()
   if ((EUID != 0)); then
     command -v sudo >/dev/null ||
-      die "These packages are missing, and installing them needs root or sudo: ${missing[*]}."
+      die_naming_conda "These packages are missing, and installing them needs root or sudo: ${missing[*]}."
     # Never ask for a password where nobody can answer.
     as_root=(sudo)
     [[ -t 2 && -r /dev/tty ]] || as_root=(sudo -n)
     "${as_root[@]}" true 2>/dev/null ||
-      die "These packages are missing, and sudo does not let this user install them: ${missing[*]}."
+      die_naming_conda "These packages are missing, and sudo does not let this user install them: ${missing[*]}."
   fi
   local apt=("${as_root[@]}" env "DEBIAN_FRONTEND=$DEBIAN_FRONTEND" "LC_ALL=$LC_ALL" apt-get
     -o DPkg::Lock::Timeout=300 -o Acquire::Retries=2 -o Acquire::http::Timeout=30)
@@ -149,8 +164,17 @@ install_packages() {
     say "apt-get could not install the missing packages: $(grep -m1 '^E:' "$log" || echo 'no reason given')"
     [[ ${missing[*]} != nodejs ]] || return 0
     requirements >&2
-    die "Install these yourself, then run again with QUORATE_SKIP_PACKAGES=1."
+    die_naming_conda "Install these yourself, then run again with QUORATE_SKIP_PACKAGES=1."
   fi
+}
+
+check_versions() {
+  local problems problem
+  problems=$(bash "$here/check_versions.sh" "$cxx")
+  [[ -n $problems ]] || return 0
+  while read -r problem; do say "$problem"; done <<<"$problems"
+  [[ -n "${QUORATE_SKIP_PACKAGES:-}" ]] ||
+    die_naming_conda "Install these and add their prefix to CMAKE_PREFIX_PATH, or set QUORATE_SKIP_PACKAGES=1 to try anyway."
 }
 
 # --- where CAF goes ---------------------------------------------------------------------------------
@@ -263,8 +287,9 @@ condense() {
   done
 }
 
-build_caf() {
-  local source=$scratch/caf build=$scratch/caf-build log=$scratch/caf.log tarball
+# unpack_caf DIRECTORY
+unpack_caf() {
+  local source=$1 tarball
   fetch_caf
   mkdir -p "$source"
   tar -xf "$tarball" -C "$source" --strip-components=1
@@ -275,7 +300,13 @@ build_caf() {
   # These headers rely on an indirect include that GCC 13 dropped.
   find "$source" \( -name network_order.hpp -o -name ripemd_160.hpp -o -name metric_type.hpp \) \
     -exec sed -i '/^#pragma once/a #include <cstdint>' {} +
+  # In C++23, Clang instantiates the destructor of this unique_ptr before its type is complete.
+  sed -i 's/unique_ptr<config_value>/shared_ptr<config_value>/' "$source/libcaf_core/caf/config_value_reader.hpp"
+}
 
+build_caf() {
+  local source=$scratch/caf build=$scratch/caf-build log=$scratch/caf.log
+  unpack_caf "$source"
   say "Building CAF $caf_version with $compiler, once for this machine (some 2 minutes of one processor)."
   SECONDS=0
   # An interrupted install has no stamp and is started afresh.
@@ -284,7 +315,7 @@ build_caf() {
     cmake -S "$source" -B "$build" -G Ninja -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_BUILD_TYPE=Release \
       -DCMAKE_CXX_FLAGS="-ffile-prefix-map=$source=caf -ffile-prefix-map=$build=caf $caf_flags" \
       -DCMAKE_CXX_FLAGS_RELEASE="$caf_optimization -DNDEBUG" -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=48 \
-      -DCMAKE_INSTALL_PREFIX="$prefix" -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF \
+      -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF \
       -DCAF_ENABLE_TOOLS=OFF -DBUILD_SHARED_LIBS=OFF &&
       NINJA_STATUS='[%f/%t] ' cmake --build "$build" &&
       cmake --install "$build"
@@ -296,7 +327,11 @@ build_caf() {
   say "CAF $caf_version was built in $SECONDS s and is kept in $prefix."
 }
 
-complete() { [[ "$(cat "$prefix/.complete" 2>/dev/null)" == "$caf_sha256" ]]; }
+complete() {
+  [[ "$(cat "$prefix/.complete" 2>/dev/null)" == "$caf_sha256" ]] || return 1
+  # Earlier releases share the cache, and do not patch this header. Only Clang needs the patch.
+  [[ $compiler != clang-* ]] || ! grep -qs 'unique_ptr<config_value>' "$prefix/include/caf/config_value_reader.hpp"
+}
 
 # ----------------------------------------------------------------------------------------------------
 
@@ -313,6 +348,7 @@ case "$*" in
     echo "$console"
     ;;
   --console-dir) echo "$console" ;;
+  "--caf-source "?*) unpack_caf "$2" ;;
   --cache-dir) echo "$cache" ;;
   --debian-mirror) debian_mirror ;;
   --help | -h) sed -n '3,/^$/s/^# \?//p' "$0" ;;
@@ -322,8 +358,11 @@ esac
 
 install_packages
 
-cxx=$(command -v "${CXX:-c++}") || die "There is no compiler called ${CXX:-c++}."
+cxx=$(command -v "${CXX:-c++}") || die_naming_conda "There is no compiler called ${CXX:-c++}."
+check_versions
 compiler=$(compiler_name)
+# The same version of a compiler has another C library there.
+! quorate_uses_conda || compiler+=-conda
 # Static: a program that is built with it runs for every user of the machine, from wherever it is copied to.
 prefix=$cache/caf-$caf_version-$compiler-$(uname -m)-static
 caf_flags=

@@ -27,6 +27,7 @@ CAF_FILES = {
                       "project(caf NONE)\ninstall(FILES marker DESTINATION .)\n",
     "marker": "",
     "libcaf_core/src/binary_serializer.cpp": "",
+    "libcaf_core/caf/config_value_reader.hpp": "",
     "libcaf_io/src/io/network/native_socket.cpp": "",
 }
 NPM_FILES = {
@@ -174,6 +175,26 @@ class SetupTest(unittest.TestCase):
     def test_a_system_with_other_package_names_gets_the_requirements(self) -> None:
         self.mock_apt("exit 100")
         self.assertRegex(self.run_setup(status=1).stderr, "(?s)RocksDB.*QUORATE_SKIP_PACKAGES")
+
+    def test_an_old_library_is_named_before_anything_is_built(self) -> None:
+        for header, text, message in [
+            ("rocksdb/version.h", "ROCKSDB_MAJOR 6\n#define ROCKSDB_MINOR 11", "RocksDB 7.8 .* has 6.11"),
+            ("google/protobuf/stubs/common.h", "GOOGLE_PROTOBUF_VERSION 3012004", "Protobuf 3.21 .* 3.12"),
+            ("spdlog/version.h", "OTHER", "spdlog 1.10 .* none was found"),
+        ]:
+            path = self.root / "old prefix/include" / header
+            path.parent.mkdir(parents=True)
+            path.write_text(f"#define {text}\n")
+            errors = self.run_setup(status=1, CMAKE_PREFIX_PATH=str(self.root / "old prefix")).stderr
+            self.assertRegex(errors, message + "(?s:.*)environment.yml")
+        self.assertEqual(list(self.root.rglob("marker")), [])
+        self.assert_builds_caf(CMAKE_PREFIX_PATH=str(self.root / "old prefix"), QUORATE_SKIP_PACKAGES="1")
+
+    def test_only_a_conda_environment_with_the_dependencies_replaces_apt(self) -> None:
+        self.mock_apt("exit 100")
+        self.assertIn("apt-get could not", self.run_setup(status=1, CONDA_PREFIX=str(self.root)).stderr)
+        (self.root / "include/rocksdb").mkdir(parents=True)
+        self.assertIn("-conda-", self.assert_builds_caf(CONDA_PREFIX=str(self.root)))
 
     def test_setup_the_build_and_the_page_name_missing_libraries(self) -> None:
         messages = self.assert_builds_caf()

@@ -1,0 +1,35 @@
+# Everything that samples/quickstart.sh and tests/run.sh need, for any Linux and without root. See docs/installing.md.
+name: quorate
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  # Tools
+  - gxx>=12
+  - binutils
+  - cmake>=3.25
+  - ninja
+  - make
+  - ccache
+  - pkg-config
+  - curl
+  - nodejs
+  - python>=3.11
+  - procps-ng
+  # Libraries
+  - benchmark
+  - cli11
+  - doctest
+  - jemalloc
+  - libboost-headers
+  - libnghttp2
+  - libprotobuf
+  - libsodium
+  - libxcrypt
+  - nlohmann_json
+  - openssl
+  - prometheus-cpp
+  - rocksdb
+  - spdlog
+  - yaml-cpp
+  - zlib
