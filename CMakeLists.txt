@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
+# conda-forge's Boost headers have no CMake files, so they need CMake's own module.
+set(CMAKE_POLICY_DEFAULT_CMP0167 OLD)
 cmake_minimum_required(VERSION 3.25)
 project(quorate VERSION 0.4.0 LANGUAGES CXX)
 
@@ -37,11 +39,12 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   # The enclosing project sees CAF::core, protobuf::protoc and the others, as it would after find_package(quorate).
   set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 endif()
+include(cmake/libraries.cmake)
 find_package(Protobuf REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
-# runtime/storage/checked_iterator.hpp detects failed reads by counters whose meaning RocksDB does not promise.
-if(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10)[.]")
+# Versions of RocksDB differ in how they report damaged files: see runtime/storage/checked_iterator.hpp.
+if(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10|11[.]8)[.]")
   message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh --system, "
     "which includes the tests of damaged files and power losses.")
 endif()
@@ -93,6 +96,7 @@ if(QUORATE_FUZZ)
 endif()
 include(cmake/allocator.cmake)
 include(cmake/fast_node.cmake)
+include(cmake/shared_client.cmake)
 if(QUORATE_INSTALL)
   add_subdirectory(runtime)
 else()

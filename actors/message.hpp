@@ -4,6 +4,7 @@
 
 #include "actors/ids.hpp"
 #include "actors/payload.hpp"
+#include "actors/protobuf_versions.hpp"
 
 #include <array>
 #include <concepts>
@@ -83,14 +84,14 @@ concept protobuf_message = std::derived_from<M, google::protobuf::Message>;
 template <class M>
 [[nodiscard]] std::string name_of() {
   if constexpr (protobuf_message<M>)
-    return M::descriptor()->name();
+    return std::string{M::descriptor()->name()};
   else
     return std::string{M::name};
 }
 
 template <protobuf_message M>
 [[nodiscard]] std::string text(const M& m) {
-  return M::descriptor()->name() + "{" + m.ShortDebugString() + "}";
+  return name_of<M>() + "{" + fields_text(m) + "}";
 }
 
 template <class M>

@@ -4,7 +4,7 @@ string(COMPARE NOTEQUAL "${PROJECT_SOURCE_DIR}" "${CMAKE_SOURCE_DIR}" quorate_is
 option(QUORATE_FETCH_CAF "Download and build CAF if it is not on CMAKE_PREFIX_PATH" ${quorate_is_subproject})
 
 # CAF's version file accepts equality only.
-set(caf_request CAF 0.18.7 EXACT COMPONENTS core io openssl)
+set(caf_request CAF 0.18.7 EXACT COMPONENTS core io)
 find_package(${caf_request} QUIET)
 if(NOT CAF_FOUND AND QUORATE_FETCH_CAF)
   message(STATUS "Quorate: getting CAF 0.18.7 with cmake/setup.sh")

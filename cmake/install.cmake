@@ -22,7 +22,7 @@ configure_package_config_file("${PROJECT_SOURCE_DIR}/cmake/quorate-config.cmake.
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
   COMPATIBILITY AnyNewerVersion)
 install(FILES "${PROJECT_BINARY_DIR}/quorate-config.cmake" "${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
-  DESTINATION lib/cmake/quorate)
+  cmake/libraries.cmake DESTINATION lib/cmake/quorate)
 
 # Builds what is installed, and no test or sample.
 if(PROJECT_IS_TOP_LEVEL)

@@ -11,13 +11,16 @@ function(quorate_proto variable)
     string(REGEX REPLACE "\\.proto$" "" stem "${name}")
     cmake_path(GET stem PARENT_PATH folder)
     file(MAKE_DIRECTORY "${out}/${folder}")
+    # protoc's own dependency file does not escape spaces. Generated code depends only on direct imports.
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${proto}")
+    file(STRINGS "${proto}" imports REGEX "^import ")
+    string(REGEX MATCHALL "[a-z0-9_/]+[.]proto" imports "${imports}")
+    list(FILTER imports EXCLUDE REGEX "^google/")
+    list(TRANSFORM imports PREPEND "${PROJECT_SOURCE_DIR}/")
     add_custom_command(
       OUTPUT "${out}/${stem}.pb.cc" "${out}/${stem}.pb.h"
-      # The dependency file makes a change in an imported .proto count.
-      COMMAND protobuf::protoc "--proto_path=${PROJECT_SOURCE_DIR}" "--cpp_out=${out}"
-              "--dependency_out=${out}/${stem}.pb.d" "${name}"
-      DEPENDS "${proto}" protobuf::protoc
-      DEPFILE "${out}/${stem}.pb.d"
+      COMMAND protobuf::protoc "--proto_path=${PROJECT_SOURCE_DIR}" "--cpp_out=${out}" "${name}"
+      DEPENDS "${proto}" ${imports} protobuf::protoc
       WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
       COMMENT "Generating ${stem}.pb.h"
       VERBATIM)

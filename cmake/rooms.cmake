@@ -8,34 +8,43 @@ set(external_runtime_replicated_codec CAF::core protobuf::libprotobuf nlohmann_j
 set(external_runtime_files OpenSSL::Crypto)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
 set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
-# Debian has no CMake files for these; their headers and libraries are where the compiler looks.
-set(external_runtime_secrets sodium crypt)
+set(external_runtime_secrets quorate_external::sodium quorate_external::crypt)
 set(external_runtime_log spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads)
 # Its parser of configuration text.
 set(external_runtime_spec CAF::core)
 set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
-# Debian's CMake files for it ask for libraries that only its own server needs.
-set(external_runtime_observe nlohmann_json::nlohmann_json prometheus-cpp-core)
+set(external_runtime_observe nlohmann_json::nlohmann_json quorate_external::prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
-# Debian has no CMake files for nghttp2 and wslay either.
-set(external_runtime_edges_grpc nghttp2 wslay OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
+set(external_runtime_edges_grpc quorate_external::nghttp2 OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
 set(external_runtime_edges_etcd OpenSSL::Crypto)
 set(external_runtime_etcd_files OpenSSL::Crypto)
-set(external_runtime_etcd_mode yaml-cpp)
+set(external_runtime_etcd_mode quorate_external::yaml-cpp)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_backup Boost::headers nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
-set(external_runtime_transport CAF::io CAF::openssl OpenSSL::SSL OpenSSL::Crypto)
+set(external_runtime_transport CAF::io OpenSSL::SSL OpenSSL::Crypto)
 
 # Compiling many files together (cmake/units) takes less than half the time from nothing, but longer after a small change.
 option(QUORATE_UNITY "Compile many files together" ON)
 
 # For users, quorate::actors and these others link the folder with all its subfolders. The folder alone is quorate::<name>_core.
 set(quorate_umbrellas actors protocols balancers sync)
+
+option(QUORATE_PORTABLE_STATE "Compile Quorate and its users so that Arm computes the same state as x86" ON)
+
+# quorate_set_usage(<target> <scope>): the language standard and include paths of Quorate's headers.
+function(quorate_set_usage target scope)
+  target_compile_features(${target} ${scope} cxx_std_20)
+  quorate_offer_compat_headers(${target})
+  # Installed, both stand below one folder, so that includes read the same: "actors/ids.hpp".
+  target_include_directories(${target} ${scope}
+    "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>" "$<INSTALL_INTERFACE:include/quorate>")
+  target_include_directories(${target} SYSTEM ${scope} "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>")
+endfunction()
 
 # quorate_library(<name> [STATIC] [SOURCES <file>...] [LINK <target>...]): a library of ours, installed with the others.
 # STATIC: its sources are added later.
@@ -52,23 +61,25 @@ function(quorate_library name)
   if(arg_SOURCES OR arg_STATIC)
     add_library(${target} STATIC ${arg_SOURCES})
     set(scope PUBLIC)
+    # So that it links into a shared object. In a program, the linker removes most of the cost.
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+    target_compile_options(${target} PRIVATE -fno-semantic-interposition)
   else()
     # A static library must have a source; this folder has headers only.
     add_library(${target} INTERFACE)
     set(scope INTERFACE)
   endif()
   add_library(quorate::${public_name} ALIAS ${target})
-  target_compile_features(${target} ${scope} cxx_std_20)
+  quorate_set_usage(${target} ${scope})
+  if(QUORATE_PORTABLE_STATE)
+    # On Arm, `char` is unsigned and a * b + c is rounded only once.
+    target_compile_options(${target} ${scope} "$<$<COMPILE_LANGUAGE:CXX>:-fsigned-char;-ffp-contract=off>")
+  endif()
   if(QUORATE_UNITY AND scope STREQUAL PUBLIC)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     # A type of a .cpp file may well have members whose types are that file's own.
     target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   endif()
-  quorate_offer_compat_headers(${target})
-  # Installed, both stand below one folder, so that includes read the same: "actors/ids.hpp".
-  target_include_directories(${target} ${scope}
-    "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>" "$<INSTALL_INTERFACE:include/quorate>")
-  target_include_directories(${target} SYSTEM ${scope} "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>")
   target_link_libraries(${target} ${scope} ${arg_LINK})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${public_name})
   if(QUORATE_INSTALL)
@@ -132,6 +143,17 @@ foreach(row IN LISTS rows)
   string(REGEX REPLACE "/.*" "" top "${room}")
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
+
+quorate_compiled_in(grpc_library runtime/edges/grpc)
+# A compiler with a system root of its own cannot use the host's wslay, which CMake may still find.
+include(CheckIncludeFileCXX)
+check_include_file_cxx(wslay/wslay.h QUORATE_WEBSOCKETS)
+if(QUORATE_WEBSOCKETS)
+  target_link_libraries(${grpc_library} PUBLIC quorate_external::wslay)
+  target_compile_definitions(${grpc_library} PRIVATE QUORATE_WEBSOCKETS)
+else()
+  message(STATUS "Quorate: building without wslay; the etcd port will refuse WebSockets")
+endif()
 
 quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_runtime_etcd_mode)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.

@@ -44,7 +44,7 @@ template <class T>
   if constexpr (requires { std::string_view{T::message_name}; }) {
     return std::string{T::message_name};
   } else if constexpr (detail::protobuf_message<T>) {
-    return T::descriptor()->full_name();
+    return std::string{T::descriptor()->full_name()};
   } else if constexpr (caf::detail::is_complete<caf::type_name<T>>) {
     return {caf::type_name<T>::value.data(), caf::type_name<T>::value.size()};
   } else {

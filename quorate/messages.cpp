@@ -41,7 +41,7 @@ void register_types(int block, std::initializer_list<caf::detail::meta_object> t
 
 std::string inspected_bytes(const google::protobuf::Message& message, bool as_text) {
   if (as_text)
-    return message.ShortDebugString();
+    return fields_text(message);
   std::string bytes;
   {
     google::protobuf::io::StringOutputStream sink{&bytes};

@@ -14,7 +14,7 @@ install(TARGETS quorate_command RUNTIME DESTINATION bin COMPONENT node)
 install(FILES cli/quorate.1 node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
 # A CAF of the builder's own may consist of shared libraries, in a place where nobody else can look: the installed
 # program brings these along, and finds them wherever both are moved to.
-foreach(part IN ITEMS CAF::core CAF::io CAF::openssl)
+foreach(part IN ITEMS CAF::core CAF::io)
   get_target_property(kind ${part} TYPE)
   if(kind STREQUAL "SHARED_LIBRARY")
     set_target_properties(node_runtime PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/quorate")

@@ -2,6 +2,7 @@
 #include "runtime/process.hpp"
 
 #include "actors/fatal_storage_error.hpp"
+#include "actors/protobuf_versions.hpp"
 #include "actors/wording.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/etcd_command.hpp"
@@ -16,8 +17,6 @@
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/supervision/self_restart.hpp"
 #include "runtime/supervision/supervisor.hpp"
-
-#include <google/protobuf/stubs/logging.h>
 
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -262,7 +261,7 @@ int check_and_run(const options& opts, cluster_spec& spec,
   // Crash is the only recovery there is.
   set_fatal_storage_error_handler([](const std::string& message) { end_process(message); });
   // Whoever parses a message says what is wrong; Protobuf would write a line of its own for each.
-  google::protobuf::SetLogHandler(nullptr);
+  silence_protobuf_log();
   return run(opts, spec, etcd);
 }
 
@@ -287,7 +286,7 @@ int run_command(int argc, const char* const* argv) {
     return fail(*failed);
   const auto& opts = std::get<options>(parsed);
   if (opts.what != options::task::run) {
-    google::protobuf::SetLogHandler(nullptr);
+    silence_protobuf_log();
     if (const auto failed = run_offline(opts))
       return fail(*failed);
     const auto printed = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;

@@ -2,6 +2,8 @@
 // Lets CAF carry Protobuf messages, as their own bytes.
 #pragma once
 
+#include "actors/protobuf_versions.hpp"
+
 #include <string>
 
 namespace quorate {
@@ -12,7 +14,7 @@ bool inspect_protobuf(Inspector& f, Message& m) {
     std::string bytes;
     return f.object(m).fields(f.field("pb", bytes)) && m.ParseFromString(bytes);
   } else {
-    auto bytes = f.has_human_readable_format() ? m.ShortDebugString() : m.SerializeAsString();
+    auto bytes = f.has_human_readable_format() ? fields_text(m) : m.SerializeAsString();
     return f.object(m).fields(f.field("pb", bytes));
   }
 }

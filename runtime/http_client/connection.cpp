@@ -96,6 +96,10 @@ private:
     std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return std::tolower(c); });
     parsed.fields[lower].assign(value.data(), value.size());
   }
+  /// Recent versions of Beast call this for trailers; older ones call `on_field_impl`.
+  [[maybe_unused]] void on_trailer_field_impl(beast::http::field field, text name, text value, code& failed) {
+    on_field_impl(field, name, value, failed);
+  }
   std::size_t on_body_impl(text body, code&) override {
     parsed.body.append(body.data(), body.size());
     return body.size();

@@ -82,7 +82,7 @@ QUORATE_TEXT_OF(courier_replies, reply_list_text(m.list))
 QUORATE_TEXT_OF(keyspace_subscribe, text(m.request) + " " + m.request.shards.keyspace)
 QUORATE_TEXT_OF(keyspace_credit, text(m.credit))
 QUORATE_TEXT_OF(keyspace_admin, admin_text(m))
-QUORATE_TEXT_OF(shard_reports, m.reports.ShortDebugString())
+QUORATE_TEXT_OF(shard_reports, fields_text(m.reports))
 
 QUORATE_TEXT_OF(start_shard, shard_row_text(m.row) + " retired below " +
                                  std::to_string(m.retired_below.value) + (m.paused ? " paused" : ""))

@@ -6,7 +6,7 @@
 
 namespace quorate {
 
-/// The statistics object that a database needs for `checked_iterator`. It records nothing else.
+/// The statistics object that a database before RocksDB 9 needs for `checked_iterator`. It records nothing else.
 [[nodiscard]] std::shared_ptr<rocksdb::Statistics> make_failed_read_counter();
 
 /// Iterates over a database, and stops with an error at the first block or table file that cannot be read.

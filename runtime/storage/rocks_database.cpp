@@ -47,7 +47,8 @@ rocksdb::DBOptions rocks_database::small_options() {
   options.avoid_unnecessary_blocking_io = true;
   options.max_file_opening_threads = 1;
   options.info_log = std::make_shared<rocks_log>();
-  options.statistics = make_failed_read_counter();
+  if constexpr (ROCKSDB_MAJOR < 9)
+    options.statistics = make_failed_read_counter();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   // One thread writes.
@@ -136,14 +137,14 @@ rocks_database::opened rocks_database::open(const std::string& what, const std::
     options.listeners.push_back(std::make_shared<background_damage_listener>(name, on_damage));
   options.create_if_missing = presence == database::may_be_new;
   options.create_missing_column_families = true;
-  rocksdb::DB* db = nullptr;
+  opened_database db = nullptr;
   std::shared_ptr<rocks_database> result{new rocks_database};
   result->what_ = name;
   const auto s =
       presence == database::read_only
           ? rocksdb::DB::OpenForReadOnly(options, directory.string(), families, &result->families_, &db)
           : rocksdb::DB::Open(options, directory.string(), families, &result->families_, &db);
-  result->db_.reset(db);
+  result->db_ = std::unique_ptr<rocksdb::DB>{std::exchange(db, nullptr)};
   if (!s.ok())
     return presence == database::read_only ? result->describe_read(s) : describe(name, s);
   result->on_damage_ = std::move(on_damage);

@@ -15,6 +15,9 @@
 
 namespace quorate {
 
+/// What `rocksdb::DB::Open` fills.
+using opened_database = std::conditional_t<(ROCKSDB_MAJOR >= 10), std::unique_ptr<rocksdb::DB>, rocksdb::DB*>;
+
 /// May a database be made where there is none? One that has gone missing must not come back empty.
 /// `read_only`: it must exist, no file is created or changed, and every write fails.
 enum class database : std::uint8_t { may_be_new, must_exist, read_only };

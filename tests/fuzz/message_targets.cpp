@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What other nodes send.
 
+#include "actors/protobuf_versions.hpp"
 #include "actors/shell/type_ids.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/members/founding.hpp"
@@ -16,8 +17,6 @@
 #include <caf/binary_serializer.hpp>
 #include <caf/byte_buffer.hpp>
 #include <caf/detail/meta_object.hpp>
-
-#include <google/protobuf/stubs/logging.h>
 
 #include <cstddef>
 #include <vector>
@@ -77,7 +76,7 @@ void read_message(std::string_view bytes, const Type&... type) {
 }
 
 /// Protobuf writes to stderr what it does not like, as it must not in a node either.
-[[maybe_unused]] const auto quiet = google::protobuf::SetLogHandler(nullptr);
+[[maybe_unused]] const auto quiet = (silence_protobuf_log(), true);
 
 /// Registers the same types as a node does at its start.
 void register_node_messages() {

@@ -131,7 +131,7 @@ template <class Message, class Send>
 void check_rows(const std::map<std::string, row<Message>>& rows, const std::string& user, Send send) {
   const auto* kinds = Message::descriptor()->FindOneofByName("what");
   for (int i = 0; i < kinds->field_count(); ++i) {
-    const auto& kind = kinds->field(i)->name();
+    const std::string kind{kinds->field(i)->name()};
     CAPTURE(kind);
     REQUIRE(rows.contains(kind));
     Message message;

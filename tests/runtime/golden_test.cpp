@@ -143,14 +143,14 @@ TEST_CASE("every message and row that an earlier version has written is read as 
 
   auto missing = false;
   for (const auto* type : messages()) {
-    CAPTURE(type->full_name());
+    CAPTURE(std::string{type->full_name()});
     const std::unique_ptr<Message> m{
         google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New()};
-    const auto found = kept.find(type->full_name());
+    const auto found = kept.find(std::string{type->full_name()});
     if (found == kept.end()) {
       missing = true;
       fill(*m);
-      kept[type->full_name()] = m->SerializeAsString();
+      kept[std::string{type->full_name()}] = m->SerializeAsString();
       continue;
     }
     CHECK(m->ParseFromString(found->second));

@@ -36,7 +36,7 @@ std::optional<error> check_fields(const google::protobuf::Descriptor& type, std:
       continue;
     if (!has_wire_type_of(*field, in))
       return error{errors::malformed.code, std::string{errors::malformed.text} + ": the field " +
-                                               type.name() + "." + field->name() +
+                                               std::string{type.name()} + "." + std::string{field->name()} +
                                                " has the wrong wire type"};
     if (field->message_type() == nullptr || depth == checked_depth_max)
       continue;

@@ -26,15 +26,17 @@ std::unique_ptr<google::protobuf::Message> new_message_of(const google::protobuf
 
 status json_to_protobuf(const google::protobuf::Descriptor& type, std::string_view json, std::string& out) {
   if (const auto problem = json_problem_of(type, json); !problem.empty())
-    return failure{errc::invalid_command, "the body is not a valid " + type.name() + ": " + problem};
+    return failure{errc::invalid_command,
+                   "the body is not a valid " + std::string{type.name()} + ": " + problem};
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   const auto message = new_message_of(type);
   const auto parsed =
       google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, message.get(), options);
   if (!parsed.ok())
-    return failure{errc::invalid_command, "the body is not a valid " + type.name() + ": " +
-                                              parsed.message().as_string().substr(0, json_problem_bytes_max)};
+    return failure{errc::invalid_command,
+                   "the body is not a valid " + std::string{type.name()} + ": " +
+                       std::string{parsed.message()}.substr(0, json_problem_bytes_max)};
   out = message->SerializeAsString();
   return std::nullopt;
 }
@@ -48,7 +50,8 @@ status protobuf_to_json(const google::protobuf::Descriptor& type, std::string_vi
   out.clear();
   if (!parsed->ParseFromArray(message.data(), static_cast<int>(message.size())) ||
       !google::protobuf::util::MessageToJsonString(*parsed, &out, options).ok())
-    return failure{errc::invalid_command, "the " + type.name() + " cannot be converted to JSON; use gRPC"};
+    return failure{errc::invalid_command,
+                   "the " + std::string{type.name()} + " cannot be converted to JSON; use gRPC"};
   return std::nullopt;
 }
 

@@ -98,7 +98,8 @@ private:
       return;
     }
     if (!call_ && progress == http_parser::progress::complete && begin_websocket())
-      return websocket_->receive(std::exchange(bytes, {}));
+      return websocket_ ? websocket_->receive(std::exchange(bytes, {}))
+                        : reject(501, "this node was built without wslay, so it has no WebSockets; use POST");
     if (!call_)
       begin_call();
     call_->receive(parser_.body());
@@ -144,8 +145,8 @@ private:
   }
 
   /// The rest of the connection's input cannot be interpreted.
-  void reject(unsigned http_status) {
-    constexpr std::string_view message = "the request is not valid HTTP/1.1, or its header is too large";
+  void reject(unsigned http_status,
+              std::string_view message = "the request is not valid HTTP/1.1, or its header is too large") {
     rejected_ = last_ = true;
     if (call_)
       return call_->cancel(grpc_code::invalid_argument, message);

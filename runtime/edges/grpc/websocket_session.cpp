@@ -6,7 +6,9 @@
 
 #include <openssl/sha.h>
 #include <strings.h>
+#ifdef QUORATE_WEBSOCKETS
 #include <wslay/wslay.h>
+#endif
 
 #include <algorithm>
 #include <array>
@@ -15,15 +17,16 @@ namespace quorate {
 
 namespace {
 
-/// Beyond this, the client's pings are not read until it takes the pongs.
-constexpr std::size_t websocket_frames_max = 64;
-
 std::string handshake_field(const http_parser& request, std::string_view name) {
   for (const auto& [key, value] : request.all_fields())
     if (key == name)
       return value;
   return {};
 }
+
+#ifdef QUORATE_WEBSOCKETS
+/// Beyond this, the client's pings are not read until it takes the pongs.
+constexpr std::size_t websocket_frames_max = 64;
 
 std::string accept_key_for(const std::string& key) {
   const auto text = key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -152,6 +155,7 @@ private:
   bool in_data_frame_ = false;
   bool broken_ = false;
 };
+#endif
 
 }  // namespace
 
@@ -168,9 +172,15 @@ bool is_websocket_upgrade(const http_parser& request) {
              key_bytes;
 }
 
+#ifdef QUORATE_WEBSOCKETS
 std::unique_ptr<grpc_session> make_websocket_session(grpc_connection& connection, std::string_view target,
                                                      const http_parser& request) {
   return std::make_unique<websocket_session>(connection, target, request);
 }
+#else
+std::unique_ptr<grpc_session> make_websocket_session(grpc_connection&, std::string_view, const http_parser&) {
+  return nullptr;
+}
+#endif
 
 }  // namespace quorate

@@ -12,6 +12,7 @@ namespace quorate {
 [[nodiscard]] bool is_websocket_upgrade(const http_parser& request);
 
 /// Accepts that handshake and begins a call to `target`. Each message in either direction is one JSON object.
+/// Returns null in a build without wslay.
 [[nodiscard]] std::unique_ptr<grpc_session>
 make_websocket_session(grpc_connection& connection, std::string_view target, const http_parser& request);
 

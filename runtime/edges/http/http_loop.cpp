@@ -378,7 +378,7 @@ void http_loop::drain() {
   drain_until_ = http_connection::clock::now() + options_.drain_timeout;
   socket_error ignored;
   acceptor_.close(ignored);
-  accept_again_.cancel(ignored);
+  accept_again_.cancel();
   for (const auto& [id, s] : streams_)
     if (const auto stream = s.open.lock())
       stream->flush_position();

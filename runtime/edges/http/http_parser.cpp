@@ -201,6 +201,12 @@ private:
     }
   }
 
+  /// Recent versions of Beast call this for trailers; older ones call `on_field_impl`.
+  [[maybe_unused]] void on_trailer_field_impl(http::field name, string_view spelt, string_view value,
+                                              socket_error& error) {
+    on_field_impl(name, spelt, value, error);
+  }
+
   /// A list may stand in several fields.
   void add(std::string_view name, std::string& list, string_view value, socket_error& error) {
     // Whoever sends a condition relies on it, also where a program of his has left it empty.

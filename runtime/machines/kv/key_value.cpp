@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/probe_view.hpp"
+#include "actors/protobuf_versions.hpp"
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/import.hpp"
@@ -115,7 +116,7 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
         keys.push_back(current_key(put->key));
         continue;
       }
-      auto* command = google::protobuf::Arena::CreateMessage<msg::Command>(&arena);
+      auto* command = create_in<msg::Command>(arena);
       if (parse(*command, some[i].body)) {
         if (in_shard_ || state.level() < large_requests_level)
           ignore_large(*command);

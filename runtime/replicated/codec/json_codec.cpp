@@ -6,6 +6,7 @@
 #include "runtime/replicated/codec/value_codec.hpp"
 
 #include <google/protobuf/message.h>
+#include <google/protobuf/stubs/common.h>
 #include <google/protobuf/util/json_util.h>
 #include <nlohmann/json.hpp>
 
@@ -34,7 +35,11 @@ std::optional<std::string> protobuf_to_json(const std::string& type_name, std::s
   const std::unique_ptr<pb::Message> message{
       pb::MessageFactory::generated_factory()->GetPrototype(type)->New()};
   pb::util::JsonPrintOptions options;
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+  options.always_print_fields_with_no_presence = true;
+#else
   options.always_print_primitive_fields = true;
+#endif
   options.preserve_proto_field_names = true;
   std::string json;
   if (!detail::decode_protobuf(bytes, *message) ||

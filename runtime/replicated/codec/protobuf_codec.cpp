@@ -16,7 +16,8 @@ namespace quorate::detail {
 std::string encode_protobuf(const google::protobuf::Message& message) {
   const auto size = message.ByteSizeLong();
   if (size > INT_MAX || !message.IsInitialized())
-    throw std::invalid_argument{"a " + message.GetTypeName() + " is too large or lacks a required field"};
+    throw std::invalid_argument{"a " + std::string{message.GetTypeName()} +
+                                " is too large or lacks a required field"};
   std::string bytes(size, '\0');
   {
     google::protobuf::io::ArrayOutputStream array{bytes.data(), static_cast<int>(size)};
@@ -27,7 +28,7 @@ std::string encode_protobuf(const google::protobuf::Message& message) {
   // Protobuf writes invalid UTF-8 and deep nesting, but refuses to read them. Short ASCII can be neither.
   const auto is_plain = size < 100 && std::ranges::all_of(bytes, [](char c) { return (c & 0x80) == 0; });
   if (!is_plain && !decode_protobuf(bytes, *std::unique_ptr<google::protobuf::Message>{message.New()}))
-    throw std::invalid_argument{"a " + message.GetTypeName() +
+    throw std::invalid_argument{"a " + std::string{message.GetTypeName()} +
                                 " has a string that is not UTF-8, or is nested too deeply"};
   return bytes;
 }

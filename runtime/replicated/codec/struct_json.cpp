@@ -28,7 +28,7 @@ public:
     return {open_.front().empty() ? "{}" : open_.front().front().dump(), is_plain_};
   }
   bool write(const google::protobuf::Message& message) {
-    const auto text = response_to_json(message.GetTypeName(), encode_protobuf(message));
+    const auto text = response_to_json(std::string{message.GetTypeName()}, encode_protobuf(message));
     return text && add_special(json::parse(*text));
   }
 

@@ -33,7 +33,7 @@ concept protobuf_message = std::derived_from<T, google::protobuf::Message>;
 template <class T>
 [[nodiscard]] std::string response_name() {
   if constexpr (protobuf_message<T>)
-    return T::descriptor()->full_name();
+    return std::string{T::descriptor()->full_name()};
   else if constexpr (std::is_void_v<T>)
     return "void";
   else if constexpr (std::same_as<T, bool>)

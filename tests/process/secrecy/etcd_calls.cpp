@@ -63,7 +63,7 @@ std::vector<etcd_method> read_etcd_methods() {
   const auto& schema = *pb::Empty::descriptor()->file();
   for (int i = 0; i < schema.message_type_count(); ++i)
     if (const auto* type = schema.message_type(i); type->name().ends_with("Request") && !types.contains(type))
-      throw std::logic_error{"found no method for " + type->name() + " in methods.cpp"};
+      throw std::logic_error{"found no method for " + std::string{type->name()} + " in methods.cpp"};
   return methods;
 }
 

@@ -46,7 +46,7 @@ void clear_exceptions(google::protobuf::Message& message, bool real_nodes) {
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   reflection.ListFields(message, &fields);
   for (const auto* field : fields) {
-    const auto& name = field->full_name();
+    const std::string name{field->full_name()};
     if (store_totals.contains(name) || (real_nodes && cluster_details.contains(name)))
       reflection.ClearField(&message, field);
     else if (real_nodes && remaining_times.contains(name))

@@ -45,7 +45,7 @@ public:
     std::string names;
     for (const auto* field : wanted)
       if (!succeeded_.contains(field))
-        names += field->full_name() + " ";
+        names += std::string{field->full_name()} + " ";
     return names;
   }
 

@@ -50,7 +50,7 @@ bool needs_all_keys(const FieldDescriptor& field) {
       "quorate.kvs.msg.Command.compact",      "quorate.kvs.msg.Command.advance",
       "quorate.kvs.msg.Command.keep_history", "quorate.kvs.msg.Command.import_step",
       "quorate.kvs.msg.Query.hash",           "quorate.kvs.msg.Query.import_query"};
-  return kinds.contains(field.full_name());
+  return kinds.contains(std::string{field.full_name()});
 }
 
 void random_fields::begin_request() {

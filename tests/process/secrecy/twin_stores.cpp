@@ -43,7 +43,7 @@ template <class Message>
 Message parsed_as(const std::string& bytes) {
   Message message;
   if (!message.ParseFromString(bytes))
-    throw std::logic_error{"a response is not a " + message.GetTypeName()};
+    throw std::logic_error{"a response is not a " + std::string{message.GetTypeName()}};
   return message;
 }
 

@@ -2,6 +2,7 @@
 #include "quorate/codec.hpp"
 
 #include "actors/prng.hpp"
+#include "actors/protobuf_versions.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
 
 #include <doctest/doctest.h>
@@ -158,7 +159,7 @@ TEST_CASE("a Protobuf message keeps the fields that this program does not know")
 }
 
 TEST_CASE("a value that could not be read back is not encoded") {
-  const pb::LogSilencer quiet;
+  silence_protobuf_log();
   pb::StringValue text;
   text.set_value("\xff");
   CHECK_THROWS_AS((void)encode_value(text), std::invalid_argument);

@@ -133,9 +133,9 @@ TEST_CASE("tables are written with pauses only while that starves nobody") {
   rocksdb::Options options;
   options.create_if_missing = options.disable_auto_compactions = true;
   options.max_write_buffer_number = 4;
-  rocksdb::DB* opened = nullptr;
+  opened_database opened = nullptr;
   REQUIRE(rocksdb::DB::Open(options, (directory / "db").string(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db{opened};
+  const std::unique_ptr<rocksdb::DB> db{std::exchange(opened, nullptr)};
   const auto flush = [&](bool wait) {
     rocksdb::FlushOptions how;
     how.wait = wait;

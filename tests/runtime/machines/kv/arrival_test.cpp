@@ -2,14 +2,13 @@
 // The checks before replication refuse what the store would refuse, and nothing else.
 #include "runtime/machines/kv/arrival.hpp"
 
+#include "actors/protobuf_versions.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/machines/sequenced_services.hpp"
 #include "runtime/messages/command_classifier.hpp"
 #include "tests/runtime/machines/kv/applied_store.hpp"
 #include "tests/runtime/machines/kv/command_generator.hpp"
-
-#include <google/protobuf/stubs/logging.h>
 
 namespace quorate::testing::arrival_test {
 
@@ -31,7 +30,7 @@ TEST_CASE("a command that is refused on arrival gets the error that the store gi
   dumb_store position;
   command_generator draw{1, position, 700};
   prng random{2};
-  const google::protobuf::LogSilencer about_invalid_text;
+  silence_protobuf_log();
   int refused = 0;
   for (int i = 0; i < 3'000; ++i) {
     auto bytes = draw.command().SerializeAsString();
