@@ -85,7 +85,19 @@ build_fetched() {
   quietly cmake --build "$work/fetched" --target compose cluster
 }
 
+# Neither way to the shared client may need CAF.
+build_shared_clients() {
+  local flags
+  project asio "$root/samples/asio" -DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON
+  # shellcheck disable=SC2162 # pkg-config escapes spaces with backslashes.
+  read -a flags < <(PKG_CONFIG_PATH=$work/moved/lib/pkgconfig pkg-config --cflags --libs quorate-client)
+  "$(cached CMAKE_CXX_COMPILER)" -std=c++20 -shared -fPIC "$here/shared_client/module.cpp" "${flags[@]}" \
+    -Wl,--no-undefined,-rpath,"$work/moved/lib" -o "$work/pkg_config_module.so"
+  project shared_client "$here/shared_client"
+}
+
 install_and_move
+build_shared_clients
 project first_release "$here/first_release"
 project released_paths "$here/released_paths"
 project own_headers "$here/own_headers"

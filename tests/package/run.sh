@@ -29,7 +29,7 @@ diagnostics=$!
 # Another user can start a moved copy of the installed program, without the builder's home.
 chmod 755 "$place"
 mkdir -m 755 "$place/moved"
-tar -c -C "$work/moved" --exclude='*.a' --exclude=include . | tar -xp -C "$place/moved"
+tar -c -C "$work/moved" --exclude='*.a' --exclude='libquorate-client.*' --exclude=include . | tar -xp -C "$place/moved"
 program=$place/moved/bin/node_runtime
 as_another=()
 if ((EUID == 0)); then as_another=(setpriv --reuid=nobody --regid=nogroup --clear-groups); fi
@@ -81,6 +81,7 @@ for i in 1 3 5; do
     sleep 0.1
   done
 done
+QUORATE_ENDPOINTS=http://127.0.0.1:${ports[1]} "$here/shared_client.sh" "$work"
 buy() {
   env -i QUORATE_ENDPOINTS="http://127.0.0.1:${ports[1]},http://127.0.0.1:${ports[3]}" "$work/tutorial/hall_client" "$1"
 }

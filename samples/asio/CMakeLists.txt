@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Builds inside this tree, and alone against an installed Quorate.
+cmake_minimum_required(VERSION 3.25)
+project(asio_client CXX)
+
+if(NOT TARGET quorate::client)
+  find_package(quorate 0.4 REQUIRED COMPONENTS client)
+endif()
+find_package(Boost 1.74 REQUIRED)
+
+add_executable(asio_client main.cpp)
+target_link_libraries(asio_client PRIVATE quorate::client Boost::headers)
