@@ -67,6 +67,12 @@ add_test(NAME package_test
 # The downloads of cmake/setup.sh, against a local server.
 add_test(NAME setup_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/setup_test.py")
 
+# Other processors and compilers.
+file(GENERATE OUTPUT "${PROJECT_BINARY_DIR}/exported_flags"
+  CONTENT "$<JOIN:$<TARGET_PROPERTY:quorate_actors,INTERFACE_COMPILE_OPTIONS>, >" CONDITION $<COMPILE_LANGUAGE:CXX>)
+add_test(NAME arm_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/portability/arm.sh" "${PROJECT_BINARY_DIR}")
+add_test(NAME clang_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/portability/clang.sh")
+
 # The Debian package: built, installed, started, upgraded, removed.
 add_test(NAME cloud_test COMMAND "${PROJECT_SOURCE_DIR}/samples/cloud/test.sh" "${PROJECT_BINARY_DIR}")
 

@@ -10,7 +10,7 @@ usage() {
 Usage: tests/run.sh [--quick | --system | --ci | --full] [--lint] [--asan | --tsan] [--seeds N] [--list]
        tests/run.sh --only SUITE [--full] [--asan | --tsan] [-- ARGUMENT...]
        tests/run.sh (--seed S | --script FILE) [--local | --changes] [--trace] [--svg FILE] [--shrink]
-       tests/run.sh --fire MINUTES | --fire-matrix | --power N
+       tests/run.sh --fire MINUTES | --fire-matrix | --power N | --conda
 
 Install missing tools, build, and run the tests with fixed seeds. The run ends with a list of
 everything skipped. If CI is set, a skip is a failure. Each tier includes those before it:
@@ -25,6 +25,7 @@ everything skipped. If CI is set, a skip is a failure. Each tier includes those 
   --lint         Also run the linters and type checkers, and compile the benchmarks
   --asan         Build and test with AddressSanitizer and UBSan; by default the suites of --ci that run the product
   --tsan         Build and test the multi-threaded suites with ThreadSanitizer
+  --conda        Run the quick start, the quick tier and the damage and power-loss tests with conda-forge's compiler and libraries
   --only SUITE   Run one suite of tests/suites. Arguments after -- go to its program:
                  --only runtime_test -- --test-case="*journal*"
   --seeds N      Search N seeds in each large simulation, and all seeds of the others (QUORATE_SEEDS)
@@ -72,6 +73,7 @@ list=
 lint=
 only=
 only_words=()
+argument_count=$#
 while (($#)); do
   case "$1" in
     --asan) preset=asan ;;
@@ -79,6 +81,7 @@ while (($#)); do
     --seeds) number "$@"; export QUORATE_SEEDS=$2; shift ;;
     --seeds=*) number --seeds "${1#*=}"; export QUORATE_SEEDS=${1#*=} ;;
     --quick | --system | --ci) tier=${1#--} ;;
+    --conda) ((argument_count == 1)) || refuse "--conda takes no other option"; exec tests/portability/conda.sh ;;
     --list) list=1 ;;
     --lint) lint=1 ;;
     --full) export QUORATE_FULL=1 ;;
