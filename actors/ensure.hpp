@@ -37,8 +37,13 @@ struct spoil;
 
 /// Stops the process with `message` (a std::string expression, only evaluated on failure) unless `condition`
 /// holds.
-#define ENSURE(condition, message)                                                                           \
+#define QUORATE_ENSURE(condition, message)                                                                   \
   do {                                                                                                       \
     if (!(condition)) [[unlikely]]                                                                           \
       ::quorate::ensure_failed(#condition, __FILE__ ":" QUORATE_STRINGIFY(__LINE__), (message));             \
   } while (false)
+
+// A program may have its own ENSURE, so the headers that it can reach use only the long name.
+#if !defined(ENSURE) && !defined(QUORATE_NO_ENSURE)
+#define ENSURE(condition, message) QUORATE_ENSURE(condition, message)
+#endif

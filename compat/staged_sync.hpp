@@ -84,7 +84,7 @@ public:
     continue_hash(o);
   }
   void on(node_id /*from*/, const other_begun& message, out& o) {
-    ENSURE(awaits_state_, "other_begun arrived without a begin_other");
+    QUORATE_ENSURE(awaits_state_, "other_begun arrived without a begin_other");
     if (!message.other)
       return o.set_timer(room_timer, room_retry);
     awaits_state_ = false;
@@ -143,7 +143,7 @@ private:
   }
 
   void ask_for_state(out& o) {
-    ENSURE(!parts_.empty(), "a state is wanted without a part for it");
+    QUORATE_ENSURE(!parts_.empty(), "a state is wanted without a part for it");
     awaits_state_ = true;
     o.send(self_, begin_other{parts_.front().transfer, parts_.front().at});
   }

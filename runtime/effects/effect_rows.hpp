@@ -83,7 +83,7 @@ template <class Message>
 [[nodiscard]] Message parse(std::string_view row) {
   Message message;
   const auto parsed = message.ParseFromArray(row.data(), static_cast<int>(row.size()));
-  ENSURE(parsed, "a stored " + std::string{message.GetTypeName()} + " cannot be read");
+  QUORATE_ENSURE(parsed, "a stored " + std::string{message.GetTypeName()} + " cannot be read");
   return message;
 }
 

@@ -46,7 +46,7 @@ public:
   }
   /// It has expired, or is given up. \pre no command is left
   void close() {
-    ENSURE(empty(), "a session is closed while commands wait for outcomes");
+    QUORATE_ENSURE(empty(), "a session is closed while commands wait for outcomes");
     slots_.clear();
     session_ = session_id{};
   }
@@ -62,7 +62,7 @@ public:
 
   /// Gives the command its id and what lies behind it. \pre is_open(), has_room()
   Entry& add(Entry&& entry) {
-    ENSURE(is_open() && has_room(), "a command is added to a session that has no room");
+    QUORATE_ENSURE(is_open() && has_room(), "a command is added to a session that has no room");
     entry.what.id = {session_, sequence{first_ + slots_.size()}};
     entry.what.done_below = first_;
     slots_.emplace_back(std::move(entry));
@@ -82,7 +82,7 @@ public:
   /// It has its outcome. References to it, and to those before it, end. \pre find(number) != nullptr
   void complete(sequence number) {
     auto& one = slots_.at(number.value - first_);
-    ENSURE(one.open, "a command has two outcomes");
+    QUORATE_ENSURE(one.open, "a command has two outcomes");
     one.open = false;
     // The oldest goes at once; another one may stay for long, and must not keep its bytes.
     if (number.value != first_)
@@ -125,18 +125,18 @@ public:
       if (one.open) {
         ++open;
         const auto& what = one.entry.what;
-        ENSURE(what.id == (command_id{session_, sequence{number}}),
-               whose + "command " + std::to_string(number) + " has another id: " + text(what.id));
-        ENSURE(what.done_below <= first_,
-               whose + "command " + std::to_string(number) + " says that more is answered than is");
+        QUORATE_ENSURE(what.id == (command_id{session_, sequence{number}}),
+                       whose + "command " + std::to_string(number) + " has another id: " + text(what.id));
+        QUORATE_ENSURE(what.done_below <= first_,
+                       whose + "command " + std::to_string(number) + " says that more is answered than is");
       }
       ++number;
     }
-    ENSURE(open == open_, whose + "counts " + std::to_string(open_) + " commands of its session, has " +
-                              std::to_string(open));
-    ENSURE(is_open() || open_ == 0, whose + "has numbered commands without a session");
-    ENSURE(slots_.empty() || slots_.front().open, whose + "keeps commands that have their outcome");
-    ENSURE(slots_.size() <= span_max_, whose + "has commands outside of its session's window");
+    QUORATE_ENSURE(open == open_, whose + "counts " + std::to_string(open_) +
+                                      " commands of its session, has " + std::to_string(open));
+    QUORATE_ENSURE(is_open() || open_ == 0, whose + "has numbered commands without a session");
+    QUORATE_ENSURE(slots_.empty() || slots_.front().open, whose + "keeps commands that have their outcome");
+    QUORATE_ENSURE(slots_.size() <= span_max_, whose + "has commands outside of its session's window");
   }
 
 private:
