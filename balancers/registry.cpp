@@ -2,7 +2,7 @@
 #include "balancers/registry.hpp"
 
 #include "actors/number_options.hpp"
-#include "actors/rows.hpp"
+#include "actors/plugin_table.hpp"
 #include "actors/wording.hpp"
 #include "balancers/policies/adaptive.hpp"
 #include "balancers/policies/consistent_hash.hpp"
@@ -66,7 +66,7 @@ std::span<const balancer_policy> all_balancers() {
 }
 
 status add_balancer(balancer_policy own) {
-  return add_row(balancer_rows(), std::move(own), "a balancing policy");
+  return add_plugin(balancer_rows(), std::move(own), "a balancing policy");
 }
 
 const balancer_policy* find_balancer(std::string_view name) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "protocols/registry.hpp"
 
-#include "actors/rows.hpp"
+#include "actors/plugin_table.hpp"
 #include "protocols/barriers.hpp"
 #include "protocols/mencius/mencius.hpp"
 #include "protocols/mencius/ports.hpp"
@@ -30,6 +30,11 @@ std::vector<protocol>& all() {
   return protocols;
 }
 
+std::set<void (*)()>& done_registrations() {
+  static std::set<void (*)()> done{nullptr};
+  return done;
+}
+
 }  // namespace
 
 std::span<const protocol> all_protocols() {
@@ -37,7 +42,13 @@ std::span<const protocol> all_protocols() {
 }
 
 status add_protocol(protocol own) {
-  return add_row(all(), std::move(own), "a protocol");
+  auto* const types = own.register_messages;
+  auto failed = add_plugin(all(), std::move(own), "a protocol", [types] {
+    return done_registrations().contains(types) ? std::string{} : add_plugin_types(types);
+  });
+  if (!failed)
+    done_registrations().insert(types);
+  return failed;
 }
 
 const protocol* find_protocol(std::string_view name) {
@@ -50,8 +61,7 @@ void register_protocol_messages() {
 }
 
 void register_messages_of(const protocol& p) {
-  static std::set<void (*)()> known;
-  if (p.register_messages != nullptr && known.insert(p.register_messages).second)
+  if (done_registrations().insert(p.register_messages).second)
     p.register_messages();
 }
 

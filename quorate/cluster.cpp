@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
+#include "actors/rows.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/access/rules.hpp"
@@ -22,13 +23,12 @@ void check_cluster(const cluster_options& options, const std::vector<replicated_
   if (options.nodes < 1 || options.nodes > static_cast<int>(limits::members_max))
     throw std::invalid_argument{"cluster_options::nodes is " + std::to_string(options.nodes) +
                                 "; it must be from 1 to " + std::to_string(limits::members_max)};
-  if (find_protocol(options.protocol) == nullptr) {
-    std::string known;
-    for (const auto& one : all_protocols())
-      known += (known.empty() ? "" : ", ") + one.name;
+  const auto* ordering = find_protocol(options.protocol);
+  if (ordering == nullptr)
     throw std::invalid_argument{"cluster_options::protocol is " + quorate::quoted(options.protocol) +
-                                "; it must be one of " + known};
-  }
+                                "; it must be one of " + listed(names_of(all_protocols()))};
+  if (const auto wrong = ordering->check_options(options.protocol_options))
+    throw std::invalid_argument{wrong->message};
   if (options.shards < 1 || options.shards > limits::replicas_of_node_max)
     throw std::invalid_argument{"cluster_options::shards is " + std::to_string(options.shards) +
                                 "; it must be from 1 to " + std::to_string(limits::replicas_of_node_max)};
@@ -52,6 +52,11 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
   spec.protocol = options.protocol;
+  spec.balancer = options.balancer;
+  spec.sync = options.sync;
+  spec.protocol_options = options.protocol_options;
+  spec.balancer_options = options.balancer_options;
+  spec.sync_options = options.sync_options;
   keyspaces_ = {options.handles.keyspace};
   for (const auto& actor : actors)
     keyspaces_.insert(actor.keyspace.value_or(""));

@@ -11,6 +11,7 @@
 #include "quorate/cluster_access.hpp"
 
 #include <concepts>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,10 +24,15 @@ struct local_options;
 
 struct cluster_options {
   int nodes = 3;                     ///< 1 to 9; they are numbered from 1
-  std::string protocol = "mencius";  ///< or "paxos" or "raft"
+  std::string protocol = "mencius";  ///< "paxos", "raft" or a plug-in (docs/plugins.md)
   handle_options handles = {};
   std::uint32_t shards =
       4;  ///< of `handles.keyspace` and of the actors' keyspaces, which the cluster creates
+  std::string balancer = "local";
+  std::string sync = "push-pull";
+  std::map<std::string, std::string> protocol_options = {};
+  std::map<std::string, std::string> balancer_options = {};
+  std::map<std::string, std::string> sync_options = {};
 };
 
 /// The functions that inject faults throw std::out_of_range for an unknown node. Call them, and the destructor,

@@ -29,6 +29,11 @@ struct test_options {
   handle_options handles = {};
   std::uint64_t seed = 1;
   std::uint32_t shards = 4;  ///< see cluster_options
+  std::string balancer = "local";
+  std::string sync = "push-pull";
+  std::map<std::string, std::string> protocol_options = {};
+  std::map<std::string, std::string> balancer_options = {};
+  std::map<std::string, std::string> sync_options = {};
 };
 
 /// Faults of the messages between nodes.

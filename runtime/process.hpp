@@ -11,6 +11,7 @@
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/spec/cluster_spec.hpp"
+#include "sync/registry.hpp"
 
 #include <vector>
 
@@ -25,6 +26,7 @@ struct program_parts {
   std::vector<http_page> pages = {};  ///< of the HTTP interface
   /// Results of quorate::replicate. With any, the node starts only if the cluster's machine is "services".
   std::vector<replicated_actor> actors = {};
+  std::vector<sync::strategy> strategies = {};
 };
 
 /// Reads the command line, runs the node until SIGTERM or SIGINT, and returns the exit code. node_runtime is this without

@@ -2,19 +2,35 @@
 #include "runtime/setup/node_of_spec.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/plugin_table.hpp"
 #include "actors/program_features.hpp"
-#include "actors/rows.hpp"
+#include "actors/wording.hpp"
 #include "balancers/registry.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/shards/shard_limits.hpp"
 #include "sync/registry.hpp"
 
+#include <stdexcept>
 #include <utility>
 
 namespace quorate {
 
 namespace {
+
+template <class Row>
+const Row* required_plugin(std::span<const Row> rows, const std::string& name, const std::string& kind) {
+  if (const auto* found = find_row(rows, name))
+    return found;
+  throw std::invalid_argument{"the " + kind + " " + quorate::quoted(name) +
+                              " is not known; register it with add_" + kind + ", or use one of " +
+                              listed(names_of(rows))};
+}
+
+void require_options(const status& wrong) {
+  if (wrong)
+    throw std::invalid_argument{wrong->message};
+}
 
 /// `cluster_machine` makes group 0's state machine.
 shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
@@ -70,19 +86,18 @@ node_setup node_of_spec(const cluster_spec& spec, const node_spec& self, disk_id
   n.purpose = purpose_of(self);
   n.disk = disk;
   n.boot = boot;
-  n.ordering = own_protocol != nullptr ? own_protocol : find_protocol(spec.protocol);
-  n.find_protocol = [own_protocol](std::string_view name) {
+  n.ordering =
+      own_protocol != nullptr ? own_protocol : required_plugin(all_protocols(), spec.protocol, "protocol");
+  n.find_protocol = [own_protocol, pin = plugin_tables_pin()](std::string_view name) {
     return own_protocol != nullptr && own_protocol->name == name ? own_protocol : find_protocol(name);
   };
-  ENSURE(n.ordering, "there is no protocol \"" + spec.protocol + "\"");
   n.options = spec.protocol_options;
-  n.catching_up = sync::find_strategy(spec.sync);
-  ENSURE(n.catching_up, "there is no sync strategy \"" + spec.sync + "\"");
+  n.catching_up = required_plugin(sync::all_strategies(), spec.sync, "strategy");
   n.sync_options = spec.sync_options;
-  auto chosen = choose_balancer(spec.balancer, spec.balancer_options);
-  const auto* wrong = std::get_if<failure>(&chosen);
-  ENSURE(!wrong, wrong->message);
-  n.balancing = std::get<balancers::chosen_policy>(std::move(chosen));
+  require_options(n.catching_up->check_options(n.sync_options));
+  require_options(
+      required_plugin(all_balancers(), spec.balancer, "balancer")->check_options(spec.balancer_options));
+  n.balancing = std::get<balancers::chosen_policy>(choose_balancer(spec.balancer, spec.balancer_options));
   n.machine = spec.machine;
   n.users = spec.users;
   n.make_machine = std::move(own_machine);

@@ -126,10 +126,12 @@ detail::simulation_owner::~simulation_owner() {
 }
 
 test_cluster::test_cluster(const test_options& options, std::vector<replicated_actor> actors)
-    : simulation_owner(options.seed), quorate::cluster(
-                                          parts_->node_options(), parts_->scheduler.system(),
-                                          {options.nodes, options.protocol, options.handles, options.shards},
-                                          actors),
+    : simulation_owner(options.seed), quorate::cluster(parts_->node_options(), parts_->scheduler.system(),
+                                                       {options.nodes, options.protocol, options.handles,
+                                                        options.shards, options.balancer, options.sync,
+                                                        options.protocol_options, options.balancer_options,
+                                                        options.sync_options},
+                                                       actors),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
   std::vector<std::string> names;
   names.reserve(actors.size());
