@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/cluster_access.hpp"
 
+#include "runtime/client/callback_thread.hpp"
 #include "runtime/client/client_actor.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/handle/event_reader.hpp"
@@ -98,6 +99,10 @@ void cluster_access::disconnect() {
   registry_->handles.clear();
 }
 
+void cluster_access::check_may_block() const {
+  reject_wait_in_callback(registry_->connection.get());
+}
+
 const std::string& cluster_access::default_keyspace() const {
   return registry_->options.keyspace;
 }
@@ -134,6 +139,7 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
 
 caf::expected<std::string> cluster_access::exchange(payload body, bool is_query, const std::string& keyspace,
                                                     std::optional<std::uint32_t> shard) {
+  check_may_block();
   const auto promised = std::make_shared<std::promise<backend::response>>();
   auto pending = promised->get_future();
   registry_->connection->submit(

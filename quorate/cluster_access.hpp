@@ -296,6 +296,8 @@ protected:
                std::uint64_t seed = 0);
   /// Closes the backend. A subclass calls it before it stops its nodes.
   void disconnect();
+  /// Throws std::logic_error in a callback that the response would have to wait for.
+  void check_may_block() const;
 
   /// Set if the actor system runs only when it is driven. It runs the system until `done` returns true, and
   /// returns false if it gives up.
@@ -311,6 +313,7 @@ private:
 
   template <class Response, class Handle, class... Parts>
   caf::expected<Response> await(const Handle& handle, Parts... parts) {
+    check_may_block();
     caf::expected<Response> result{caf::error{caf::sec::request_timeout}};
     const caf::scoped_actor self{system_};
     auto pending = self->request(handle, caf::infinite, std::move(parts)...);

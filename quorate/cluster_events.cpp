@@ -112,6 +112,7 @@ caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_subscriber(co
 
 caf::expected<std::vector<std::optional<std::uint64_t>>>
 cluster_access::reachable_streams(const std::string& keyspace, const std::string& actor, bool all) {
+  check_may_block();
   struct survey {
     std::promise<keyspace_description> described;
     std::promise<backend::response> decided;  ///< by this response

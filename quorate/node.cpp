@@ -4,6 +4,7 @@
 #include "actors/access.hpp"
 #include "actors/wording.hpp"
 #include "runtime/backup/target.hpp"
+#include "runtime/client/callback_thread.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/log/crash_report.hpp"
@@ -88,8 +89,8 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
   return setup;
 }
 
-std::shared_ptr<node_logger> logger_of(const node_options& options) {
-  return callback_logger(options.level, [on_log = options.on_log,
+std::shared_ptr<node_logger> logger_of(const node_options& options, const backend* connection) {
+  return callback_logger(options.level, [connection, on_log = options.on_log,
                                          logger = options.logger](severity level, const std::string& line) {
     constexpr std::array<std::pair<log_level, spdlog::level::level_enum>, 5> levels{
         {{log_level::trace, spdlog::level::trace},
@@ -98,6 +99,10 @@ std::shared_ptr<node_logger> logger_of(const node_options& options) {
          {log_level::warn, spdlog::level::warn},
          {log_level::error, spdlog::level::err}}};
     const auto& [ours, theirs] = levels[static_cast<std::size_t>(level)];
+    struct restore_mark {
+      const backend* outer;
+      ~restore_mark() { callback_thread_of = outer; }
+    } const restore{std::exchange(callback_thread_of, connection)};
     if (logger)
       logger->log(theirs, spdlog::string_view_t{line.data(), line.size()});
     if (on_log)
@@ -117,7 +122,7 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
     install_crash_report();
   const auto connection = std::make_shared<replaceable_backend>();
   connect(connection, options.handles);
-  const auto logger = logger_of(options);
+  const auto logger = logger_of(options, connection.get());
   for (const auto& warning : setup.spec.warnings)
     logger->write(severity::warning, "node", warning);
 
@@ -172,11 +177,13 @@ embedded_node::~embedded_node() {
     static_cast<void>(node_.release());
     return;
   }
+  check_may_block();
   guard_->cancel_stop();
   disconnect();
 }
 
 bool embedded_node::wait_until_ready(std::chrono::milliseconds timeout) const {
+  check_may_block();
   using std::chrono::steady_clock;
   for (const auto began = steady_clock::now();; std::this_thread::sleep_for(std::chrono::milliseconds{10})) {
     auto ready = false;
@@ -192,10 +199,12 @@ std::optional<std::string> embedded_node::fatal_error() const {
 }
 
 void embedded_node::announce_stop() {
+  check_may_block();
   node_->with_node(&running_node::announce_stop);
 }
 
 void embedded_node::reload_certificates() {
+  check_may_block();
   node_->with_node(&running_node::reload_certificates);
 }
 

@@ -63,7 +63,7 @@ struct node_options {
 
   /// Lines from this level on go to `on_log` and to `logger`. Without either, nothing is logged.
   log_level level = log_level::info;
-  /// Called on the node's threads, one line at a time. It must not block or call the node.
+  /// Called on the node's threads, one line at a time. It must not block; the node's blocking calls throw here.
   std::function<void(log_level level, std::string_view line)> on_log = {};
   std::shared_ptr<spdlog::logger> logger = {};
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client.hpp"
 
+#include "runtime/client/callback_thread.hpp"
 #include "runtime/client/keyspace_client.hpp"
 #include "runtime/client/network_session.hpp"
 
@@ -31,6 +32,14 @@ client::~client() {
   close();
 }
 
+bool client::on_own_thread() const {
+  return callback_thread_of == shared_.get();
+}
+
+void client::check_may_block() const {
+  reject_wait_in_callback(shared_.get());
+}
+
 void client::warn(const std::string& message) const {
   shared_->warn(message);
 }
@@ -53,6 +62,7 @@ client::answer client::settle(const std::string& key, const payload& body, std::
 
 client::answer client::settle_in(const shard_selector& part, const std::string& key, const payload& body,
                                  std::string idempotency) {
+  check_may_block();
   if (idempotency.empty())
     idempotency = "settle-" + std::to_string(random_seed()) + "-" + std::to_string(random_seed());
   auto in_doubt = false;  // whether an earlier attempt may have been executed
@@ -86,6 +96,7 @@ void client::query(std::string request, callback done, consistency wanted) {
 }
 
 client::answer client::ask(service_id service, std::string_view request, consistency wanted) {
+  check_may_block();
   std::promise<answer> told;
   const auto done = [&told](const answer& a) { told.set_value(a); };
   query(std::string{to_service(service, request).view()}, done, wanted);
@@ -159,6 +170,7 @@ void keyspace_client::query(std::string key, std::string request, client::callba
 }
 
 client::answer keyspace_client::ask(std::string key, std::string request, client::consistency wanted) const {
+  client_->check_may_block();
   std::promise<client::answer> told;
   const auto done = [&told](const client::answer& a) { told.set_value(a); };
   query(std::move(key), std::move(request), done, wanted);
@@ -175,6 +187,7 @@ void keyspace_client::describe(std::function<void(const keyspace_description&)> 
 }
 
 keyspace_description keyspace_client::describe() const {
+  client_->check_may_block();
   std::promise<keyspace_description> told;
   describe([&told](const keyspace_description& found) { told.set_value(found); });
   return told.get_future().get();

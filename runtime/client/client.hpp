@@ -120,6 +120,10 @@ public:
   [[nodiscard]] keyspace_client keyspace(std::string name);
   /// Waits until a node serves this client; throws std::runtime_error with what each has said where none ever will.
   void check();
+  /// Whether the caller runs on this client's thread, where every blocking call throws std::logic_error.
+  [[nodiscard]] bool on_own_thread() const;
+  /// Throws that exception if it does.
+  void check_may_block() const;
   /// Passes a message to client_options::on_warning.
   void warn(const std::string& message) const;
   /// Whatever has no answer gets one now: unknown_outcome, or shutting_down where it was certainly not

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client_actor.hpp"
 
+#include "actors/shell/actor_exceptions.hpp"
 #include "actors/shell/io_bound.hpp"
 #include "runtime/client/client_keyspaces.hpp"
 #include "runtime/client/client_reads.hpp"
@@ -10,6 +11,8 @@
 #include <caf/actor_system.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <cstdio>
+#include <cstdlib>
 #include <random>
 #include <utility>
 
@@ -38,6 +41,13 @@ struct client_actor {
         why_(setup_.nodes), services_(setup_.nodes), attempts_(setup_.nodes) {}
 
   answerer_actor::behavior_type make_behavior() {
+    // If only this actor ended, every later call would wait for ever.
+    const auto end_program = [](const std::string& why) {
+      static_cast<void>(std::fprintf(stderr, "%s\n", why.c_str()));
+      std::abort();
+    };
+    if (setup_.connections != nullptr)
+      end_with_exceptions(self_, end_program, "quorate: uncaught exception on a client's thread");
     self_->set_down_handler([this](caf::down_msg& msg) {
       for (std::size_t node = 0; node < services_.size(); ++node)
         if (services_[node] == msg.source) {

@@ -29,7 +29,8 @@ kv::answer<Value> read_answer(const client::answer& from) {
 
 /// Calls `ask` with a callback, and waits for it.
 template <class Value, class Ask>
-kv::answer<Value> wait_for(Ask ask) {
+kv::answer<Value> wait_for(const kv_transport& through, Ask ask) {
+  through.connection().check_may_block();
   std::promise<kv::answer<Value>> told;
   ask([&told](kv::answer<Value> a) { told.set_value(std::move(a)); });
   return told.get_future().get();
@@ -42,7 +43,7 @@ std::optional<kv::answer<kvs::msg::Answer>> query_txn(const kv_transport& throug
     return std::nullopt;
   kvs::msg::Query q;
   *q.mutable_txn() = txn;
-  auto read = wait_for<kvs::msg::TxnAnswer>([&](auto done) {
+  auto read = wait_for<kvs::msg::TxnAnswer>(through, [&](auto done) {
     through.query(q, [done](const client::answer& a) { done(read_answer<kvs::msg::TxnAnswer>(a)); });
   });
   kv::answer<kvs::msg::Answer> out{read.code, read.why, {}};
@@ -84,7 +85,7 @@ void kv::execute(const kvs::msg::Command& command, callback<kvs::msg::Answer> do
 }
 
 kv::answer<kvs::msg::Answer> kv::execute(const kvs::msg::Command& command) {
-  return wait_for<kvs::msg::Answer>([&](auto done) { execute(command, std::move(done)); });
+  return wait_for<kvs::msg::Answer>(transport_, [&](auto done) { execute(command, std::move(done)); });
 }
 
 void kv::read(const kvs::msg::Range& range, callback<kvs::msg::RangeAnswer> done) {
@@ -95,7 +96,7 @@ void kv::read(const kvs::msg::Range& range, callback<kvs::msg::RangeAnswer> done
 }
 
 kv::answer<kvs::msg::RangeAnswer> kv::read(const kvs::msg::Range& range) {
-  return wait_for<kvs::msg::RangeAnswer>([&](auto done) { read(range, std::move(done)); });
+  return wait_for<kvs::msg::RangeAnswer>(transport_, [&](auto done) { read(range, std::move(done)); });
 }
 
 kv::answer<kvs::msg::Answer> kv::put(std::string_view key, std::string_view value, const put_options& how) {
@@ -174,7 +175,8 @@ kv::answer<kvs::msg::Answer> kv::settle(const kvs::msg::Txn& txn) {
   const auto body = c.SerializeAsString();
   const auto told = transport_.settle(c);
   for (auto tries = 0;; ++tries) {
-    auto out = wait_for<kvs::msg::Answer>([&](auto done) { finish(body, told, std::move(done)); });
+    auto out =
+        wait_for<kvs::msg::Answer>(transport_, [&](auto done) { finish(body, told, std::move(done)); });
     // It was executed; only what it has found is still to be read.
     if (out.code != errc::unknown_outcome || told.code != errc::ok || tries == 10)
       return out;
@@ -290,7 +292,7 @@ kv_watch::kv_watch(const kv_transport& through, const kvs::msg::Range& range, ca
   // In a keyspace, the probe also brings the client's routes up to date before the shard is chosen.
   const auto probes_first = range.revision() <= 0 || through.in_keyspace();
   if (probes_first) {
-    const auto at = wait_for<kvs::msg::RangeAnswer>([&](auto done) {
+    const auto at = wait_for<kvs::msg::RangeAnswer>(through, [&](auto done) {
       through.query(probe, [done](const client::answer& a) { done(read_answer<kvs::msg::RangeAnswer>(a)); });
     });
     if (!at.ok()) {

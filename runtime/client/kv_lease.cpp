@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <future>
 #include <utility>
 
 namespace quorate {
@@ -13,6 +14,15 @@ using namespace std::chrono_literals;
 
 constexpr auto look_every = 5ms;
 constexpr auto try_every = 50ms;
+
+/// The caller need not wait for the result.
+std::future<kv::answer<kvs::msg::Answer>> send_lease_command(client& through,
+                                                             const kvs::msg::Command& command) {
+  const auto store = std::make_shared<kv>(through);
+  const auto result = std::make_shared<std::promise<kv::answer<kvs::msg::Answer>>>();
+  store->execute(command, [store, result](auto response) { result->set_value(std::move(response)); });
+  return result->get_future();
+}
 
 }  // namespace
 
@@ -27,15 +37,15 @@ duration kv_lease::now() {
 }
 
 kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl, std::int64_t id, duration sent_at)
-    : store_(through), ttl_(ttl), id_(id), until_(sent_at + ttl), renewer_([this] { renew(); }) {}
+    : client_(through), ttl_(ttl), id_(id), until_(sent_at + ttl), renewer_([this] { renew(); }) {}
 
 kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl)
-    : store_(through), ttl_(std::max(ttl, ttl_min)) {
+    : client_(through), ttl_(std::max(ttl, ttl_min)) {
   // No node was ever reached: waiting for one would hide why.
   through.check();
   for (auto warned = false;;) {
     const auto from = now();
-    const auto granted = store_.grant(ttl_);
+    const auto granted = kv{through}.grant(ttl_);
     if (granted.ok()) {
       id_ = granted.value.lease().id();
       until_ = from + ttl_;
@@ -51,9 +61,16 @@ kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl)
 }
 
 void kv_lease::renew() {
+  kvs::msg::Command keep_alive;
+  keep_alive.mutable_keep_alive()->add_ids(id_);
   while (!stop_) {
     const auto asked = now();
-    const auto renewed = store_.keep_alive(id_);
+    auto pending = send_lease_command(client_, keep_alive);
+    // The destructor may be waiting on the thread that would deliver the response.
+    while (pending.wait_for(look_every) != std::future_status::ready)
+      if (stop_)
+        return;
+    const auto renewed = pending.get();
     // Where it has ended it never comes back.
     if (renewed.ok() &&
         (renewed.value.leases().list_size() != 1 || renewed.value.leases().list(0).ttl_ms() <= 0)) {
@@ -72,7 +89,10 @@ void kv_lease::renew() {
 kv_lease::~kv_lease() {
   stop_ = true;
   renewer_.join();
-  store_.revoke(id_);
+  kvs::msg::Command revoke;
+  revoke.mutable_revoke()->set_id(id_);
+  if (const auto pending = send_lease_command(client_, revoke); !client_.on_own_thread())
+    pending.wait();
 }
 
 }  // namespace quorate

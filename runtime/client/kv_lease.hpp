@@ -18,7 +18,7 @@ class kv_lease {
 public:
   /// Waits until it is granted. `ttl`: 2 s at the least. `through` outlives it.
   explicit kv_lease(client& through, std::chrono::milliseconds ttl = std::chrono::seconds{5});
-  /// Ends it, and its keys.
+  /// Ends it, and its keys. On the client's thread it does not wait for the response.
   ~kv_lease();
   kv_lease(const kv_lease&) = delete;
   kv_lease& operator=(const kv_lease&) = delete;
@@ -42,7 +42,7 @@ private:
   [[nodiscard]] static bool is_transient(errc code);
   void renew();
 
-  kv store_;
+  client& client_;
   std::chrono::milliseconds ttl_;
   std::int64_t id_ = 0;
   std::atomic<duration> until_{};

@@ -111,6 +111,8 @@ std::string kv_lock::loss() const {
 }
 
 bool kv_lock::wait_lost(std::chrono::milliseconds timeout) const {
+  if (timeout.count() > 0)
+    lease_->client_.check_may_block();
   std::unique_lock lock{state_->mutex};
   // Longer times overflow the clock.
   return state_->changed.wait_for(lock, std::min<std::chrono::milliseconds>(timeout, std::chrono::years{100}),

@@ -2,6 +2,7 @@
 #include "runtime/client/network_session.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/client/callback_thread.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/dial.hpp"
@@ -11,6 +12,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <caf/scoped_actor.hpp>
+#include <caf/thread_hook.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -25,6 +27,18 @@ constexpr std::chrono::milliseconds handshake_timeout{1'000};
 constexpr std::chrono::milliseconds backoff_min{20};
 constexpr std::chrono::milliseconds backoff_max{1'000};
 constexpr duration suspect_after = std::chrono::seconds{2};  // of silence on a connection
+
+class callback_thread_hook final : public caf::thread_hook {
+public:
+  explicit callback_thread_hook(const backend* owner) : owner_(owner) {}
+
+  void init(caf::actor_system&) override {}
+  void thread_started() override { callback_thread_of = owner_; }
+  void thread_terminates() override {}
+
+private:
+  const backend* owner_;
+};
 
 }  // namespace
 
@@ -45,6 +59,7 @@ network_session::network_session(client_options options) : options_(std::move(op
   config_ = std::make_unique<caf::actor_system_config>();
   config_->set("caf.scheduler.policy", "sharing");
   config_->set("caf.scheduler.max-threads", 1);
+  config_->add_thread_hook<callback_thread_hook>(this);
   transport::load(*config_, suspect_after);
   const logger_release release;
   system_ = std::make_unique<caf::actor_system>(*config_);
@@ -88,8 +103,10 @@ stream_factory network_session::make_streams() {
 void network_session::close() {
   {
     const std::lock_guard lock{mutex_};
-    if (std::exchange(closing_, true))
+    if (closing_)
       return;
+    reject_wait_in_callback(this);
+    closing_ = true;
   }
   changed_.notify_all();
   auto actor = stop();
