@@ -18,11 +18,11 @@ def prepare_context() -> None:
     isolation.hide("/var/lib", "/var/cache")
 
 
-def build(tag: str, *options: str, file: Path = CLOUD / "Containerfile") -> Path:
+def build(tag: str, *options: str, file: Path = CLOUD / "Containerfile", repository: str = "quorate") -> Path:
     """Returns an archive like that of `docker save`."""
     buildah = ["buildah", "--root=/var/lib/images", "--runroot=/run/images", "--storage-driver=vfs"]
     archive = Path(f"image-{tag}.tar").resolve()
-    name = f"localhost/quorate:{tag}"
+    name = f"localhost/{repository}:{tag}"
     output(*buildah, "bud", "--isolation=chroot", "--pull-never", "-f", file, "-t", name, *options, CONTEXT)
     output(*buildah, "push", name, f"docker-archive:{archive}:{name}")
     return archive

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The chart and the plain manifest on a real kubelet. No acknowledged write may be lost."""
+"""The chart, the plain manifest and kubeadm's etcd on a real kubelet. No acknowledged write may be lost."""
 import contextlib
 import json
+import os
 import ssl
 import unittest
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import yaml
 
 import addons
+import kubeadm
 import kubernetes
 from programs import CLOUD, PROGRAMS, ROOT, output, print_tails, spawn, wait_until
 from release import TIMEOUT, Release
@@ -22,7 +25,7 @@ def setUpModule() -> None:
     try:
         kubernetes.start(VERSION)
     except AssertionError:
-        print_tails(list(Path().glob("*.log")), 15)
+        print_tails([*Path().glob("*.log"), *Path("/var/log/pods").glob("*/etcd/*.log")], 15)
         raise
     addons.start()
 
@@ -273,3 +276,39 @@ class KubeletTest(unittest.TestCase):
         with release.under_load("restored"):
             self.assertEqual(release.cli("scan", "after-the-backup"), "")
             wait_until("three voters", lambda: release.roles() == VOTERS)
+
+
+class StaticPodTest(unittest.TestCase):
+    """kubeadm's unchanged pod for etcd, which holds the data of this Kubernetes."""
+
+    def wait_for_probes(self, restarts: int) -> dict[str, Any]:
+        """Returns the container's status once the kubelet reports it as ready."""
+        def ready() -> dict[str, Any] | None:
+            pod = kubernetes.api(f"/api/v1/namespaces/kube-system/pods/etcd-{os.uname().nodename}")
+            statuses = pod["status"].get("containerStatuses", []) if pod["kind"] == "Pod" else []
+            return next((one for one in statuses if one["ready"] and one["restartCount"] >= restarts), None)
+
+        status = wait_until("etcd's pod to be ready", ready)
+        self.assertEqual(status["restartCount"], restarts)
+        return status
+
+    def test_the_apiserver_keeps_its_objects_when_the_container_ends(self) -> None:
+        [container] = yaml.safe_load(kubeadm.MANIFEST.read_text())["spec"]["containers"]
+        self.assertLessEqual({"startupProbe", "livenessProbe", "readinessProbe"}, set(container))
+        status = self.wait_for_probes(restarts=0)
+        path = "/api/v1/namespaces/default/configmaps"
+        for restarts, (signal, exit_code) in enumerate((("SIGKILL", 137), ("SIGTERM", 0)), start=1):
+            created = kubernetes.api(path, {"metadata": {"name": signal.lower()}, "data": {"a": "b"}})
+            self.assertEqual(created["kind"], "ConfigMap", created)
+            output("ctr", f"--address={kubernetes.SOCKET}", "--namespace=k8s.io", "tasks", "kill",
+                   f"--signal={signal}", status["containerID"].removeprefix("containerd://"))
+            status = self.wait_for_probes(restarts)
+            self.assertEqual(status["lastState"]["terminated"]["exitCode"], exit_code)
+            self.assertEqual(kubernetes.api(f"{path}/{signal.lower()}"), created)
+        wait_until("a liveness probe to pass", self.liveness_probe_has_passed)
+
+    def liveness_probe_has_passed(self) -> bool:
+        metrics = output("kubectl", kubernetes.KUBECONFIG, "get",
+                         f"--raw=/api/v1/nodes/{os.uname().nodename}/proxy/metrics/probes")
+        labels = ('container="etcd"', 'probe_type="Liveness"', 'result="successful"')
+        return any(all(label in line for label in labels) for line in metrics.splitlines())

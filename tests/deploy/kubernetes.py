@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Starts Kubernetes with one machine in the test's namespaces. Its apiserver stores its data in Quorate."""
+"""Starts Kubernetes with one machine in the test's namespaces. Its etcd is Quorate, in kubeadm's pod."""
 import functools
 import http.client
 import json
@@ -11,6 +11,7 @@ from typing import Any
 
 import image
 import isolation
+import kubeadm
 from programs import PROGRAMS, attempt, output, spawn, wait_until
 
 ADDRESS = "192.0.2.1"
@@ -84,7 +85,7 @@ def prepare_machine() -> None:
                       LD_LIBRARY_PATH=str(libraries), XTABLES_LIBDIR=str(libraries / "xtables"))
 
 
-def start_control_plane() -> None:
+def write_credentials() -> None:
     output(PROGRAMS / "quorate", "cert", f"--dir={PKI}", "init", "kubernetes", f"api@{ADDRESS},{API_SERVICE}")
     Path("tokens.csv").write_text(f"{TOKEN},admin,1,system:masters\n")
     server = {"server": f"https://{ADDRESS}:6443", "certificate-authority": f"{PKI}/ca.pem"}
@@ -93,10 +94,12 @@ def start_control_plane() -> None:
         "clusters": [{"name": "test", "cluster": server}],
         "users": [{"name": "test", "user": {"token": TOKEN}}],
         "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]})
-    store = "http://127.0.0.1:2379"
-    start_program(f"{PROGRAMS}/node_runtime", "etcd", "--data-dir=/var/lib/etcd",
-                  f"--listen-client-urls={store}", f"--advertise-client-urls={store}")
-    start_program("kube-apiserver", f"--etcd-servers={store}", f"--advertise-address={ADDRESS}",
+
+
+def start_control_plane() -> None:
+    # The apiserver exits if etcd takes long to start, and no kubelet restarts this one.
+    wait_for_command("curl", "--fail", "http://127.0.0.1:2381/readyz")
+    start_program("kube-apiserver", *kubeadm.APISERVER_OPTIONS, f"--advertise-address={ADDRESS}",
                   f"--service-cluster-ip-range={SERVICES}", f"--tls-cert-file={PKI}/api.pem",
                   f"--tls-private-key-file={PKI}/api.key", "--token-auth-file=tokens.csv",
                   "--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP",
@@ -127,10 +130,10 @@ def start_kubelet(images: list[Path]) -> None:
         "failSwapOn": False, "localStorageCapacityIsolation": False, "oomScoreAdj": 0,
         "evictionHard": {"memory.available": "0%"}, "imageGCHighThresholdPercent": 100,
         "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "volumePluginDir": "/var/lib/flex",
+        "staticPodPath": str(kubeadm.MANIFEST.parent),
         "syncFrequency": "10s", "authorization": {"mode": "AlwaysAllow"},
         "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}})
     start_program("kubelet", KUBECONFIG, "--config=kubelet.json", f"--node-ip={ADDRESS}")
-    wait_for_command("kubectl", KUBECONFIG, "wait", "--for=condition=Ready", f"node/{os.uname().nodename}")
 
 
 def wait_for_command(*command: object) -> None:
@@ -147,7 +150,10 @@ def start(tag: str) -> None:
     shutil.copy("/bin/sleep", image.CONTEXT)
     pause = image.CONTEXT / "pause"
     pause.write_text(f'FROM localhost/quorate:{tag}\nCOPY sleep /\nENTRYPOINT ["/sleep"]\nCMD ["infinity"]\n')
-    images = [image.build(tag), image.build("pause", file=pause)]
+    images = [image.build(tag), image.build("pause", file=pause), kubeadm.build_image()]
     prepare_machine()
-    start_control_plane()
+    write_credentials()
+    kubeadm.write_static_pod(ADDRESS, SOCKET)
     start_kubelet(images)
+    start_control_plane()
+    wait_for_command("kubectl", KUBECONFIG, "wait", "--for=condition=Ready", f"node/{os.uname().nodename}")

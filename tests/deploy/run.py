@@ -13,7 +13,7 @@ import isolation
 
 HERE = Path(__file__).resolve().parent
 DOWNLOADS = {"chart_test": ["helm"], "image_test": ["helm"],
-             "kubelet_test": ["helm", "kubernetes", "kubelet", "containerd", "rclone"]}
+             "kubelet_test": ["helm", "kubernetes", "kubelet", "kubeadm", "containerd", "rclone"]}
 SKIPPED = 77
 
 
