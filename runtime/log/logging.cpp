@@ -37,9 +37,11 @@ std::string json_string(std::string_view text) {
 }
 
 std::unique_ptr<spdlog::formatter> formatter_for(std::string_view node, log_format format) {
-  const auto json = format == log_format::json;
+  const auto json = format != log_format::text;
   std::string pattern =
       json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",)" : "%Y-%m-%dT%H:%M:%S.%eZ %L ";
+  if (format == log_format::etcd_json)
+    pattern += R"("ts":"%Y-%m-%dT%H:%M:%S.%fZ",)";
   for (const auto c : json ? "\"node\":" + json_string(node) + "," : printable(node))
     pattern += c == '%' ? std::string{"%%"} : std::string{c};
   pattern += json ? "%v}" : node.empty() ? "%v" : " %v";
@@ -60,13 +62,15 @@ std::string_view area_of(std::string_view prefix) {
 
 /// The line behind its time, its level and the node's name.
 std::string composed(std::string_view prefix, std::string_view line, log_format format) {
-  if (format == log_format::json) {
+  if (format != log_format::text) {
     auto out = "\"area\":" + json_string(area_of(prefix));
     for (auto rest = prefix; rest.find(' ') != std::string_view::npos;) {
       rest.remove_prefix(rest.find(' ') + 1);
       append_number_of(out, area_of(rest), 'g', "group");
       append_number_of(out, area_of(rest), 'e', "epoch");
     }
+    if (format == log_format::etcd_json)
+      out += ",\"caller\":" + json_string(area_of(prefix)) + ",\"msg\":" + json_string(line);
     return out + ",\"message\":" + json_string(line);
   }
   auto text = printable(prefix);

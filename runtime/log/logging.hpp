@@ -29,6 +29,8 @@ enum class log_format : std::uint8_t {
   text,  ///< "2026-11-27T12:00:00.123Z I n2 acceptor g0 e0 promised 5.n2"
   /// {"time":"2026-11-27T12:00:00.123Z","level":"info","node":"n2","area":"acceptor","group":0,"epoch":0,"message":"promised 5.n2"}
   json,
+  /// Like `json`, and repeats time, area and message as "ts", "caller" and "msg" for collectors of etcd's log.
+  etcd_json,
 };
 
 struct log_target {

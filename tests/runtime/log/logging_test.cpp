@@ -112,6 +112,19 @@ TEST_CASE("with --log-format=json each line is an object, whatever stands in it"
   CHECK(heard.size() == 2);
 }
 
+TEST_CASE("in etcd mode a line has etcd's fields as well") {
+  const quiet_after quiet;
+  const auto line = nlohmann::json::parse(stderr_of([] {
+    REQUIRE(!start_logging("n1", log_level::info, {log_format::etcd_json, {}}));
+    log(severity::info, "acceptor g0 e12", "says \"x\"");
+  }));
+  CHECK(line.at("msg") == "says \"x\"");
+  CHECK(line.at("message") == line.at("msg"));
+  CHECK(line.at("caller") == "acceptor");
+  const auto time = line.at("time").get<std::string>();
+  CHECK(line.at("ts").get<std::string>().starts_with(time.substr(0, time.find('Z'))));
+}
+
 TEST_CASE("only lines of the level or above are written") {
   const quiet_after quiet;
   const auto count = [](log_level level) {
