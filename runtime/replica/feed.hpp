@@ -119,7 +119,6 @@ private:
   shared_rules view_rules_;  ///< of `view_`; null if they cannot be read
   log_index at_;
   bool watching_ = false;
-  bool gathering_ = false;
 };
 
 }  // namespace quorate
