@@ -121,6 +121,13 @@ status spec_reader::check_keys() {
         contains(known_.syncs, section))
       continue;  // read_options judges these
     const auto kind = kind_of_key(pattern);
+    const auto selects_section = [&](const char* path) {
+      const auto* value = value_at(path);
+      return value != nullptr && !section.empty() && caf::to_string(*value) == section;
+    };
+    if (!kind && std::ranges::any_of(std::array{"cluster.protocol", "cluster.balancer", "cluster.sync"},
+                                     selects_section))
+      continue;  // read_names reports the missing plug-in
     if (!kind)
       return unknown_key(key.path);
     if (key.has_size && kind != value_kind::size)
