@@ -40,27 +40,27 @@ std::string sample_peer_address(const cluster_spec& spec, const node_spec& self)
 }  // namespace
 
 node_spec with_reachable_binds(const cluster_spec& spec, node_spec self, node_logger& log) {
-  const auto& name = self.host;
-  if (name.empty() || ip_address(name) ||
-      (self.listen_host != name && self.http_host != name && self.etcd_host != name))
-    return self;
-  const auto own = first_address_of(name);
-  if (!is_loopback(own))
-    return self;
-  const auto peer = sample_peer_address(spec, self);
-  if (is_loopback(peer))
-    return self;  // the cluster runs on one machine
-  // The peers' names may resolve only later.
-  const auto has_remote_peers = !peer.empty() || (spec.nodes.size() > 1 && own == debian_own_address);
-  const std::string wildcard = peer.find(':') == std::string::npos ? "0.0.0.0" : "::";
-  const auto cause = name + " resolves to " + own + " here, which other machines cannot reach; ";
+  std::optional<std::string> peer;
   const auto choose = [&](const std::string& key, std::string& host, std::uint16_t port, bool is_encrypted) {
-    if (host != name)
+    const auto own = host.empty() || ip_address(host) ? "" : first_address_of(host);
+    if (!is_loopback(own))
       return;
+    if (!peer)
+      peer = sample_peer_address(spec, self);
+    // The peers' names may resolve only later.
+    const auto has_remote_peers =
+        peer->empty() ? spec.nodes.size() > 1 && own == debian_own_address : !is_loopback(*peer);
+    const std::string wildcard = peer->find(':') == std::string::npos ? "0.0.0.0" : "::";
+    const auto cause = host + " resolves to " + own + " here, which other machines cannot reach; ";
     const auto setting = key + " = \"" + endpoint(wildcard, port) + "\"";
-    if (is_encrypted && has_remote_peers) {
+    // A name that the peers do not use may be meant for this machine only.
+    if (is_encrypted && has_remote_peers && host == self.host) {
       host = wildcard;
       log.write(severity::info, "node", cause + "using " + setting);
+    } else if (is_loopback(*peer) && host == self.host) {
+      log.write(severity::info, "node",
+                "the cluster runs on one machine; " + key + " binds the loopback address " +
+                    endpoint(own, port));
     } else {
       log.write(severity::warning, "node",
                 cause + "correct /etc/hosts, or set " + setting + " for this node");

@@ -36,11 +36,14 @@ def start_inside(node: Node, config: str, *wrapper: str) -> None:
                                       f"--data-dir={node.directory}")
 
 
-def start_on_debian(node: Node, addresses: dict[str, str] = ADDRESSES, tls_keys: str = "") -> None:
+def start_on_debian(node: Node, addresses: dict[str, str] = ADDRESSES, tls_keys: str = "",
+                    host: str = "") -> None:
     """Every host in the config file is a name, and the node's own resolves to 127.0.1.1."""
     config = node.cluster.config().replace("tls {", "tls { " + tls_keys)
     for one in node.cluster.nodes:
         config = config.replace(one.row(), one.row().replace("127.0.0.1", f"{one.name}.example"))
+    if host:
+        config = config.replace(f'host = "{node.name}.example"', f'host = "{host}"')
     lines = [f"{ip} {name}.example\n" for name, ip in (addresses | {node.name: "127.0.1.1"}).items()]
     (node.cluster.path / f"{node.name}.hosts").write_text("".join(lines))
     start_inside(node, config, "unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"',
@@ -81,6 +84,15 @@ class MachineSetupTest(unittest.TestCase):
             start_on_debian(node, {"n2": "127.0.1.2"})
             self.assertFalse(is_exposed(node, node.peer_port) or is_exposed(node, node.http_port))
             self.assertNotIn("resolves to", node.log())
+            self.assertIn(f"http binds the loopback address 127.0.1.1:{node.http_port}", node.log())
+
+    @in_private_network
+    def test_a_node_warns_if_only_its_client_address_is_loopback(self) -> None:
+        with Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            start_on_debian(node, host=ADDRESSES["n1"])
+            self.assertTrue(is_exposed(node, node.peer_port))
+            self.assertRegex(node.log(), " W .*n1.example resolves to 127.0.1.1 .* or set http")
 
     @in_private_network
     def test_a_node_warns_if_its_certificate_lacks_an_advertised_host(self) -> None:
