@@ -72,5 +72,8 @@ enum class stream_side : std::uint8_t { dialled, accepted };
 using stream_factory = std::function<std::unique_ptr<byte_stream>(int descriptor, stream_side)>;
 
 [[nodiscard]] std::unique_ptr<byte_stream> plain_streams(int descriptor, stream_side side);
+/// Uses `tls` for a connection that begins with a TLS handshake, and no encryption for any other.
+/// \pre the other side sends first
+[[nodiscard]] stream_factory tls_or_plain_streams(stream_factory tls);
 
 }  // namespace quorate

@@ -102,6 +102,13 @@ listening_socket::~listening_socket() {
     ::close(descriptor_);
 }
 
+std::uint16_t listening_socket::port() const {
+  sockaddr_in6 at{};  // IPv4 has its port in the same place
+  socklen_t size = sizeof at;
+  ::getsockname(descriptor_, reinterpret_cast<sockaddr*>(&at), &size);
+  return at.sin6_family == AF_UNIX ? 0 : ntohs(at.sin6_port);
+}
+
 listening_socket listening_socket::share() const {
   return {::fcntl(descriptor_, F_DUPFD_CLOEXEC, 0), address_};
 }

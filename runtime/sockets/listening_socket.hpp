@@ -38,6 +38,8 @@ public:
   [[nodiscard]] bool is_open() const { return descriptor_ >= 0; }
   /// The IP address that was bound.
   [[nodiscard]] const std::string& address() const { return address_; }
+  /// The TCP port that was bound; 0 if there is none.
+  [[nodiscard]] std::uint16_t port() const;
   /// The descriptor, non-blocking and closed on exec; the caller's from now on. -1 where there is none.
   [[nodiscard]] int release() { return std::exchange(descriptor_, -1); }
 

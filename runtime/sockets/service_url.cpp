@@ -41,7 +41,8 @@ std::optional<service_url> parse_service_url(std::string_view text) {
   if (!host)
     host = host_name(parts->host);
   const auto* const end = parts->port.data() + parts->port.size();
-  if (!host || std::from_chars(parts->port.data(), end, url.port).ptr != end || url.port == 0)
+  const auto port = std::from_chars(parts->port.data(), end, url.port);
+  if (!host || port.ptr != end || port.ec != std::errc{})
     return std::nullopt;
   url.host = std::move(*host);
   return url;
@@ -49,10 +50,8 @@ std::optional<service_url> parse_service_url(std::string_view text) {
 
 std::optional<service_url> parse_peer_url(std::string_view text) {
   auto url = parse_service_url(text);
-  if (!url || url->host.empty())
-    return std::nullopt;
   // Recipes for a single member advertise the wildcard address, which Linux connects to loopback.
-  if (is_wildcard(url->host))
+  if (url && (url->host.empty() || is_wildcard(url->host)))
     url->host = "127.0.0.1";
   return url;
 }

@@ -26,7 +26,7 @@ struct service_url {
 
 /// Accepts http[s]://HOST:PORT, where no host means 0.0.0.0, and unix[s]://PATH.
 [[nodiscard]] std::optional<service_url> parse_service_url(std::string_view text);
-/// Accepts only an address that another node can dial.
+/// The same, with the host that another node dials. It cannot dial port 0, which a Unix socket also has.
 [[nodiscard]] std::optional<service_url> parse_peer_url(std::string_view text);
 
 /// The items of a list with commas, without surrounding white space. Empty items are dropped.
