@@ -116,7 +116,37 @@ status write_both(const std::string& path, const own_certificate& certificate, c
   return failed;
 }
 
+std::string alternative_names_of(const certificate_request& wanted) {
+  auto names = wanted.identity.empty() ? std::string{} : "URI:" + wanted.identity;
+  for (const auto& host : wanted.hosts) {
+    std::array<unsigned char, 16> address{};
+    const auto numeric = ::inet_pton(AF_INET, host.c_str(), address.data()) == 1 ||
+                         ::inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
+    names += (names.empty() ? "" : ",") + std::string{numeric ? "IP:" : "DNS:"} + host;
+  }
+  return names;
+}
+
 }  // namespace
+
+status provide_self_signed(const std::string& certificate_file, const std::string& key_file,
+                           const certificate_request& wanted) {
+  if (const auto old = read_certificate(certificate_file);
+      old && X509_cmp_current_time(X509_get0_notAfter(old.get())) > 0 &&
+      ::access(key_file.c_str(), F_OK) == 0)
+    return std::nullopt;
+  const own_key key{EVP_EC_gen("P-256")};
+  const auto made = blank_certificate(key.get(), "etcd", wanted.begins, wanted.valid);
+  X509_set_issuer_name(made.get(), X509_get_subject_name(made.get()));
+  if (!add_extension(made.get(), made.get(), NID_basic_constraints, "critical,CA:FALSE") ||
+      !add_extension(made.get(), made.get(), NID_subject_alt_name, alternative_names_of(wanted)) ||
+      X509_sign(made.get(), key.get(), EVP_sha256()) == 0)
+    return unwritten(certificate_file);
+  // A crash must not leave the old certificate beside the new key.
+  ::unlink(certificate_file.c_str());
+  const auto failed = write_key(key_file, key);
+  return failed ? failed : write_certificates(certificate_file, {&made, 1});
+}
 
 status make_authority(const std::string& path, const std::string& name) {
   const own_key key{EVP_EC_gen("P-256")};
@@ -263,13 +293,7 @@ status issue_certificate(const std::string& ca, const std::string& path, const c
       blank_certificate(key.get(), wanted.identity.substr(wanted.identity.rfind('/') + 1, ub_common_name),
                         wanted.begins, wanted.valid);
   X509_set_issuer_name(made.get(), X509_get_subject_name(issuer.get()));
-  auto names = wanted.identity.empty() ? std::string{} : "URI:" + wanted.identity;
-  for (const auto& host : wanted.hosts) {
-    std::array<unsigned char, 16> address{};
-    const auto numeric = ::inet_pton(AF_INET, host.c_str(), address.data()) == 1 ||
-                         ::inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
-    names += (names.empty() ? "" : ",") + std::string{numeric ? "IP:" : "DNS:"} + host;
-  }
+  const auto names = alternative_names_of(wanted);
   // Who trusts a node must not be led to somebody else.
   const auto* uses =
       wanted.identity.find("/user/") != std::string::npos ? "clientAuth" : "serverAuth,clientAuth";

@@ -25,6 +25,9 @@ struct certificate_request {
 /// The same for a certificate that the authority `ca` (.pem and .key) signs. It is recorded in `ca`.issued.
 [[nodiscard]] status issue_certificate(const std::string& ca, const std::string& path,
                                        const certificate_request& wanted);
+/// Writes a self-signed certificate for `wanted.hosts` and its key, unless both exist and it has not expired.
+[[nodiscard]] status provide_self_signed(const std::string& certificate_file, const std::string& key_file,
+                                         const certificate_request& wanted);
 
 /// Makes a new key and certificate in place of `path`.pem and .key: for whom it was, and where, for so long again. The old ones are kept as
 /// `path`.pem.old and .key.old.

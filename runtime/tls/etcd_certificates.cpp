@@ -82,13 +82,14 @@ bool is_peer_for_host(std::string_view principal, const std::string& host) {
 
 status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
   rules_ = *files.etcd;
-  asks_for_certificate_ = rules_.is_for_peers || !files.ca.empty();
+  asks_for_certificate_ =
+      !rules_.self_signed && (rules_.is_for_peers || rules_.names_users || !files.ca.empty());
   ERR_clear_error();
   SSL_CTX_set_min_proto_version(context, rules_.allows_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(context, rules_.allows_tls_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
   // Go trusts every certificate in the file, also an intermediate without its root.
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
-  if (files.ca.empty() && rules_.is_for_peers)
+  if (files.ca.empty() && asks_for_certificate_)
     SSL_CTX_set_default_verify_paths(context);
   else if (!files.ca.empty() && SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1)
     return unusable(files.ca + " holds no certificates");
@@ -158,14 +159,23 @@ std::string etcd_certificates::fault_of(X509* certificate, STACK_OF(X509) * betw
              : "it is not for an allowed host name";
 }
 
+std::string etcd_certificates::log_phrase(stream_side side, bool breaks_rule) const {
+  const auto is_alert = ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE;
+  const std::string cause = breaks_rule ? "; client certificate authentication failed"
+                            : is_alert  ? "; remote error: tls: bad certificate"
+                                        : "";
+  const std::string port = rules_.is_for_peers ? "peer" : "client";
+  return side == stream_side::dialled ? cause : "; rejected connection on " + port + " endpoint" + cause;
+}
+
 std::string etcd_certificates::identity_of(X509* certificate, const std::string& common_name,
                                            stream_side side) const {
   if (rules_.is_for_peers)
-    return side == stream_side::accepted && rules_.accepts_any_host
+    return side == stream_side::accepted &&
+                   (rules_.accepts_any_host || pem::request_of(certificate).hosts.empty())
                ? std::string{node_prefix}.append(any_peer_host)
                : peer_principal_of(certificate);
-  // In etcd, the name of the built-in administrator has no privileges.
-  const auto names_user = rules_.names_users && is_user_name(common_name) && common_name != "admin";
+  const auto names_user = rules_.names_users && is_user_name(common_name);
   return names_user ? std::string{user_prefix} + common_name : std::string{unnamed_certificate};
 }
 

@@ -23,6 +23,9 @@ public:
   /// `common_name` is the certificate's only one, or empty.
   [[nodiscard]] std::string identity_of(X509* certificate, const std::string& common_name,
                                         stream_side side) const;
+  /// etcd's words for the connection that has just failed, which alerts on logs search for. May be empty.
+  [[nodiscard]] std::string log_phrase(stream_side side, bool breaks_rule) const;
+  [[nodiscard]] bool verifies() const { return asks_for_certificate_; }
   [[nodiscard]] const std::vector<certificate_expiry>& expiries() const { return expiries_; }
 
 private:

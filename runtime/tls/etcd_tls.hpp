@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/tls/certificates.hpp"
 #include "runtime/tls/tls_context.hpp"
 
 #include <string_view>
@@ -23,6 +24,8 @@ struct etcd_tls {
   bool allows_tls_1_2 = true;
   bool allows_tls_1_3 = true;
   std::vector<std::string> cipher_suites = {};  ///< by their IANA names; empty: the default
+  /// For --auto-tls and --peer-auto-tls. The other end is then neither verified nor identified.
+  std::optional<certificate_request> self_signed = std::nullopt;
 };
 
 /// Whether the peer with this byte_stream::principal has a certificate for `host`, an address or name in its canonical spelling.

@@ -228,8 +228,10 @@ void tls_stream::shake_hands() {
     principal_.clear();
     state_ = state::lost;
   } else if (auto* certificate = SSL_get0_peer_certificate(ssl_); certificate != nullptr) {
-    // The accepting side has done this during the handshake.
-    if (side_ == stream_side::dialled && !identify(certificate, SSL_get_peer_cert_chain(ssl_)))
+    // The accepting side has identified its peer during the handshake.
+    if (material_->etcd() != nullptr && !material_->etcd()->verifies())
+      SSL_set_verify_result(ssl_, X509_V_OK);
+    else if (side_ == stream_side::dialled && !identify(certificate, SSL_get_peer_cert_chain(ssl_)))
       wrong = rejection_;
   } else if (judge_ && side_ == stream_side::accepted) {
     state_ = state::asking;
@@ -278,7 +280,7 @@ void tls_stream::look_again() {
   const auto [now, version] = context_->now();
   version_ = version;
   auto* certificate = SSL_get0_peer_certificate(ssl_);
-  if (certificate == nullptr)
+  if (certificate == nullptr || principal_.empty())
     return;
   if (const auto why = now->fault_of(certificate, SSL_get_peer_cert_chain(ssl_), principal_, true);
       !why.empty())
@@ -287,7 +289,9 @@ void tls_stream::look_again() {
 
 void tls_stream::refuse(const std::string& why) {
   state_ = state::lost;
-  refused_(address_behind(descriptor_), why);
+  const auto* etcd = material_->etcd();
+  refused_(address_behind(descriptor_),
+           etcd != nullptr ? why + etcd->log_phrase(side_, !rejection_.empty()) : why);
 }
 
 void tls_stream::flush() {
