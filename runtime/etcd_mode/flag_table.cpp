@@ -12,6 +12,7 @@ using enum flag::treatment;
 constexpr flag known_flags[] = {
     {"name", used, "default", "the member's name"},
     {"data-dir", used, "", "the data directory; default NAME.etcd"},
+    {"wal-dir", used, "", "where etcd has left its WAL; only for the import"},
     {"listen-peer-urls", used, "http://localhost:2380", "where to listen for peers"},
     {"listen-client-urls", used, "http://localhost:2379", "where to listen for clients; also unix://PATH"},
     {"listen-client-http-urls", used, "", "further URLs for clients"},
@@ -21,19 +22,24 @@ constexpr flag known_flags[] = {
     {"initial-cluster", used, "", "NAME=URL of all members; default this one alone"},
     {"initial-cluster-state", used, "new", "new, or existing after etcdctl member add"},
     {"initial-cluster-token", used, "etcd-cluster", "must be equal on all first members"},
-    {"force-new-cluster", used, "false", "continue as the only member, once"},
+    {"force-new-cluster", used, "false", "continue as the only member"},
     {"cert-file", used, "", "the certificate for https client URLs"},
     {"key-file", used, "", "its key"},
     {"trusted-ca-file", used, "", "require a client certificate of this CA"},
     {"client-cert-auth", used, "false", "take that certificate's common name as the user"},
     {"client-crl-file", used, "", "revoked client certificates"},
     {"client-cert-allowed-hostname", used, "", "accept only client certificates for these hosts"},
+    {"client-cert-allowed-cn", used, "", "accept only client certificates with these common names"},
+    {"auto-tls", used, "false", "without --cert-file, create a self-signed certificate"},
+    {"peer-auto-tls", used, "false", "the same for peers, which are then not verified"},
+    {"self-signed-cert-validity", used, "1", "years"},
+    {"host-whitelist", used, "*", "a list is refused unless all client URLs have TLS"},
     {"peer-cert-file", used, "", "the certificate for https peer URLs"},
     {"peer-key-file", used, "", "its key"},
     {"peer-client-cert-file", used, "", "another certificate for dialling peers"},
     {"peer-client-key-file", used, "", "its key"},
     {"peer-trusted-ca-file", used, "", "the CA of peers; default the system's"},
-    {"peer-client-cert-auth", used, "false", "insist on https; with it, peers always need a certificate"},
+    {"peer-client-cert-auth", used, "false", "implied by --peer-cert-file on https URLs"},
     {"peer-crl-file", used, "", "revoked peer certificates"},
     {"peer-cert-allowed-cn", used, "", "accept only peer certificates with these common names"},
     {"peer-cert-allowed-hostname", used, "", "accept only peer certificates for these hosts"},
@@ -68,13 +74,7 @@ constexpr flag known_flags[] = {
     {"discovery-srv", refused, "", "list the members in --initial-cluster"},
     {"discovery-token", refused, "", "list the members in --initial-cluster"},
     {"discovery-endpoints", refused, "", "list the members in --initial-cluster"},
-    {"enable-v2", refused, "false", "only the v3 API is served"},
-    {"enable-v2v3", refused, "", "only the v3 API is served"},
     {"proxy", refused, "off", "only the v3 API is served"},
-    {"auto-tls", refused, "false", "give --cert-file and --key-file"},
-    {"peer-auto-tls", refused, "false", "give --peer-cert-file and --peer-key-file"},
-    {"wal-dir", refused, "", "the journal is in the data directory"},
-    {"host-whitelist", refused, "*", "use https client URLs instead"},
 
     {"snapshot-count", ignored},
     {"snapshot-catchup-entries", ignored},
@@ -100,19 +100,22 @@ constexpr flag known_flags[] = {
     {"cors", ignored},
     {"client-cert-file", ignored},
     {"client-key-file", ignored},
-    {"self-signed-cert-validity", ignored},
+    {"enable-v2v3", ignored},
+    {"wait-cluster-ready-timeout", ignored},
+    {"discovery-insecure-*", ignored, "false"},
     {"discovery-fallback", ignored},
     {"discovery-proxy", ignored},
     {"discovery-srv-name", ignored},
-    {"proxy-failure-wait", ignored},
-    {"proxy-refresh-interval", ignored},
-    {"proxy-dial-timeout", ignored},
-    {"proxy-write-timeout", ignored},
-    {"proxy-read-timeout", ignored},
-    {"distributed-tracing-address", ignored},
-    {"distributed-tracing-service-name", ignored},
-    {"distributed-tracing-instance-id", ignored},
-    {"distributed-tracing-sampling-rate", ignored},
+    {"discovery-dial-timeout", ignored},
+    {"discovery-request-timeout", ignored},
+    {"discovery-keepalive-*", ignored},
+    {"discovery-cert", ignored},
+    {"discovery-key", ignored},
+    {"discovery-cacert", ignored},
+    {"discovery-user", ignored},
+    {"discovery-password", ignored},
+    {"proxy-*", ignored},
+    {"distributed-tracing-*", ignored},
     {"corrupt-check-time", ignored},
     {"compact-hash-check-time", ignored},
     {"compaction-batch-limit", ignored},
@@ -139,6 +142,24 @@ constexpr flag known_flags[] = {
     {"memory-mlock", ignored, "false"},
     {"txn-mode-write-with-shared-buffer", ignored, "false"},
     {"stop-grpc-service-on-defrag", ignored, "false"},
+    {"enable-v2", ignored, "false"},
+    {"set-member-localaddr", ignored, "false"},
+    {"next-cluster-version-compatible", ignored, "false"},
+    // etcd ignores these too.
+    {"cluster-active-size", ignored, "false"},
+    {"cluster-remove-delay", ignored, "false"},
+    {"cluster-sync-interval", ignored, "false"},
+    {"config", ignored, "false"},
+    {"force", ignored, "false"},
+    {"max-result-buffer", ignored, "false"},
+    {"max-retry-attempts", ignored, "false"},
+    {"peer-heartbeat-interval", ignored, "false"},
+    {"peer-election-timeout", ignored, "false"},
+    {"retry-interval", ignored, "false"},
+    {"snapshot", ignored, "false"},
+    {"v", ignored, "false"},
+    {"vv", ignored, "false"},
+    {"test.*", ignored, "false"},
 };
 
 }  // namespace
@@ -150,7 +171,10 @@ std::span<const flag> all_flags() {
 const flag* find_flag(std::string_view name) {
   if (constexpr std::string_view prefix = "experimental-"; name.starts_with(prefix))
     name.remove_prefix(prefix.size());
-  const auto* found = std::ranges::find(known_flags, name == "h" ? "help" : name, &flag::name);
+  const auto* found = std::ranges::find_if(known_flags, [name](const flag& one) {
+    return one.name.ends_with('*') ? name.starts_with(one.name.substr(0, one.name.size() - 1))
+                                   : one.name == (name == "h" ? "help" : name);
+  });
   return found == std::end(known_flags) ? nullptr : found;
 }
 
@@ -159,8 +183,9 @@ std::string help_page() {
   std::string out =
       "Usage: etcd [FLAG...], or node_runtime etcd [FLAG...]\n\n"
       "Runs a Quorate node in the place of etcd. A flag --a-b can also be the variable ETCD_A_B.\n";
-  for (const auto& [handling, title] :
-       {std::pair{used, "Flags"}, {refused, "Refused"}, {ignored, "Accepted without effect"}}) {
+  for (const auto& [handling, title] : {std::pair{used, "Flags"},
+                                        {refused, "Refused for a member without data"},
+                                        {ignored, "Accepted without effect"}}) {
     out.append("\n").append(title).append(":\n");
     for (const auto& one : known_flags) {
       if (one.handling != handling)

@@ -14,10 +14,10 @@ struct flag {
   enum class treatment : std::uint8_t {
     used,
     ignored,  ///< it tunes a part that Quorate does not have, and does not concern security
-    refused,  ///< unless it has its default
+    refused,  ///< unless it has its default, or the member has data, in which case etcd ignores it too
   };
 
-  std::string_view name;
+  std::string_view name;  ///< a final * stands for any ending
   treatment handling;
   std::string_view fallback = {};  ///< the default
   std::string_view text = {};      ///< of a used flag, its meaning; of a refused one, the remedy

@@ -26,22 +26,71 @@ std::string suggestion_for(const std::string& name) {
   return close.empty() ? " (see --help)" : "; did you mean " + close + "?";
 }
 
-/// The flag for a key in a section of the YAML file; empty if there is none.
-std::string flag_in_section(const std::string& section, const std::string& key) {
-  static const std::set<std::string> tls_keys{"cert-file",       "key-file",         "client-cert-file",
-                                              "client-key-file", "client-cert-auth", "trusted-ca-file",
-                                              "auto-tls"};
-  if (section == "socket-options")
-    return "socket-" + key;
-  const auto is_peer = section == "peer-transport-security";
+std::string lower_case(std::string text) {
+  std::ranges::transform(text, text.begin(),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return text;
+}
+
+/// Leaves out the flags that are actions: images set ETCD_VERSION, for example.
+const flag* find_setting(const std::string& name) {
+  return name == "version" || name == "help" || name == "h" ? nullptr : find_flag(name);
+}
+
+/// The flag for "key" or "section.key" in the YAML file; null if there is none.
+const flag* flag_for_key(const std::string& path) {
+  static const std::set<std::string> tls_keys{
+      "cert-file",        "key-file",        "client-cert-file", "client-key-file",
+      "client-cert-auth", "trusted-ca-file", "auto-tls",         "skip-client-san-verification"};
+  // Go also fills the fields of etcd's structures that have no documented key.
+  static const std::map<std::string, std::string> aliases{
+      {"clienttlsinfo.crlfile", "client-crl-file"},
+      {"peertlsinfo.crlfile", "peer-crl-file"},
+      {"peertlsinfo.skipclientsanverify", "peer-skip-client-san-verification"},
+      {"discovery-config.token", "discovery-token"},
+      // Many files in use have this spelling, which etcd overlooks.
+      {"peer-transport-security.peer-client-cert-auth", "peer-client-cert-auth"}};
+  if (const auto alias = aliases.find(path); alias != aliases.end())
+    return find_flag(alias->second);
+  const auto key = path.substr(path.find('.') + 1);
+  if (path.starts_with("socket-options."))
+    return find_flag("socket-" + key);
+  const auto is_peer = path.starts_with("peer-transport-security.");
+  if (!is_peer && !path.starts_with("client-transport-security."))
+    return find_setting(path);
   if (key == "allowed-cn" || key == "allowed-hostname")
-    return (is_peer ? "peer-cert-" : "client-cert-") + key;
-  if (is_peer && key == "skip-client-san-verification")
-    return "peer-" + key;
-  // Many files in use have this spelling, which etcd overlooks.
-  if (is_peer && key == "peer-client-cert-auth")
-    return key;
-  return !tls_keys.contains(key) ? "" : is_peer ? "peer-" + key : key;
+    return find_flag((is_peer ? "peer-cert-" : "client-cert-") + key);
+  return tls_keys.contains(key) ? find_flag(is_peer ? "peer-" + key : key) : nullptr;
+}
+
+/// Whether etcd would act on this key, for which there is no flag, to restrict access.
+bool is_unsafe_to_ignore(const std::string& path) {
+  return path.find("tlsinfo.allowed") != std::string::npos || path.ends_with("tlsinfo.ciphersuites") ||
+         (path.starts_with("hostwhitelist.") && !path.ends_with('*'));
+}
+
+/// The entries of a map, as etcd reads them: keys in any case, `<<` merged in its place, and the last one wins.
+std::map<std::string, YAML::Node> entries_of(const YAML::Node& map) {
+  constexpr std::size_t entries_max = 10'000;  // an alias can refer to itself
+  std::map<std::string, YAML::Node> out;
+  std::vector<std::pair<std::string, YAML::Node>> pending{{"<<", map}};
+  for (std::size_t count = 0; !pending.empty(); ++count) {
+    const auto [key, value] = pending.back();
+    pending.pop_back();
+    if (count + pending.size() > entries_max)
+      throw YAML::Exception{value.Mark(), "too many keys, or << refers to itself"};
+    if (key != "<<")
+      out.emplace(key, value);
+    else if (value.IsScalar())
+      throw YAML::Exception{value.Mark(), "<< needs a map or its alias"};
+    else if (value.IsSequence())
+      for (auto i = value.size(); i > 0; --i)
+        pending.emplace_back(key, value[i - 1]);
+    else
+      for (const auto& entry : value)
+        pending.emplace_back(lower_case(entry.first.Scalar()), entry.second);
+  }
+  return out;
 }
 
 YAML::Node load_yaml(const std::string& path) {
@@ -56,8 +105,10 @@ YAML::Node load_yaml(const std::string& path) {
 }
 
 std::string yaml_text(const YAML::Node& value) {
+  if (value.IsMap())
+    throw YAML::Exception{value.Mark(), "expected a value or a list, not a map"};
   if (!value.IsSequence())
-    return value.IsNull() ? "" : value.as<std::string>();
+    return value.Scalar();
   std::string list;
   for (const auto& item : value)
     list.append(list.empty() ? "" : ",").append(item.as<std::string>());
@@ -67,10 +118,12 @@ std::string yaml_text(const YAML::Node& value) {
 }  // namespace
 
 std::optional<duration> parse_go_duration(std::string_view text) {
-  static const std::map<std::string_view, duration> units{{"ns", 1ns}, {"us", 1us}, {"µs", 1us}, {"ms", 1ms},
-                                                          {"s", 1s},   {"m", 1min}, {"h", 1h}};
+  static const std::map<std::string_view, duration> units{{"ns", 1ns}, {"us", 1us}, {"µs", 1us}, {"μs", 1us},
+                                                          {"ms", 1ms}, {"s", 1s},   {"m", 1min}, {"h", 1h}};
   constexpr std::string_view digits = "0123456789.";
   constexpr double nanoseconds_max = 9e18;
+  const auto is_negative = text.starts_with('-');
+  text.remove_prefix(is_negative || text.starts_with('+') ? 1 : 0);
   if (text == "0")
     return duration{};
   double total = 0;
@@ -83,7 +136,7 @@ std::optional<duration> parse_go_duration(std::string_view text) {
     if (unit == units.end() || error != std::errc{} || end != number.data() + number.size())
       return std::nullopt;
     text.remove_prefix(unit->first.size());
-    total += count * static_cast<double>(unit->second.count());
+    total += is_negative ? 0 : count * static_cast<double>(unit->second.count());
   } while (!text.empty());
   return total < nanoseconds_max ? std::optional{duration{std::llround(total)}} : std::nullopt;
 }
@@ -119,12 +172,10 @@ void flag_values::read_environment(std::span<const std::string> environment) {
     const auto equals = entry.find('=');
     if (!entry.starts_with(prefix) || equals == std::string::npos)
       continue;
-    auto name = entry.substr(prefix.size(), equals - prefix.size());
-    std::ranges::transform(name, name.begin(), [](unsigned char c) {
-      return static_cast<char>(c == '_' ? '-' : std::tolower(c));
-    });
-    // Kubernetes sets ETCD_PORT and others for a service named etcd, and images set ETCD_VERSION.
-    if (const auto* known = find_flag(name); known != nullptr && name != "version")
+    auto name = lower_case(entry.substr(prefix.size(), equals - prefix.size()));
+    std::ranges::replace(name, '_', '-');
+    // Kubernetes sets ETCD_PORT and others for a service named etcd.
+    if (const auto* known = find_setting(name))
       set(*known, entry.substr(equals + 1));
     else
       unknown.push_back(printable(entry.substr(0, equals)));
@@ -163,34 +214,39 @@ void flag_values::read_file(const std::string& path) {
   const auto source = "--config-file: " + printable(path) + ": ";
   if (std::error_code error; std::filesystem::file_size(path, error) > file_bytes_max)
     throw bad_setting{source + (error ? error.message() : "it is larger than 1 MiB")};
-  const auto take = [&](const std::string& name, const std::string& key, const YAML::Node& value) {
-    const auto* known = find_flag(name);
-    auto given = yaml_text(value);
-    if (known == nullptr && !given.empty())
-      throw bad_setting{source + "unknown key " + quorate::quoted(key) + suggestion_for(key)};
+  const auto take = [&](const std::string& key, const YAML::Node& value) {
+    const auto* known = flag_for_key(key);
+    if (value.IsNull() || (value.IsScalar() && value.Scalar().empty()))
+      return;
+    if (is_unsafe_to_ignore(key))
+      throw bad_setting{source + quorate::quoted(key) +
+                        " is not supported; use the name of its flag as the key"};
+    if (known == nullptr)
+      return warnings_.push_back(source + "ignoring the unknown key " + quorate::quoted(key) +
+                                 suggestion_for(key.substr(key.find('.') + 1)));
+    auto given = known->handling == flag::treatment::ignored ? "given" : yaml_text(value);
     // Go writes a duration as nanoseconds.
-    if (name.ends_with("notify-interval") && !given.empty() &&
+    if (key.ends_with("notify-interval") && !given.empty() &&
         std::isdigit(static_cast<unsigned char>(given.back())) != 0)
       given += "ns";
-    if (known != nullptr)
+    if (!has(known->name) || (known->is_switch() && text(known->name) == "false"))
       set(*known, given);
   };
   try {
     const auto file = load_yaml(path);
     if (!file.IsMap() && !file.IsNull())
       throw bad_setting{source + "expected lines of the form \"key: value\""};
-    for (const auto& entry : file) {
-      const auto key = entry.first.as<std::string>();
-      if (!entry.second.IsMap()) {
-        take(key, key, entry.second);
-        continue;
-      }
-      if (key != "client-transport-security" && key != "peer-transport-security" && key != "socket-options")
-        throw bad_setting{source + "unknown section " + quorate::quoted(key)};
-      for (const auto& inner : entry.second)
-        take(flag_in_section(key, inner.first.as<std::string>()), key + "." + inner.first.as<std::string>(),
-             inner.second);
-    }
+    // Sections come first and win, because etcd reads the keys of TLS only there.
+    const auto entries = entries_of(file);
+    for (const auto& [section, keys] : entries)
+      if (keys.IsMap())
+        for (const auto& [key, value] : entries_of(keys))
+          take(std::string{section}.append(".").append(key), value);
+      else if (section.ends_with("-transport-security") && !keys.IsNull())
+        throw YAML::Exception{keys.Mark(), section + " needs indented lines of the form \"key: value\""};
+    for (const auto& [key, value] : entries)
+      if (!value.IsMap() || find_setting(key) != nullptr)
+        take(key, value);
   } catch (const YAML::BadFile&) {
     throw bad_setting{source + "it cannot be read"};
   } catch (const YAML::Exception& error) {
@@ -213,17 +269,19 @@ bool flag_values::is_on(std::string_view name) const {
   const auto value = spelling::folded(text(name));
   if (const auto parsed = spelling::parse_flag(value == "t" ? "true" : value == "f" ? "false" : value))
     return *parsed;
+  if (bool parsed = false; YAML::convert<bool>::decode(YAML::Node{value}, parsed))
+    return parsed;
   throw mistake(name, "is neither true nor false");
 }
 
 std::int64_t flag_values::number(std::string_view name, std::int64_t least, std::int64_t most) const {
-  const auto value = text(name);
-  // Helm prints large numbers with an exponent.
+  // Helm prints large numbers with an exponent, and Go allows 0x10 and 1_000.
+  auto value = text(name);
+  std::erase(value, '_');
   constexpr double exact_max = 9e15;
-  double parsed = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), parsed);
-  if (error != std::errc{} || end != value.data() + value.size() || !std::isfinite(parsed) ||
-      std::trunc(parsed) != parsed)
+  char* end = nullptr;
+  const auto parsed = std::strtod(value.c_str(), &end);
+  if (value.empty() || *end != 0 || !std::isfinite(parsed) || std::trunc(parsed) != parsed)
     throw mistake(name, "is not a whole number");
   const auto whole = static_cast<std::int64_t>(std::clamp(parsed, -exact_max, exact_max));
   if (whole < least || whole > most)

@@ -19,7 +19,7 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// As Go's time.ParseDuration, without negative values: "1h30m", "0.5s", "0".
+/// As Go's time.ParseDuration, but a negative value gives 0: "1h30m", "0.5s", "0".
 [[nodiscard]] std::optional<duration> parse_go_duration(std::string_view text);
 
 /// All functions throw `bad_setting`. A name must be that of a flag. An empty value counts as none.

@@ -54,23 +54,24 @@ std::string expanded_name(const caf::settings& entry) {
   return std::get<std::string>(std::move(name));
 }
 
-caf::settings own_entry(const caf::config_value& nodes, const std::string& name) {
+caf::settings own_entry(const caf::config_value& nodes, const settings& resolved) {
   if (const auto* list = caf::get_if<caf::config_value::list>(&nodes))
     for (const auto& one : *list)
       if (const auto* entry = caf::get_if<caf::settings>(&one);
-          entry != nullptr && expanded_name(*entry) == name)
+          entry != nullptr &&
+          (expanded_name(*entry) == resolved.name || expanded_name(*entry) == resolved.published_name))
         return *entry;
   return {};
 }
 
 /// Lets the ordinary reader check the keys, with placeholders for what the flags set.
-cluster_spec read_with_placeholders(const std::string& path, const std::string& name,
+cluster_spec read_with_placeholders(const std::string& path, const settings& resolved,
                                     const known_names& known) {
   auto text = read_extra_keys(path, known);
   auto& cluster = text.values["cluster"].as_dictionary();
   // `etcdctl member add` does not print the token, so the name cannot depend on it.
   cluster.emplace("name", "etcd");
-  auto own = own_entry(cluster["nodes"], name);
+  auto own = own_entry(cluster["nodes"], resolved);
   std::erase_if(text.keys, [](const spec_key& key) { return key.path.starts_with("cluster.nodes["); });
   for (const auto& [key, value] : own)
     text.keys.push_back({"cluster.nodes[0]." + key, {}});
@@ -95,7 +96,7 @@ void read_times(const flag_values& flags, cluster_spec& spec) {
   if (flags.has("heartbeat-interval"))
     spec.timeouts.heartbeat = milliseconds{flags.number("heartbeat-interval", 1, 10'000)};
   if (flags.has("election-timeout"))
-    spec.timeouts.suspect = milliseconds{flags.number("election-timeout", 10, 50'000)};
+    spec.timeouts.suspect = milliseconds{flags.number("election-timeout", 5, 50'000)};
   if (spec.timeouts.suspect < 2 * spec.timeouts.heartbeat)
     throw flags.mistake("election-timeout", "is less than twice --heartbeat-interval");
   const auto progress = parse_go_duration(flags.text("watch-progress-notify-interval"));
@@ -108,7 +109,7 @@ void read_times(const flag_values& flags, cluster_spec& spec) {
 }  // namespace
 
 cluster_spec spec_of(const flag_values& flags, const settings& resolved, const known_names& known) {
-  auto spec = read_with_placeholders(flags.text("quorate-config"), resolved.name, known);
+  auto spec = read_with_placeholders(flags.text("quorate-config"), resolved, known);
   if (!is_services_machine(spec.machine) && spec.machine != "key_value")
     throw bad_setting{R"(--quorate-config: cluster.machine must be "services" or "key_value")"};
   if (spec.users)

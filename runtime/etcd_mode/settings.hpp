@@ -11,19 +11,23 @@
 namespace quorate::etcd_mode {
 
 struct settings {
-  std::string name;
+  std::string name;            ///< the node's
+  std::string published_name;  ///< --name, for the member list
   std::string data_dir;
-  service_url peer_listener;
+  std::string wal_dir;                      ///< etcd's; empty: member/wal
+  service_url peer_listener;                ///< the one that is advertised by default
+  std::vector<service_url> peer_listeners;  ///< without Unix sockets
   std::vector<service_url> client_listeners;
   std::vector<service_url> metrics_listeners;
   std::vector<service_url> client_urls;  ///< advertised; not empty
   std::optional<tls_files> client_tls;
-  std::optional<tls_files> peer_tls;
+  std::optional<tls_files> peer_tls;  ///< also beside http listeners, to dial https peers
 
   // These count only until the node belongs to a cluster; see bootstrap.hpp.
   std::string initial_peer_urls;  ///< empty: not given
   std::string initial_cluster;    ///< empty: not given
   std::string token;
+  std::string bootstrap_refusal;  ///< why these flags cannot start a member without data; empty: they can
   bool joins = false;
   bool forces_new_cluster = false;
 
@@ -34,6 +38,7 @@ struct settings {
   duration kept_time{};  ///< see etcd::auto_compaction
   std::uint64_t kept_revisions = 0;
   std::chrono::seconds token_lifetime{};
+  bool has_jwt = false;  ///< the lifetime counts from the login
   unsigned bcrypt_cost = 0;
   bool serves_json = true;
 
@@ -48,6 +53,8 @@ struct settings {
 
 /// Whether a member can have this name: that of a host, or any other of up to 253 letters, digits and "-_.:@".
 [[nodiscard]] bool is_member_name(std::string_view name);
+/// etcd accepts any name. This writes each other byte as "_" and its number.
+[[nodiscard]] std::string node_name_of(std::string_view name);
 
 /// Throws `bad_setting`.
 [[nodiscard]] settings settings_of(const flag_values& flags);

@@ -14,11 +14,13 @@ namespace quorate {
 
 class etcd_boot;
 
-/// A socket of the etcd port.
+/// A socket of the etcd port, or one for peers in etcd mode.
 struct etcd_listener {
   listening_socket socket;
   bool is_encrypted = false;
   bool serves_methods = true;  ///< false: only probes and metrics
+  bool also_plain = false;     ///< beside TLS
+  std::string place = {};      ///< "host:port" as bound, or the path of a Unix socket
 };
 
 /// The resources and settings that a node's roles start from.
@@ -44,6 +46,7 @@ struct booted_node {
   std::vector<etcd_listener> etcd_listeners = {};  ///< from etcd's flags
   std::string etcd_addresses = {};                 ///< for the log
   bool serves_etcd = false;
+  std::vector<etcd_listener> peer_listeners = {};  ///< in etcd mode, instead of `peer_port`
 };
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.

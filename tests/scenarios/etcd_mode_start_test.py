@@ -86,14 +86,12 @@ class Start(unittest.TestCase):
     def test_a_setting_that_cannot_be_honoured_gets_one_error_and_creates_nothing(self):
         with EtcdCluster(1) as cluster:
             node, = cluster.nodes
-            (cluster.path / "typo.yml").write_text("client-transport-security:\n  client-cert-auht: true\n")
             for option, text in {
-                "--auto-tls": "--auto-tls is not supported", "--wal-dir=wal": "--wal-dir is not supported",
-                "--trusted-ca-file=": "--client-cert-auth needs", "--client-cert-auth=": "needs a value",
-                f"--listen-client-urls=http://{node.etcd_address}": "needs an https URL",
+                "--proxy=on": "--proxy is not supported", "--client-cert-auth=": "needs a value",
+                f"--discovery=http://{node.address}": "--discovery is not supported",
                 "--listen-peer-urls=127.0.0.1": "is not a URL", "--name=other": "has no member other",
                 "--cipher-suites=TLS_NONE": "TLS_NONE", "--peer-crl-file=absent.crl": "absent.crl",
-                "--key-file=certs/root.key": "root.key", "--config-file=typo.yml": "client-cert-auht",
+                "--key-file=certs/root.key": "root.key", "--cert-file=": "TLS needs --cert-file",
                 "--auto-compaction-retention=-1": "duration", "--quota-backend-bytes=8GB": "whole number",
                 "--initial-cluster-state=existing": "needs the other members",
             }.items():
@@ -118,7 +116,8 @@ class Start(unittest.TestCase):
         with EtcdCluster(2) as cluster:
             first, second = cluster.nodes
             second.start("--initial-cluster-token=other")
-            first.start("--peer-client-cert-file=certs/root.pem", "--peer-client-key-file=certs/root.key")
+            cluster.issue("far", "/CN=far", "subjectAltName=IP:192.0.2.1")
+            first.start("--peer-client-cert-file=certs/far.pem", "--peer-client-key-file=certs/far.key")
             second.wait_for_log("its certificate is not valid for the host of its peer URL")
             first.stop().start()
             first.wait_for_log("different --initial-cluster-token")
