@@ -47,8 +47,8 @@ public:
   [[nodiscard]] bool empty() const { return earlier_.empty() && behind_.empty() && next_.empty(); }
   /// \pre what `open` returns has been asked for
   void verify() const {
-    ENSURE(open_ != token{} || empty(), "a read waits, and no barrier is open for it");
-    ENSURE(open_.value <= count_, "a barrier is open that was never asked for");
+    QUORATE_ENSURE(open_ != token{} || empty(), "a read waits, and no barrier is open for it");
+    QUORATE_ENSURE(open_.value <= count_, "a barrier is open that was never asked for");
   }
 
 private:

@@ -70,7 +70,7 @@ public:
   void verify(Known known) const {
     verify();
     for (const auto& [id, who] : waiting_)
-      ENSURE(!known(id), text(id) + " was executed, and somebody waits for it");
+      QUORATE_ENSURE(!known(id), text(id) + " was executed, and somebody waits for it");
   }
 
 private:
