@@ -357,7 +357,12 @@ std::vector<node_id> membership::heard_by(node_id node) const {
 std::string membership::why_unreachable(node_id node, time_point now) const {
   if (is_heard(node, now))
     return " does not receive this node's messages: outbound one-way partition";
-  const auto others = heard_by(node);
+  auto others = heard_by(node);
+  // A report proves a broken link only if it is much newer than the silence: its sender may have died too.
+  std::erase_if(others, [&](node_id other) {
+    return !is_heard(other, now) || 2 * (meters_.at(other).silence(now) + claims_.at(other).hears.at(node)) >
+                                        meters_.at(node).silence(now);
+  });
   return others.empty()
              ? " is unreachable"
              : " is unreachable, but " + name_of(others.front(), setup_.members, setup_.newest.observers) +
