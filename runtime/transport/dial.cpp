@@ -20,7 +20,8 @@ constexpr std::chrono::seconds dial_timeout{3};
 }  // namespace
 
 std::variant<caf::strong_actor_ptr, failure> dial_peer(caf::actor_system& system, transport_guard& guard,
-                                                       const std::string& host, std::uint16_t port) {
+                                                       const std::string& host, std::uint16_t port,
+                                                       const stream_factory& streams) {
   const auto where = endpoint(host, port);
   // CAF's own way to connect blocks its one middleman actor, so the connection is made here.
   const auto socket = try_connect(host, port, connect_timeout, guard.dials_cancelled());
@@ -28,7 +29,7 @@ std::variant<caf::strong_actor_ptr, failure> dial_peer(caf::actor_system& system
     return failure{errc::io_failed, "no response from " + where + " (" + failed->message + ")"};
   std::set<std::string> interface;
   const auto deadline = transport_guard::clock::now() + dial_timeout;
-  auto handshake = guard.shake_hands(std::get<int>(socket), port, dial_timeout, interface);
+  auto handshake = guard.shake_hands(std::get<int>(socket), port, dial_timeout, interface, streams);
   if (handshake && system.assignable(interface, system.message_types<peer_handshake_actor>()))
     return handshake;
   auto message = where;

@@ -36,10 +36,9 @@ void transport::shared::dial_due() {
   const auto now = dial_schedule::clock::now();
   for (const auto& attempt : schedule.take_due(now)) {
     const auto& peer = *std::ranges::find(setup.others, attempt.node, &transport_peer::id);
-    const auto other_address = attempt.number % 2 == 1 && !peer.other_host.empty();
     auto& own = diallers.emplace_back();
     try {
-      own.thread = std::thread{[this, peer, other_address, &own] { run_attempt(peer, other_address, own); }};
+      own.thread = std::thread{[this, peer, attempt, &own] { run_attempt(peer, attempt.number, own); }};
     } catch (const std::system_error& e) {
       diallers.pop_back();
       const auto reason = std::string{"this node cannot start a thread: "} + e.what();
@@ -49,9 +48,11 @@ void transport::shared::dial_due() {
   }
 }
 
-std::string transport::shared::dial(const transport_peer& peer, bool other_address) {
+std::string transport::shared::dial(const transport_peer& peer, std::uint64_t attempt) {
+  const auto other_address = attempt % 2 == 1 && !peer.other_host.empty();
   const auto dialled = dial_peer(system, *guard, other_address ? peer.other_host : peer.host,
-                                 other_address ? peer.other_port : peer.port);
+                                 other_address ? peer.other_port : peer.port,
+                                 setup.streams_to ? setup.streams_to(peer.name, attempt) : nullptr);
   if (const auto* failed = std::get_if<failure>(&dialled))
     return failed->message;
   const auto& theirs = std::get<caf::strong_actor_ptr>(dialled);
@@ -65,8 +66,8 @@ std::string transport::shared::dial(const transport_peer& peer, bool other_addre
   return "it accepts connections but did not answer the hello; its log has the reason";
 }
 
-void transport::shared::run_attempt(const transport_peer& peer, bool other_address, dialler& own) {
-  const auto reason = dial(peer, other_address);
+void transport::shared::run_attempt(const transport_peer& peer, std::uint64_t attempt, dialler& own) {
+  const auto reason = dial(peer, attempt);
   std::unique_lock lock{mutex};
   if (const auto line = schedule.finish(peer.id, peer.name, reason, dial_schedule::clock::now());
       line && !stopping) {

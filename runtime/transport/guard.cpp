@@ -45,8 +45,8 @@ caf::actor basp_of(caf::actor_system& system) {
 class guarded_doorman final : public network::doorman_impl {
 public:
   guarded_doorman(network::default_multiplexer& multiplexer, int socket,
-                  std::shared_ptr<transport_guard> guard)
-      : doorman_impl(multiplexer, socket), guard_(std::move(guard)) {}
+                  std::shared_ptr<transport_guard> guard, stream_factory streams)
+      : doorman_impl(multiplexer, socket), guard_(std::move(guard)), streams_(std::move(streams)) {}
 
   bool new_connection() override {
     if (detached())
@@ -54,7 +54,8 @@ public:
     auto& multiplexer = acceptor_.backend();
     const auto socket = acceptor_.accepted_socket();
     static_cast<void>(network::keepalive(socket, true));
-    auto scribe = caf::make_counted<guarded_scribe>(multiplexer, socket, guard_, stream_side::accepted);
+    auto scribe =
+        caf::make_counted<guarded_scribe>(multiplexer, socket, guard_, stream_side::accepted, streams_);
     guard_->arrived(scribe);
     const auto handle = scribe->hdl();
     parent()->add_scribe(std::move(scribe));
@@ -63,6 +64,7 @@ public:
 
 private:
   const std::shared_ptr<transport_guard> guard_;
+  const stream_factory streams_;
 };
 
 transport_guard::transport_guard(caf::actor_system& system, transport_side side, std::size_t connections_max,
@@ -74,9 +76,10 @@ transport_guard::transport_guard(caf::actor_system& system, transport_side side,
 transport_guard::~transport_guard() = default;
 
 std::uint16_t transport_guard::publish(const caf::strong_actor_ptr& handshake,
-                                       const std::set<std::string>& signatures, int socket) {
-  caf::io::doorman_ptr doorman =
-      caf::make_counted<guarded_doorman>(multiplexer_of(system_), socket, shared_from_this());
+                                       const std::set<std::string>& signatures, int socket,
+                                       stream_factory streams) {
+  caf::io::doorman_ptr doorman = caf::make_counted<guarded_doorman>(multiplexer_of(system_), socket,
+                                                                    shared_from_this(), std::move(streams));
   const auto bound = doorman->port();
   introduce_with(handshake);
   caf::anon_send(basp_of(system_), caf::publish_atom_v, std::move(doorman), bound, handshake, signatures);
@@ -85,7 +88,8 @@ std::uint16_t transport_guard::publish(const caf::strong_actor_ptr& handshake,
 
 caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t port,
                                                    std::chrono::milliseconds within,
-                                                   std::set<std::string>& interface) {
+                                                   std::set<std::string>& interface,
+                                                   const stream_factory& streams) {
   static_cast<void>(network::keepalive(socket, true));
   // CAF owns the socket and may close it at any time, so a duplicate is used to abort the handshake.
   const auto duplicate = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
@@ -94,7 +98,7 @@ caf::strong_actor_ptr transport_guard::shake_hands(int socket, std::uint16_t por
   else
     dialling_.insert(duplicate);
   auto dialled = caf::make_counted<guarded_scribe>(multiplexer_of(system_), socket, shared_from_this(),
-                                                   stream_side::dialled);
+                                                   stream_side::dialled, streams);
   dialled->allow_handshake(within);
   caf::io::scribe_ptr scribe = std::move(dialled);
   caf::strong_actor_ptr result;

@@ -49,14 +49,17 @@ public:
   transport_guard& operator=(const transport_guard&) = delete;
 
   /// Publishes `handshake` on a socket that listens, and takes it. Returns the port.
+  /// Here and below, `streams` replaces the constructor's.
   [[nodiscard]] std::uint16_t publish(const caf::strong_actor_ptr& handshake,
-                                      const std::set<std::string>& signatures, int socket);
+                                      const std::set<std::string>& signatures, int socket,
+                                      stream_factory streams = {});
 
   /// Shakes hands over a socket that is connected, and takes it. `interface` gets what the actor there
   /// understands. Null where no node answers `within` that time; the connection is then closed.
   [[nodiscard]] caf::strong_actor_ptr shake_hands(int socket, std::uint16_t port,
                                                   std::chrono::milliseconds within,
-                                                  std::set<std::string>& interface);
+                                                  std::set<std::string>& interface,
+                                                  const stream_factory& streams = {});
 
   /// Makes current and future dials fail promptly, so that their threads can be joined. From any thread.
   void cancel_dials();

@@ -169,7 +169,9 @@ void peer_handshake::on(const peer_hello& msg) {
     return;
   if (const auto id = s.id_if_ahead ? s.id_if_ahead(msg.history) : std::nullopt)
     shared_->introduce({.id = *id, .name = msg.name, .disk = msg.disk, .told = true});
-  const auto expected = shared_->number_of(msg.name, msg.disk);
+  auto expected = shared_->number_of(msg.name, msg.disk);
+  if (!expected && s.id_if_renamed)
+    expected = s.id_if_renamed(msg.history);
   if (!expected)
     return refuse(
         msg, "it is not in this node's config file (cluster.nodes) and has not joined; start it with --join");

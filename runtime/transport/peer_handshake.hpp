@@ -42,7 +42,7 @@ struct transport::shared {
   std::set<node_id> connected;
   bool stopping = false;
   std::list<dialler> diallers;
-  std::uint16_t bound = 0;
+  std::vector<std::uint16_t> bound;
   dial_schedule schedule{setup.boot.value * 1'000 + setup.self.id.value};
   bool started = false;
   vital_parts vital{setup.fatal};
@@ -86,8 +86,8 @@ struct transport::shared {
 
 private:
   /// Returns why the attempt has failed, unless the peer is connected by then.
-  [[nodiscard]] std::string dial(const transport_peer& peer, bool other_address);
-  void run_attempt(const transport_peer& peer, bool other_address, dialler& own);
+  [[nodiscard]] std::string dial(const transport_peer& peer, std::uint64_t attempt);
+  void run_attempt(const transport_peer& peer, std::uint64_t attempt, dialler& own);
 };
 
 /// Introduces this node to the other nodes' handshake actors, tells them our roles' actors and learns theirs, acknowledges received

@@ -59,8 +59,9 @@ std::unique_ptr<byte_stream> reading_ahead(std::unique_ptr<byte_stream> below) {
 }  // namespace
 
 guarded_scribe::guarded_scribe(network::default_multiplexer& multiplexer, int socket,
-                               std::shared_ptr<transport_guard> guard, stream_side side)
-    : stream_scribe(multiplexer, socket, reading_ahead(guard->streams_(socket, side))),
+                               std::shared_ptr<transport_guard> guard, stream_side side,
+                               const stream_factory& streams)
+    : stream_scribe(multiplexer, socket, reading_ahead((streams ? streams : guard->streams_)(socket, side))),
       guard_(std::move(guard)), side_(side),
       direct_(guard_->budget_), pieced_{incoming_frame{guard_->budget_}, incoming_frame{guard_->budget_}} {
   hdl_ = next_handle();

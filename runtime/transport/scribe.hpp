@@ -30,7 +30,8 @@ namespace quorate {
 class guarded_scribe final : public stream_scribe {
 public:
   guarded_scribe(caf::io::network::default_multiplexer& multiplexer, int socket,
-                 std::shared_ptr<transport_guard> guard, stream_side side);
+                 std::shared_ptr<transport_guard> guard, stream_side side,
+                 const stream_factory& streams = {});
 
   bool consume(caf::execution_unit* context, const void* bytes, std::size_t size) override;
 

@@ -88,16 +88,21 @@ void transport::listen(listening_socket socket) {
 }
 
 status transport::start() {
-  if (!shared_->listener.is_open())
+  if (shared_->setup.opens_port && !shared_->listener.is_open())
     if (auto failed = listen())
       return failed;
-  shared_->bound = shared_->guard->publish(caf::actor_cast<caf::strong_actor_ptr>(shared_->handshake),
-                                           shared_->system.message_types<peer_handshake_actor>(),
-                                           shared_->listener.release());
+  if (shared_->listener.is_open())
+    accept_on(std::move(shared_->listener), shared_->setup.streams);
   std::lock_guard lock{shared_->mutex};
   shared_->started = true;
   shared_->dial_due();
   return std::nullopt;
+}
+
+void transport::accept_on(listening_socket socket, stream_factory streams) {
+  shared_->bound.push_back(shared_->guard->publish(caf::actor_cast<caf::strong_actor_ptr>(shared_->handshake),
+                                                   shared_->system.message_types<peer_handshake_actor>(),
+                                                   socket.release(), std::move(streams)));
 }
 
 void transport::stop() {
@@ -121,8 +126,8 @@ void transport::stop() {
   for (auto& one : shared_->diallers)
     one.thread.join();
   shared_->diallers.clear();
-  if (shared_->bound != 0)
-    static_cast<void>(shared_->system.middleman().unpublish(shared_->handshake, shared_->bound));
+  for (const auto port : shared_->bound)
+    static_cast<void>(shared_->system.middleman().unpublish(shared_->handshake, port));
   caf::anon_send_exit(shared_->handshake, caf::exit_reason::user_shutdown);
   shared_->handshake = nullptr;
 }

@@ -67,6 +67,11 @@ struct transport_setup {
   /// Optional: the ID of a peer with this history, if it knows of a change of the cluster that this node has missed.
   /// Such a peer is accepted even if this node does not know it.
   std::function<std::optional<node_id>(const std::string& history)> id_if_ahead = {};
+  /// Optional: the ID among `others` of a peer with this history, if it is listed there under another name.
+  std::function<std::optional<node_id>(const std::string& history)> id_if_renamed = {};
+  /// Optional: replaces `streams` for one attempt to dial a peer. Attempts count from 0 in each outage.
+  std::function<stream_factory(const std::string& name, std::uint64_t attempt)> streams_to = {};
+  bool opens_port = true;  ///< false: it accepts only on the sockets that it is given
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.
@@ -97,6 +102,8 @@ public:
   void listen(listening_socket socket);
   /// Begins to accept and to dial. Listens, where that has not been done.
   [[nodiscard]] status start();
+  /// Begins to accept on a further socket.
+  void accept_on(listening_socket socket, stream_factory streams);
   void stop();
 
   /// A role has started here: all nodes that are or will be connected hear of it.
