@@ -31,10 +31,14 @@ pb::Member started_member(const context& node, const wire::Epoch& record, const 
   const auto* listing = listing_of(record, one.disk);
   const auto* stored = find_disk(record, one.disk);
   ENSURE(stored != nullptr, "the status has a node that its record lacks");
+  // As in etcd, an added member is "unstarted" until it votes and has published its flags.
+  if (listing != nullptr && listing->id() != one.disk.value && !listing->learner() &&
+      (!one.votes || stored->etcd_member().empty()))
+    return invited_member(*listing);
   const auto flags = is_self ? node.store_limits() : flags_of(*stored);
   pb::Member member;
   member.set_id(member_id_of(record, one.disk));
-  member.set_name(one.name);
+  member.set_name(flags.name().empty() ? one.name : flags.name());
   member.set_islearner(is_learner(record, one.disk));
   *member.mutable_peerurls() = listing != nullptr ? listing->peer_urls() : flags.peer_urls();
   *member.mutable_clienturls() = flags.client_urls();
@@ -142,13 +146,8 @@ wire::Listing listing_for(std::uint64_t id) {
 bool take_peer_urls(const rpc& in, const url_list& urls, wire::Listing& out) {
   for (const auto& text : urls) {
     const auto url = parse_peer_url(text);
-    if (!url || urls.size() > peer_urls_max)
+    if (!url || url->port == 0 || urls.size() > peer_urls_max)
       break;
-    if (url->is_encrypted != in.node.options().has_encrypted_peers) {
-      fail(*in.call,
-           own_error(grpc_code::invalid_argument, "All peer URLs of a cluster must have the same scheme."));
-      return false;
-    }
     if (out.address().empty())
       out.set_address(url->address());
     out.add_peer_urls(text);
@@ -182,7 +181,7 @@ void promote_member(const member_call& in, std::uint64_t id) {
   const auto* found = in.find(id);
   if (found == nullptr)
     return fail(*in.call, errors::member_not_found);
-  if (!is_learner(record, found->disk))
+  if (!started_member(in.node, record, *found, false).islearner())
     return fail(*in.call, errors::not_a_learner);
   // A node publishes its addresses once it has executed the log up to its own admission.
   if (!found->reachable || find_disk(record, found->disk)->address().empty())

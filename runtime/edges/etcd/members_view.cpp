@@ -19,10 +19,7 @@ std::uint64_t nominal_leader(const cluster_status& cluster) {
 }
 
 bool is_learner(const wire::Epoch& record, disk_id disk) {
-  for (const auto& one : record.observers())
-    if (one.node().disk() == disk.value)
-      return one.purpose() != wire::Observer::JOINING || listing_of(record, disk) == nullptr;
-  return find_disk(record, disk) == nullptr;
+  return std::ranges::count(record.members(), disk.value, &wire::Member::disk) == 0;
 }
 
 wire::EtcdMember flags_of(const wire::Member& node) {

@@ -14,7 +14,7 @@ namespace quorate::etcd {
 /// reachable one. Returns its member ID, or 0 without a majority.
 [[nodiscard]] std::uint64_t nominal_leader(const cluster_status& cluster);
 
-/// Whether the node has no vote, and gets none unless it is promoted.
+/// Whether the node has no vote.
 [[nodiscard]] bool is_learner(const wire::Epoch& record, disk_id disk);
 
 /// What the node has published. Empty until it has, and outside etcd mode.
