@@ -8,6 +8,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/fence_remedy.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/members/reserved_disks.hpp"
 
 #include <algorithm>
 #include <array>
@@ -18,6 +19,10 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag hello_timer{1};
+/// How long a majority waits for the other members.
+constexpr std::chrono::seconds absence_patience{2};
+/// Long enough for the others to see the difference too, and for a majority with equal data to found.
+constexpr std::chrono::seconds difference_patience{6};
 constexpr std::string_view key = "f";
 constexpr std::string_view fence_key = "x";
 constexpr std::string_view address_prefix = "a";  // + name: where the node was at the last start
@@ -283,6 +288,11 @@ void founding::join(const wire::Hello& msg, out& o) {
 }
 
 void founding::on(timer_tag, out& o) {
+  if (phase_ == wire::Hello::BLANK && !majority_heard_at_ && exits_at_ && o.now() >= *exits_at_)
+    fatal_storage_error(
+        "etcd's members stopped with different data; this one's files are unchanged. If the others "
+        "serve, remove this member and add it with an empty directory. Otherwise start etcd, "
+        "save a snapshot, and restore that on every member");
   if (phase_ == wire::Hello::FOUNDED && list_.forced() == 0)
     return;
   say_hello(others(), o);
@@ -354,7 +364,9 @@ void founding::hear_of_founded(const std::string& who, const wire::Founding& lis
              "the cluster was bootstrapped without " + self + " (its members: " + names_text(list) +
                  "): this node cannot vote until it is added",
              severity::warning, o);
-  } else if (us->disk() != setup_.disk.value) {
+  } else if (is_absent(list, *us) && !has_same_origin(*number_of(who), who, list, o)) {
+    return;
+  } else if (us->disk() != setup_.disk.value && (!is_absent(list, *us) || list.forced() > 0)) {
     tell_why(setup_.self,
              "the cluster was bootstrapped with a different disk for " + self +
                  " (was this one wiped?): this node cannot vote until it is replaced",
@@ -389,13 +401,8 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
     tell_why(*from, msg.name() + " has a different config file: " + difference, severity::error, o);
     return;
   }
-  if (const auto difference = origin_difference(setup_.spec, msg.founding()); !difference.empty()) {
-    // Its earlier hello may have come before it imported something else.
-    if (phase_ == wire::Hello::BLANK)
-      disks_.erase(*from);
-    tell_why(*from, msg.name() + " " + difference, severity::error, o);
+  if (!has_same_origin(*from, msg.name(), msg.founding(), o))
     return;
-  }
   if (msg.phase() == wire::Hello::CONFIRMED && !supports(msg.founding(), o))
     return;
   disks_[*from] = disk_id{msg.disk()};
@@ -403,27 +410,64 @@ void founding::on(node_id sender, const wire::Hello& msg, out& o) {
   features_[*from] = features_of(msg.founding().members(0));
   if (msg.phase() == wire::Hello::CONFIRMED)
     confirmed_[*from] = bytes_of(msg.founding());
+  if (follows(msg))
+    confirm(msg.founding(), o);
   confirm_when_complete(o);
   found_when_agreed(o);
 }
 
+bool founding::has_same_origin(node_id node, const std::string& name, const wire::Founding& list, out& o) {
+  const auto difference = origin_difference(setup_.spec, list);
+  if (difference.empty())
+    return true;
+  // Its earlier hello may have come before it imported something else.
+  if (phase_ == wire::Hello::BLANK)
+    disks_.erase(node);
+  if (setup_.exits_on_other_snapshot && !exits_at_)
+    exits_at_ = o.now() + difference_patience;
+  tell_why(node, name + " " + difference, severity::error, o);
+  return false;
+}
+
+bool founding::follows(const wire::Hello& msg) const {
+  const auto& theirs = msg.founding();
+  const auto* own = find_id(theirs, setup_.self);
+  if (msg.phase() != wire::Hello::CONFIRMED || !allows_absence(theirs) || own == nullptr ||
+      (own->disk() != setup_.disk.value && !is_absent(theirs, *own)))
+    return false;
+  // Our list needs the sender, which will never confirm a lower one than it has.
+  const auto* sender = find(list_, msg.name());
+  return phase_ == wire::Hello::BLANK ||
+         (sender != nullptr && sender->disk() == msg.disk() && rank_of(theirs) > rank_of(list_));
+}
+
 void founding::confirm_when_complete(out& o) {
+  const auto size = static_cast<std::size_t>(setup_.spec.members_size());
   // Who is not in the list waits until it is admitted.
   if (phase_ != wire::Hello::BLANK || find_id(setup_.spec, setup_.self) == nullptr ||
-      disks_.size() < static_cast<std::size_t>(setup_.spec.members_size()))
+      2 * disks_.size() <= size)
     return;
   auto list = setup_.spec;
   for (const auto& [node, level] : levels_)
     set_founding_level(list, std::min(founding_level(list), level));
+  majority_heard_at_ = majority_heard_at_.value_or(o.now());
+  if (disks_.size() < size && (!allows_absence(list) || o.now() < *majority_heard_at_ + absence_patience))
+    return;
   auto common = features_of(list.members(0));
   for (const auto& [node, features] : features_)
     common = common_features(common, features);
   set_feature_entries(list, feature_entries(common));
-  for (auto& m : *list.mutable_members())
-    m.set_disk(disks_.at(node_id{m.id()}).value);
+  for (auto& m : *list.mutable_members()) {
+    const auto heard = disks_.find(node_id{m.id()});
+    m.set_disk((heard != disks_.end() ? heard->second : reserved_disk(list.snapshot(), m.name())).value);
+  }
   for (const auto& [node, theirs] : confirmed_)
     if (!stands_by(node, list, o))
       return;
+  confirm(std::move(list), o);
+}
+
+void founding::confirm(wire::Founding list, out& o) {
   list_ = std::move(list);
   phase_ = wire::Hello::CONFIRMED;
   save(o);
@@ -434,6 +478,10 @@ void founding::confirm_when_complete(out& o) {
 bool founding::stands_by(node_id node, const wire::Founding& list, out& o) {
   if (confirmed_.at(node) == bytes_of(list))
     return true;
+  // The other node is about to follow this one.
+  if (phase_ == wire::Hello::CONFIRMED && allows_absence(list) &&
+      find_id(list, node)->disk() == disks_.at(node).value)
+    return false;
   tell_why(node,
            name_of_node(node) + " has confirmed a different set of disk ids: a data directory was wiped "
                                 "during bootstrap; empty all data directories and start again",
@@ -445,13 +493,14 @@ void founding::found_when_agreed(out& o) {
   if (phase_ != wire::Hello::CONFIRMED)
     return;
   for (const auto n : others())
-    if (!confirmed_.contains(n) || !stands_by(n, list_, o))
+    if (!is_absent(list_, *find_id(list_, n)) && (!confirmed_.contains(n) || !stands_by(n, list_, o)))
       return;
   found(wire::Founding{list_}, o);
 }
 
 void founding::found(const wire::Founding& list, out& o) {
-  ENSURE(phase_ != wire::Hello::CONFIRMED || bytes_of(list) == bytes_of(list_),
+  ENSURE(phase_ != wire::Hello::CONFIRMED || bytes_of(list) == bytes_of(list_) ||
+             is_absent(list, *find_id(list, setup_.self)),
          text(setup_.self) +
              " founding: the cluster was founded with a list that this node has not confirmed");
   list_ = list;
@@ -507,7 +556,8 @@ void founding::verify() const {
          who() + "stands by another spec than it runs with: " + founding_difference(setup_.spec, list_));
   for (const auto& m : list_.members()) {
     ENSURE(m.disk() != 0, who() + "stands by a list in which " + m.name() + " has no disk");
-    ENSURE(admitted_ != 0 || m.id() != setup_.self.value || m.disk() == setup_.disk.value,
+    ENSURE(admitted_ != 0 || m.id() != setup_.self.value || m.disk() == setup_.disk.value ||
+               is_absent(list_, m),
            who() + "stands by a list with another disk of its own");
   }
   // All others stand by what is founded.

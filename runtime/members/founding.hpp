@@ -34,6 +34,8 @@ struct founding_setup {
   std::string http = {};  ///< where clients reach this node
   duration hello_every{};
   observer_purpose purpose = observer_purpose::joining;  ///< of a node that has no vote
+  /// Ends the process if members with other imported data keep it from founding. Otherwise it waits for their restore.
+  bool exits_on_other_snapshot = false;
 };
 
 /// Blank -> confirmed -> founded. A node confirms the list of all members' disks once it has heard them all,
@@ -44,6 +46,8 @@ struct founding_setup {
 /// the name in it: until founding has given the numbers to the names for good, nodes whose specs differ may
 /// call the same node by different ones.
 /// A blank node whose disk has a number in the newest epoch's record joins what the others have founded, under that number.
+/// A majority that has imported the same etcd snapshot need not wait for the others (reserved_disks.hpp). Such a node may
+/// confirm a second list, but only once its first can no longer be founded.
 /// Durability: a confirmation and the founding are saved before anybody hears of them.
 class founding {
 public:
@@ -88,6 +92,11 @@ private:
 
   void say_hello(std::span<const node_id> to, out& o);
   void confirm_when_complete(out& o);
+  void confirm(wire::Founding list, out& o);
+  /// Whether this node should confirm the list that the sender of `msg` has confirmed.
+  [[nodiscard]] bool follows(const wire::Hello& msg) const;
+  [[nodiscard]] bool has_same_origin(node_id node, const std::string& name, const wire::Founding& list,
+                                     out& o);
   void found_when_agreed(out& o);
   void found(const wire::Founding& list, out& o);
   void save(out& o);
@@ -109,6 +118,8 @@ private:
   wire::Epoch joined_;          ///< the epoch that it was told of then
   std::string fence_;
   epoch_view newest_;
+  std::optional<time_point> majority_heard_at_;
+  std::optional<time_point> exits_at_;
   std::map<std::string, std::string> addresses_;  ///< of the last start
   std::map<node_id, disk_id> disks_;
   std::map<node_id, std::uint32_t> levels_;   ///< the feature level in each member's latest hello

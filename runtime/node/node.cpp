@@ -53,6 +53,7 @@ void node::start() {
   f.http = setup_.http;
   f.purpose = setup_.purpose;
   f.disk = setup_.disk;
+  f.exits_on_other_snapshot = setup_.exits_on_other_snapshot;
   f.hello_every = setup_.timings.hello_every;
   run(std::make_unique<role_host<edge>>(setup_.self, setup_.boot, setup_.clients, setup_.sessions.window,
                                         setup_.account, setup_.make_machine, setup_.shard_host != nullptr));
@@ -62,8 +63,8 @@ void node::start() {
 void node::on(const founded& message) {
   if (has_group())
     return;
-  if (message.self != node_id{} && message.self != setup_.self) {
-    // It has another number from now on, and all that runs here knows the old one.
+  if (!setup_.on_founded(message) || (message.self != node_id{} && message.self != setup_.self)) {
+    // It has another number or disk ID from now on, and all that runs here knows the old one.
     runner_.restart();
     return;
   }

@@ -87,6 +87,9 @@ struct node_setup {
   std::string etcd_member = {};
   std::string cluster_token = {};
   std::string imported_snapshot = {};
+  bool exits_on_other_snapshot = false;  ///< see founding_setup
+  /// Called at every start once the node has a cluster, before it votes or serves. False restarts the node.
+  std::function<bool(const founded&)> on_founded = [](const founded&) { return true; };
 
   /// What the disk can take for a group. Called from its sync role.
   std::function<sync::intake(group_id)> intake = [](group_id) { return sync::intake{}; };
