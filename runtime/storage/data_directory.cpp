@@ -83,20 +83,28 @@ bool is_plain(const std::string& name) {
 
 }  // namespace
 
+fs::path data_directory::locate(const fs::path& path) {
+  std::error_code ignored;
+  const auto inner = within_etcds(path);
+  return !fs::exists(path / identity_file, ignored) && fs::exists(inner / identity_file, ignored) ? inner
+                                                                                                  : path;
+}
+
 data_directory::opened data_directory::open_any(const fs::path& path, system_calls& calls,
                                                 std::uint32_t oldest_format) {
   durable_files files{calls};
-  auto text = files.read_whole(path / identity_file, identity_bytes_max);
+  const auto directory = locate(path);
+  auto text = files.read_whole(directory / identity_file, identity_bytes_max);
   if (auto* failed = std::get_if<failure>(&text))
     return std::move(*failed);
   const auto& found = std::get<std::optional<std::string>>(text);
   if (!found)
     return failure{errc::bad_config, path.string() + " is not a data directory: it has no identity file"};
-  auto parsed = parse(*found, (path / identity_file).string(), oldest_format);
+  auto parsed = parse(*found, (directory / identity_file).string(), oldest_format);
   if (auto* failed = std::get_if<failure>(&parsed))
     return std::move(*failed);
   const auto& whose = std::get<identity>(parsed);
-  return open(path, whose.cluster, whose.node, calls, oldest_format);
+  return open(directory, whose.cluster, whose.node, calls, oldest_format);
 }
 
 data_directory::opened data_directory::open(const fs::path& path, const std::string& cluster,
@@ -247,6 +255,12 @@ data_directory::loaded data_directory::parse(const std::string& text, const std:
 
 status data_directory::save() const {
   return files_.replace(path_ / identity_file, print(identity_));
+}
+
+status data_directory::save_next_disk(disk_id disk) const {
+  auto next = identity_;
+  next.disk = disk;
+  return files_.replace(path_ / identity_file, print(next));
 }
 
 status data_directory::commit_format() {

@@ -39,6 +39,12 @@ public:
   [[nodiscard]] static opened open_any(const std::filesystem::path& path,
                                        system_calls& calls = system_calls::real(),
                                        std::uint32_t oldest_format = format);
+  /// The node's directory within etcd's --data-dir.
+  [[nodiscard]] static std::filesystem::path within_etcds(const std::filesystem::path& path) {
+    return path / "member/quorate";
+  }
+  /// `path`, unless only `within_etcds(path)` has an identity. `open_any` opens this directory.
+  [[nodiscard]] static std::filesystem::path locate(const std::filesystem::path& path);
   data_directory(const data_directory&) = delete;
   data_directory& operator=(const data_directory&) = delete;
 
@@ -50,6 +56,8 @@ public:
   [[nodiscard]] std::uint32_t stored_format() const { return identity_.stored_format; }
   /// Durably records that the directory has the current format. Errors: io_failed.
   [[nodiscard]] status commit_format();
+  /// Durably sets the disk ID for later boots. Errors: io_failed. \pre the node has never voted
+  [[nodiscard]] status save_next_disk(disk_id disk) const;
 
   [[nodiscard]] const std::string& cluster() const { return identity_.cluster; }
   [[nodiscard]] const std::string& node() const { return identity_.node; }

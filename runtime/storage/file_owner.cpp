@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/file_owner.hpp"
 
+#include "runtime/storage/data_directory.hpp"
+
 #include <linux/capability.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
@@ -40,7 +42,8 @@ bool set_filesystem_ids(uid_t user, gid_t group) {
 status create_files_as_owner_of(const std::filesystem::path& data_directory) {
   // The identity file comes first: a mounted volume may belong to another user than the data in it.
   struct ::stat owner {};
-  const auto has_identity = ::stat((data_directory / "identity").c_str(), &owner) == 0;
+  const auto has_identity =
+      ::stat((data_directory::locate(data_directory) / "identity").c_str(), &owner) == 0;
   if (!has_identity && ::stat(data_directory.c_str(), &owner) != 0)
     return std::nullopt;
   if (owner.st_uid == ::geteuid() || set_filesystem_ids(owner.st_uid, owner.st_gid) || !has_identity)
