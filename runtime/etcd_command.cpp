@@ -4,11 +4,11 @@
 #include "runtime/edges/etcd/options.hpp"
 #include "runtime/etcd_mode/bootstrap.hpp"
 #include "runtime/etcd_mode/node_spec.hpp"
-#include "runtime/recovery/offline.hpp"
+#include "runtime/server/etcd_directory.hpp"
 #include "runtime/server/version_report.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/storage/data_directory.hpp"
-#include "runtime/storage/file_owner.hpp"
+#include "runtime/supervision/self_restart.hpp"
 
 #include <unistd.h>
 
@@ -21,40 +21,8 @@ status take_stored_name(etcd_mode::settings& resolved) {
   const auto opened = data_directory::open_any(resolved.data_dir);
   if (const auto* failed = std::get_if<failure>(&opened))
     return *failed;
-  const auto& stored = std::get<std::unique_ptr<data_directory>>(opened)->node();
-  if (std::exchange(resolved.name, stored) != stored)
-    resolved.warnings.push_back("--name is ignored: this data directory belongs to the member " + stored);
+  resolved.name = std::get<std::unique_ptr<data_directory>>(opened)->node();
   return std::nullopt;
-}
-
-/// The flag often stays on the command line, and must not throw out members that have joined since. A start without it
-/// arms it again.
-status force_new_cluster_once(const etcd_mode::settings& resolved, bool is_used,
-                              std::vector<std::string>& warnings) {
-  const durable_files files{system_calls::real()};
-  const auto mark = std::filesystem::path{resolved.data_dir} / "force-new-cluster.done";
-  std::error_code ignored;
-  const auto is_done = std::filesystem::exists(mark, ignored);
-  if (!resolved.forces_new_cluster)
-    return is_done ? files.remove(mark) : status{};
-  if (is_done) {
-    warnings.push_back("--force-new-cluster has already taken effect; to force again, delete " +
-                       mark.string());
-    return std::nullopt;
-  }
-  const auto found = is_used ? summarize_data(resolved.data_dir) : data_summary{};
-  if (const auto* failed = std::get_if<failure>(&found))
-    return *failed;
-  static_cast<void>(create_files_as_owner_of(resolved.data_dir));
-  if (const auto& summary = std::get<data_summary>(found);
-      !summary.members.empty() && summary.members != std::vector{summary.node}) {
-    if (auto failed = force_confirmed_epoch(resolved.data_dir, summary.cluster))
-      return failed;
-    warnings.push_back("--force-new-cluster: this is now the only member; writes beyond index " +
-                       std::to_string(summary.index) + " are lost");
-  }
-  const auto failed = files.make_directories(resolved.data_dir);
-  return failed ? failed : files.replace(mark, "");
 }
 
 std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_values& flags) {
@@ -69,21 +37,24 @@ std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_va
     static_cast<void>(etcd_mode::spec_of(flags, resolved, registered_names()));
     return help_text{etcd_mode::describe(flags, resolved)};
   }
+  if (auto failed = upgrade_etcd_directory(resolved))
+    return std::move(*failed);
+  const auto directory = data_directory::within_etcds(resolved.data_dir);
   std::error_code ignored;
-  const auto is_used =
-      std::filesystem::exists(std::filesystem::path{resolved.data_dir} / "identity", ignored);
+  const auto is_used = std::filesystem::exists(directory / "identity", ignored);
   if (!is_used)
     static_cast<void>(etcd_mode::plan_bootstrap(resolved));
   else if (auto failed = take_stored_name(resolved))
     return std::move(*failed);
   auto spec = etcd_mode::spec_of(flags, resolved, registered_names());
-  if (auto failed = force_new_cluster_once(resolved, is_used, spec.warnings))
+  // A restart after damage is not the operator's request.
+  if (auto failed = is_used && self_restarts() == 0 ? force_new_cluster(resolved, spec.warnings) : status{})
     return std::move(*failed);
   if (resolved.logs_to_stdout)
     ::dup2(STDOUT_FILENO, STDERR_FILENO);
   options process{.config_file = {},
                   .node = resolved.name,
-                  .data_dir = resolved.data_dir,
+                  .data_dir = directory.string(),
                   .level = resolved.level,
                   .log = resolved.log};
   return etcd_start{std::move(process), std::move(spec),

@@ -5,6 +5,7 @@
 #include "runtime/encoding/protobuf_wire.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace quorate::etcd_files {
 
@@ -12,6 +13,28 @@ namespace {
 
 std::uint64_t unsigned_in(std::string_view message, std::uint32_t field) {
   return static_cast<std::uint64_t>(encoding::number_in(message, field));
+}
+
+/// Notes a change of a lease. Returns whether the request may change keys, users or members.
+/// Source: InternalRaftRequest in etcd's raft_internal.proto. A bare v2 request has its method in field 2.
+bool read_request(std::string_view request, wal_summary& out) {
+  enum request_field : std::uint32_t {
+    v2 = 2,
+    compaction = 7,
+    grant = 8,
+    revoke = 9,
+    alarm = 10,
+    checkpoint = 11,
+    login = 1012
+  };
+  constexpr std::array harmless{v2, compaction, grant, revoke, alarm, checkpoint, login};
+  for (encoding::field_reader in{request}; in.next();) {
+    if (in.field() == grant || in.field() == revoke)
+      out.later_leases[unsigned_in(in.bytes(), in.field() == grant ? 2 : 1)] = in.field() == grant;
+    if (std::ranges::count(harmless, request_field{in.field()}) > 0)
+      return false;
+  }
+  return !request.empty();
 }
 
 void read_entry(std::string_view entry, wal_summary& out) {
@@ -24,6 +47,8 @@ void read_entry(std::string_view entry, wal_summary& out) {
   const auto data = encoding::bytes_in(entry, entry_data);
   // A new leader begins with an empty entry.
   out.last_request = data.empty() ? std::min(out.last_request, index - 1) : index;
+  const auto writes = index <= out.applied || unsigned_in(entry, entry_type) != 0 || read_request(data, out);
+  out.last_write = writes ? index : std::min(out.last_write, index - 1);
   if (index == out.first_members.size() + 1 && index <= first_members_max &&
       unsigned_in(entry, entry_type) == changes_members && unsigned_in(data, change_type) == adds_member)
     out.first_members.emplace(unsigned_in(data, change_node), encoding::bytes_in(data, change_context));

@@ -14,6 +14,12 @@ struct wal_summary {
   std::uint64_t cluster_id = 0;
   /// The index of the last entry with a request. It may be too high if entries were replaced.
   std::uint64_t last_request = 0;
+  /// The same without requests that change only leases, or nothing that is imported. etcd 3.4 does not count those
+  /// in `applied`.
+  std::uint64_t last_write = 0;
+  std::uint64_t applied = 0;  ///< the database's index; set it before `read`
+  /// The leases that entries beyond `applied` have last granted (true) or revoked (false).
+  std::map<std::uint64_t, bool> later_leases;
   /// The JSON of the members that the entries from index 1 on add, by ID.
   std::map<std::uint64_t, std::string> first_members;
 

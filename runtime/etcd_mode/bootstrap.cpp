@@ -29,22 +29,19 @@ std::vector<std::string> own_urls_of(const settings& resolved) {
   return urls;
 }
 
-service_url checked_peer_url(const settings& resolved, const std::string& text) {
+service_url checked_peer_url(const std::string& text) {
   const auto url = parse_peer_url(text);
   if (!url)
     throw bad_setting{"the peer URL " + quorate::quoted(text) + " is not of the form https://10.0.0.1:2380"};
-  if (url->is_encrypted != resolved.peer_listener.is_encrypted)
-    throw bad_setting{"the peer URL " + text +
-                      " has another scheme than --listen-peer-urls; all must be http, or all https"};
   return *url;
 }
 
 void check_advertised(const settings& resolved, const std::vector<std::string>& listed_urls) {
   for (const auto& text : comma_separated(resolved.initial_peer_urls)) {
-    const auto own = checked_peer_url(resolved, text);
+    const auto own = checked_peer_url(text);
     // A name may stand for the address.
     const auto may_be_same = [&](const std::string& other_text) {
-      const auto other = checked_peer_url(resolved, other_text);
+      const auto other = checked_peer_url(other_text);
       return other.port == own.port &&
              (other.host == own.host || !ip_address(other.host) || !ip_address(own.host));
     };
@@ -65,15 +62,14 @@ peer_table peers_in_flags(const settings& resolved) {
       throw bad_setting{"--initial-cluster: " + quorate::quoted(item) + " is not of the form NAME=URL"};
     // `etcdctl member add` prints no name for another member that has not started.
     if (equals > 0 || !resolved.joins)
-      peers[item.substr(0, equals)].push_back(item.substr(equals + 1));
+      peers[node_name_of(item.substr(0, equals))].push_back(item.substr(equals + 1));
   }
   if (const auto own = peers.find(resolved.name); own != peers.end())
     check_advertised(resolved, own->second);
   return peers;
 }
 
-std::set<std::filesystem::path> wal_segments_in(const std::string& data_dir) {
-  const auto folder = std::filesystem::path{data_dir} / "member/wal";
+std::set<std::filesystem::path> wal_segments_in(const std::filesystem::path& folder) {
   std::set<std::filesystem::path> segments;
   std::error_code error;
   for (std::filesystem::directory_iterator entry{folder, error}, end; !error && entry != end;
@@ -85,9 +81,16 @@ std::set<std::filesystem::path> wal_segments_in(const std::string& data_dir) {
   return segments;
 }
 
-etcd_files::wal_summary read_wal(const std::string& data_dir) {
+std::set<std::filesystem::path> wal_segments_of(const settings& resolved) {
+  // A restore without --wal-dir writes the WAL to its default place.
+  const auto segments = wal_segments_in(resolved.wal_dir);
+  return segments.empty() ? wal_segments_in(resolved.data_dir + "/member/wal") : segments;
+}
+
+etcd_files::wal_summary read_wal(const settings& resolved, const etcd_files::bolt_reader& database) {
   etcd_files::wal_summary log;
-  for (const auto& path : wal_segments_in(data_dir)) {
+  log.applied = byte_reader{database.get(etcd_files::buckets::meta, "consistent_index")}.big<std::uint64_t>();
+  for (const auto& path : wal_segments_of(resolved)) {
     try {
       log.read(etcd_files::input_file{path});
     } catch (const etcd_files::bad_file& why) {
@@ -95,18 +98,24 @@ etcd_files::wal_summary read_wal(const std::string& data_dir) {
     }
   }
   if (log.member_id == 0)
-    throw etcd_files::bad_file{"member/wal is missing or empty, so it may lack writes. Create the directory "
+    throw etcd_files::bad_file{"member/wal is missing or empty, so it may lack writes. Name etcd's "
+                               "--wal-dir, or create the directory "
                                "with etcdutl snapshot restore"};
   return log;
 }
 
 void check_wal_is_applied(const etcd_files::wal_summary& log, const etcd_files::bolt_reader& database) {
-  const auto applied =
-      byte_reader{database.get(etcd_files::buckets::meta, "consistent_index")}.big<std::uint64_t>();
-  if (log.last_request > applied && !log.has_only_members())
+  auto leases = log.later_leases;
+  database.scan(etcd_files::buckets::lease, [&](std::string_view id, std::string_view) {
+    if (const auto found = leases.find(byte_reader{id}.big<std::uint64_t>()); found != leases.end())
+      found->second = !found->second;
+  });
+  // Those that are true now were granted and are missing, or were revoked and exist.
+  const auto leases_differ = std::ranges::any_of(leases, [](const auto& lease) { return lease.second; });
+  if ((log.last_write > log.applied || leases_differ) && !log.has_only_members())
     throw etcd_files::bad_file{
         "etcd's WAL is ahead of it, at index " + std::to_string(log.last_request) + " against " +
-        std::to_string(applied) +
+        std::to_string(log.applied) +
         ", so it may lack writes. Start etcd, save a snapshot, and restore that on every member"};
 }
 
@@ -117,7 +126,7 @@ peer_table peers_in_files(const etcd_files::wal_summary& log, const etcd_files::
     const auto member = YAML::Load(std::string{json});
     const auto name = member["name"].as<std::string>("");
     if (name.empty() || member["isLearner"].as<bool>(false) ||
-        !peers.emplace(name, member["peerURLs"].as<std::vector<std::string>>()).second)
+        !peers.emplace(node_name_of(name), member["peerURLs"].as<std::vector<std::string>>()).second)
       throw etcd_files::bad_file{
           "one of its members is a learner or has no name of its own. Restore a snapshot instead"};
     has_self |= member["id"].as<std::uint64_t>() == log.member_id;
@@ -137,8 +146,9 @@ peer_table peers_of_directory(const settings& resolved, Bootstrap& plan) {
   try {
     const etcd_files::input_file file{path};
     const etcd_files::bolt_reader database{file};
-    const auto log = read_wal(resolved.data_dir);
+    const auto log = read_wal(resolved, database);
     check_wal_is_applied(log, database);
+    plan.set_has_served(!log.has_only_members());
     // etcd has derived the ID from the token.
     plan.set_token(std::to_string(log.cluster_id));
     if (!resolved.forces_new_cluster) {
@@ -169,8 +179,11 @@ void check_peers(const settings& resolved, const peer_table& peers, const std::s
           source + ": " + quorate::quoted(name) +
           " is not a valid member: it needs a URL, and a name of up to 253 letters, digits and -_.:@"};
     for (const auto& url : urls)
-      static_cast<void>(checked_peer_url(resolved, url));
-    if (!addresses.insert(checked_peer_url(resolved, urls.front()).address()).second)
+      static_cast<void>(checked_peer_url(url));
+    if (peers.size() > 1 && checked_peer_url(urls.front()).port == 0)
+      throw bad_setting{source + ": peers cannot dial " + urls.front() +
+                        "; use an http or https URL with a port"};
+    if (!addresses.insert(checked_peer_url(urls.front()).address()).second)
       throw bad_setting{source + " gives two members the URL " + urls.front()};
     names.push_back(name);
   }
@@ -191,11 +204,28 @@ std::string database_stamp(const std::string& data_dir) {
   return std::to_string(about.st_size) + " bytes at " + std::to_string(about.st_mtime);
 }
 
+bool is_imported(const std::string& data_dir, const Bootstrap& plan) try {
+  const etcd_files::input_file file{database_in(data_dir)};
+  const etcd_files::bolt_reader database{file};
+  std::uint64_t revision = 1;
+  const auto raise = [&](std::string_view key, std::string_view) {
+    revision = std::max(revision, byte_reader{key}.big<std::uint64_t>());
+  };
+  database.scan(etcd_files::buckets::key, raise);
+  for (const auto key : {etcd_files::scheduled_compaction_key, etcd_files::finished_compaction_key})
+    raise(database.get(etcd_files::buckets::meta, key), {});
+  return revision == 1 || plan.snapshot().starts_with("revision " + std::to_string(revision) + ",");
+} catch (const etcd_files::bad_file&) {
+  return false;
+}
+
 Bootstrap plan_bootstrap(const settings& resolved) {
   Bootstrap plan;
   plan.set_token(resolved.token);
   plan.set_database(database_stamp(resolved.data_dir));
-  const auto imports = !plan.database().empty() || !wal_segments_in(resolved.data_dir).empty();
+  const auto imports = !plan.database().empty() || !wal_segments_of(resolved).empty();
+  if (!imports && !resolved.bootstrap_refusal.empty())
+    throw bad_setting{resolved.bootstrap_refusal};
   plan.set_joins(resolved.joins && !imports);
   const auto peers = imports ? peers_of_directory(resolved, plan) : peers_in_flags(resolved);
   const auto source = imports ? database_in(resolved.data_dir) : "--initial-cluster";

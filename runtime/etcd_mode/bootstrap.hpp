@@ -13,6 +13,8 @@ namespace quorate::etcd_mode {
 [[nodiscard]] std::string database_in(const std::string& data_dir);
 /// Changes when that file is written or replaced. Empty if there is none.
 [[nodiscard]] std::string database_stamp(const std::string& data_dir);
+/// Whether that file is readable, and has the revision that `plan` has imported or no writes at all.
+[[nodiscard]] bool is_imported(const std::string& data_dir, const Bootstrap& plan);
 
 /// As in etcd, the members in a data directory override the flags. Changes nothing. Throws `bad_setting`, also if etcd's
 /// log has writes that its database lacks.

@@ -18,7 +18,8 @@ struct data_summary {
   std::uint64_t epoch = 0;
   std::uint64_t index = 0;                ///< all log entries below it are durable here
   std::vector<std::string> members = {};  ///< the voting members of the epoch
-  std::string obstacle = {};  ///< why a forced recovery cannot use this directory; empty if it can
+  std::string obstacle = {};     ///< why a forced recovery cannot use this directory; empty if it can
+  bool has_other_nodes = false;  ///< also counts those without a vote, and those that have yet to start
 };
 
 /// Prints what the data directory holds: whose it is, the cluster's epoch, and up to where its log goes.

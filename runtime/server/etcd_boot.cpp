@@ -1,58 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/etcd_boot.hpp"
 
+#include "actors/fatal_storage_error.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/listings.hpp"
+#include "runtime/members/reserved_disks.hpp"
+#include "runtime/migration/member_folder.hpp"
 #include "runtime/recovery/etcd_import.hpp"
+#include "runtime/server/etcd_directory.hpp"
 
-#include <set>
+#include <algorithm>
 
 namespace quorate {
-
-namespace {
-
-/// A key among the bootstrap rows.
-constexpr std::string_view etcd_plan_key = "i";
-
-/// As in Go, 0.0.0.0 also takes IPv6 if the machine has it.
-std::variant<listening_socket, failure> listen_at(const service_url& url, const std::string& purpose) {
-  if (url.host.empty())
-    return listening_socket::open_unix(url.socket_path, purpose);
-  if (url.host == "0.0.0.0")
-    if (auto both = listening_socket::open("::", url.port, purpose);
-        std::holds_alternative<listening_socket>(both))
-      return both;
-  return listening_socket::open(url.host, url.port, purpose);
-}
-
-}  // namespace
-
-status etcd_boot::load_certificates(booted_node& node) const {
-  const auto load = [](const std::optional<tls_files>& files, std::shared_ptr<tls_context>& out) {
-    return files ? take_value(tls_context::load(*files, {}), out) : status{};
-  };
-  const auto failed = load(settings_->client_tls, node.client_tls);
-  return failed ? failed : load(settings_->peer_tls, node.peer_tls);
-}
-
-status etcd_boot::bind_ports(booted_node& node) const {
-  const auto& self = node.self;
-  auto failed = take_value(listen_at(settings_->peer_listener, "other nodes"), node.peer_port);
-  if (!failed && self.http_port != 0)
-    failed = take_value(listening_socket::open(self.http_host, self.http_port, "clients"), node.http_port);
-  // Two URLs may name one socket, as "localhost" and "127.0.0.1" do.
-  std::set<std::tuple<std::string, std::string, bool>> bound;
-  for (const auto* urls : {&settings_->client_listeners, &settings_->metrics_listeners})
-    for (const auto& url : *urls)
-      if (!failed && bound.emplace(url.address(), url.socket_path, url.is_encrypted).second) {
-        const auto is_api = urls == &settings_->client_listeners;
-        auto& added = node.etcd_listeners.emplace_back(etcd_listener{{}, url.is_encrypted, is_api});
-        failed = take_value(listen_at(url, is_api ? "etcd clients" : "metrics"), added.socket);
-      }
-  node.etcd_addresses = joined_urls(settings_->client_listeners);
-  return failed;
-}
 
 status etcd_boot::plan_and_import(const node_storage& storage, const cluster_spec& spec,
                                   const node_hooks& hooks) {
@@ -86,34 +46,31 @@ status etcd_boot::plan_and_import(const node_storage& storage, const cluster_spe
   return save();
 }
 
-status etcd_boot::check_used_directory(const node_storage& storage) const {
-  const auto& path = settings_->data_dir;
-  if (plan_.peers().empty())
-    return failure{errc::bad_config,
-                   path + " was not created in etcd mode; start it with node_runtime --config-file"};
-  if (const auto stamp = etcd_mode::database_stamp(path); !stamp.empty() && stamp != plan_.database())
-    return failure{
-        errc::bad_config,
-        etcd_mode::database_in(path) +
-            " has changed since this node's first start, so the directory holds two versions of the data. "
-            "To keep Quorate's, move member/ away. To import etcd's, move everything else away, on every "
-            "member"};
-  if (has_imported() && !storage.state->get(store_keys::applied) &&
-      !storage.state->get(store_keys::placeholder))
-    return failure{errc::corrupt,
-                   "the imported state in " + path +
-                       " is lost; replace this member, or restore the snapshot on every member"};
-  return std::nullopt;
+bool etcd_boot::on_founded(const founded& cluster) const {
+  // Until now, etcd could have continued with its own files.
+  auto failed = migration::member_folder{settings_->data_dir, settings_->wal_dir}.seal();
+  const auto reserved = reserved_disk(plan_.snapshot(), disk_->node());
+  const auto own = std::ranges::find(cluster.members, cluster.self, &member::id);
+  const auto was_absent = own != cluster.members.end() && own->disk == reserved && disk_->disk() != reserved;
+  if (!failed && was_absent)
+    failed = disk_->save_next_disk(reserved);
+  if (failed)
+    fatal_storage_error(failed->message);
+  return !was_absent;
 }
 
 status etcd_boot::prepare(const node_storage& storage, cluster_spec& spec, const node_hooks& hooks) {
-  const auto saved = storage.bootstrap();
-  if (!saved || !plan_.ParseFromString(
-                    storage.journal->view(lasting_role(founding::kind))->get(etcd_plan_key).value_or("")))
-    return failure{errc::corrupt, "the bootstrap record in the journal cannot be read"};
-  is_blank_ = saved->phase() == wire::Hello::BLANK;
-  if (auto failed = is_blank_ ? plan_and_import(storage, spec, hooks) : check_used_directory(storage))
+  disk_ = storage.disk.get();
+  if (auto failed = load_etcd_plan(*storage.journal, *settings_, plan_))
     return failed;
+  is_blank_ = storage.bootstrap().value_or(wire::Hello{}).phase() == wire::Hello::BLANK;
+  if (auto failed = is_blank_ ? plan_and_import(storage, spec, hooks) : status{})
+    return failed;
+  if (has_imported() && !storage.state->get(store_keys::applied) &&
+      !storage.state->get(store_keys::placeholder))
+    return failure{errc::corrupt,
+                   "the imported state in " + settings_->data_dir +
+                       " is lost; replace this member, or restore the snapshot on every member"};
   const auto record = storage.epoch().value_or(wire::Epoch{});
   if (const auto* updated = listing_of(record, storage.disk->disk());
       updated != nullptr && !updated->peer_urls().empty())
@@ -131,6 +88,8 @@ std::string etcd_boot::published_flags() const {
   *flags.mutable_peer_urls() = plan_.peers(0).urls();
   for (const auto& url : settings_->client_urls)
     flags.add_client_urls(url.text);
+  if (settings_->published_name != settings_->name)
+    flags.set_name(settings_->published_name);
   flags.set_quota_bytes(settings_->quota_bytes);
   flags.set_request_bytes_max(settings_->request_bytes_max);
   flags.set_txn_ops_max(settings_->txn_ops_max);
@@ -141,13 +100,15 @@ void etcd_boot::configure(node_setup& node) const {
   node.etcd_member = published_flags();
   node.cluster_token = plan_.token();
   node.imported_snapshot = plan_.snapshot();
+  node.exits_on_other_snapshot = plan_.has_served();
+  node.on_founded = [this](const founded& cluster) { return on_founded(cluster); };
 }
 
 void etcd_boot::configure(etcd::options& gateway, grpc_options& port) const {
   // As in etcd, so that a request just over the limit gets etcd's error and not gRPC's.
   constexpr std::size_t framing_bytes = 512 * 1024;
   gateway.is_etcd_mode = gateway.metrics_open = true;
-  gateway.has_encrypted_peers = settings_->peer_tls.has_value();
+  gateway.has_encrypted_peers = settings_->peer_listener.is_encrypted;
   gateway.serves_json = settings_->serves_json;
   gateway.own_flags = published_flags();
   gateway.bcrypt_cost = settings_->bcrypt_cost;

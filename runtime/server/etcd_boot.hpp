@@ -20,19 +20,18 @@ template <class T>
   return std::nullopt;
 }
 
-/// Call `load_certificates`, `bind_ports` and `prepare` first, in this order.
+/// Call `prepare` first.
 class etcd_boot {
 public:
   explicit etcd_boot(std::shared_ptr<const etcd_mode::settings> settings) : settings_(std::move(settings)) {}
 
-  [[nodiscard]] status load_certificates(booted_node& node) const;
-  [[nodiscard]] status bind_ports(booted_node& node) const;
   /// Imports etcd's database if that is due, and adds the first members to `spec`.
   /// Durability: the plan is saved after the imported state, and before the node's first message. So an interrupted
   /// import starts over, and no node bootstraps without the data that it was to import.
   [[nodiscard]] status prepare(const node_storage& storage, cluster_spec& spec, const node_hooks& hooks);
 
   [[nodiscard]] const etcd_mode::settings& settings() const { return *settings_; }
+  [[nodiscard]] const etcd_mode::Bootstrap& plan() const { return plan_; }
   [[nodiscard]] bool has_imported() const { return !plan_.snapshot().empty(); }
   /// See transport_setup::join.
   [[nodiscard]] std::string join_request() const;
@@ -42,11 +41,13 @@ public:
 private:
   [[nodiscard]] status plan_and_import(const node_storage& storage, const cluster_spec& spec,
                                        const node_hooks& hooks);
-  [[nodiscard]] status check_used_directory(const node_storage& storage) const;
+  /// See node_setup::on_founded.
+  [[nodiscard]] bool on_founded(const founded& cluster) const;
   [[nodiscard]] std::string published_flags() const;
 
   std::shared_ptr<const etcd_mode::settings> settings_;
   etcd_mode::Bootstrap plan_;
+  const data_directory* disk_ = nullptr;
   bool is_blank_ = false;
 };
 

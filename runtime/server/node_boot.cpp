@@ -13,6 +13,7 @@
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/address_checks.hpp"
 #include "runtime/server/etcd_boot.hpp"
+#include "runtime/server/etcd_ports.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_restore.hpp"
 #include "runtime/server/node_tls.hpp"
@@ -32,7 +33,7 @@ namespace {
 
 status load_certificates(booted_node& node) {
   if (node.etcd)
-    return node.etcd->load_certificates(node);
+    return load_etcd_certificates(node, node.etcd->settings());
   auto failed = take_value(tls_context_of(node.spec, node.self.name), node.tls);
   node.peer_tls = node.tls;
   node.client_tls = node.spec.tls.clients ? node.tls : nullptr;
@@ -77,7 +78,7 @@ status bind_ports(booted_node& node, node_logger& log) {
   const auto self = node.etcd ? node.self : with_reachable_binds(node.spec, node.self, log);
   check_advertised_hosts(node.spec, node.self, node.tls.get(), log);
   if (node.etcd)
-    return node.etcd->bind_ports(node);
+    return bind_etcd_ports(node, node.etcd->settings());
   auto failed =
       take_value(listening_socket::open(self.listen_host, self.listen_port, "other nodes"), node.peer_port);
   if (!failed)

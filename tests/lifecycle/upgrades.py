@@ -106,7 +106,14 @@ def upgrade_etcd_mode(earlier: Path) -> None:
         for node, build in rollout(cluster.nodes, earlier):
             install(build)
             with (second if node is first else first).under_load() as written:
-                node.stop().start().wait_until_ready()
+                node.stop()
+                if build == earlier and level_of(earlier) == 6:
+                    # The rollback of docs/upgrading.md.
+                    assert "not an etcd database" in node.refusal()
+                    for path in list(node.directory.glob("member/quorate/*")):
+                        path.rename(node.directory / path.name)
+                    (node.directory / "member/snap/db").unlink()
+                node.start().wait_until_ready()
                 goal = len(written) + 20
                 wait_until("more writes", lambda: len(written) >= goal)
             assert int(node("kv/deleterange", key=b"load/", range_end=b"load0")["deleted"]) == len(written)

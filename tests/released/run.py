@@ -93,7 +93,7 @@ class ReleasedData(unittest.TestCase):
         cluster.wait_until("equal applied indices", at_same_index)
         for node, log in zip(cluster.members, logs):
             self.assert_includes(log, {"state_hash": logs[0]["state_hash"], "divergences": 0}, node)
-        self.assertEqual(list(cluster.path.glob("*/diverged-*")), [])
+        self.assertEqual(list(cluster.path.rglob("diverged-*")), [])
 
     def assert_appends_survive_a_crash(self, cluster: ArchivedCluster) -> None:
         entries = []
@@ -223,8 +223,13 @@ class ReleasedData(unittest.TestCase):
                 self.assertEqual(found[0], status, found)
                 return found[1]
 
+            # A copy does not keep the time.
+            os.utime(cluster.path / "n1/member/snap/db", (1, 1))
             originals = {path: fingerprint(path) for path in cluster.path.glob("*/member")}
             self.assertEqual(len(originals), 3)
+            # The release let an operator delete etcd's files.
+            shutil.rmtree(cluster.path / "n3/member")
+            originals[cluster.path / "n3/member"] = {}
             cluster.open()
             cluster.raise_level()
             self.assert_contents(cluster)
@@ -238,13 +243,24 @@ class ReleasedData(unittest.TestCase):
             # Lease 7 was imported, and has a key from before the move and one from after it.
             call("lease/revoke", ID=7)
             cluster.kill()
-            self.assertEqual({path: fingerprint(path) for path in originals}, originals)
-            shutil.rmtree(cluster.path / "n2/member")
+            for member, files in originals.items():
+                self.assertEqual(list(member.parent.iterdir()), [member])
+                for path, original in files.items():
+                    kept = path.parent / "etcd-original"
+                    self.assertEqual(fingerprint(kept)[kept / path.name], original)
+            for kept in list(cluster.path.glob("n2/member/*/etcd-original")):
+                shutil.rmtree(kept)
             cluster.start()
             leased = call("kv/range", key=b"leased/", range_end=b"leased0")
             self.assertEqual([decoded(pair["key"]) for pair in leased["kvs"]], [b"leased/8"])
             self.assertEqual(revision(leased), newest + 1)
             self.assert_states_agree(cluster)
+
+    def test_a_force_flag_that_the_release_ignored_throws_out_no_member(self) -> None:
+        with ArchivedCluster(self.build, "154213a/etcd-mode-killed") as cluster:
+            (cluster.path / "n1/force-new-cluster.done").touch()
+            cluster.launch("n1", "--force-new-cluster")
+            cluster.wait_until("the warning", lambda: "has already taken effect" in cluster.log("n1"))
 
     def test_replaying_the_log_gives_the_state_hash_of_the_release(self) -> None:
         # Each node runs alone, because a snapshot from a peer would hide a difference.

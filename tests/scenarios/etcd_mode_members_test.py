@@ -102,9 +102,9 @@ class Members(unittest.TestCase):
             first.stop().start("--force-new-cluster").wait_until_ready()
             self.assertEqual(list(first.members()), [first.name])
             self.assertEqual(self.join_as_learner(first, second).etcdctl("get", "kept"), "kept\n1\n")
-            if not cluster.is_etcd:
-                first.stop().start("--force-new-cluster").wait_until_ready()
-                self.assertEqual(len(first.members()), 2)
+            second.wipe()
+            first.kill().start("--force-new-cluster").wait_until_ready()
+            self.assertEqual(list(first.members()), [first.name])
 
     def test_forcing_a_copy_leaves_the_original_cluster_alone(self):
         with EtcdCluster() as cluster:

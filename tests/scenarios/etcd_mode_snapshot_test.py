@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Snapshots in etcd's format. tests/etcd/move_suite.py runs `Moves` with a real etcd on one side."""
 import json
-import os
 import unittest
 
 from cluster import TIMEOUT_SECONDS, Cluster
@@ -61,7 +60,10 @@ class Moves(unittest.TestCase):
             after = second.kill().start().wait_until_ready().json("get", "app/1")
             self.assertEqual((revision(after), after.get("kvs")), (revisions[-1] + 1, None))
             if not self.to_etcd:
-                self.assertEqual([fingerprint(node.directory / "member") for node in target.nodes[:3]], files)
+                for node, originals in zip(target.nodes, files):
+                    found = fingerprint(node.directory / "member")
+                    for path, original in originals.items():
+                        self.assertEqual(found[path.parent / "etcd-original" / path.name], original)
 
     def test_damaged_and_different_databases_are_refused(self):
         if self.to_etcd:
@@ -85,7 +87,7 @@ class Moves(unittest.TestCase):
             second.wipe().start().wait_for_log("here none")
             second.wipe().restore(source.path / "snapshot.db").start().wait_until_ready()
             first.stop()
-            os.utime(database, (1, 1))
+            database.write_bytes(whole)
             self.assertIn("two versions of the data", first.refusal())
 
 
