@@ -10,3 +10,5 @@ find_package(Boost 1.74 REQUIRED)
 
 add_executable(asio_client main.cpp)
 target_link_libraries(asio_client PRIVATE quorate::client Boost::headers)
+# Boost 1.74 does not detect Clang's coroutines.
+target_compile_definitions(asio_client PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)

@@ -222,15 +222,15 @@ int dup(int descriptor) noexcept {
   return static_cast<int>(::syscall(SYS_dup, descriptor));
 }
 
-[[noreturn]] void _exit(int code) {
+void _exit(int code) {
   hold_for_ever();
   ::syscall(SYS_exit_group, code);
   __builtin_unreachable();
 }
-[[noreturn]] void _Exit(int code) noexcept {
+void _Exit(int code) noexcept {
   _exit(code);
 }
-[[noreturn]] void abort() noexcept {
+void abort() noexcept {
   hold_for_ever();
   real<void (*)()>("abort")();
   __builtin_unreachable();
