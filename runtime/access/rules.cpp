@@ -52,6 +52,10 @@ access_rules::access_rules(bool judged) : judged_(judged) {
 
 std::variant<access_rules, failure> access_rules::load(const store_view& view, bool otherwise) {
   access_rules out{otherwise};
+  // A backup of etcd mode may be restored into a cluster that needs the built-in user from its start.
+  out.has_etcd_users_ = !otherwise && view.get(access_rows::etcd_users);
+  if (out.has_etcd_users_)
+    out.users_ = {};
   auto sound = true;
   const auto parse = [](auto row, std::string_view bytes, auto& table, auto key) {
     const auto parsed = row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
@@ -72,7 +76,7 @@ std::variant<access_rules, failure> access_rules::load(const store_view& view, b
     else if (kind == access_rows::token)
       sound = parse(access::Token{}, value, out.tokens_, byte_reader{name}.big<std::uint64_t>());
     else
-      sound = false;
+      sound = key == access_rows::etcd_users;
     return sound;
   });
   if (!sound)
@@ -86,6 +90,17 @@ std::variant<access_rules, failure> access_rules::load(const store_view& view, b
 
 void access_rules::begin(store_batch& writes) const {
   writes.put(std::string{access_rows::judged}, judged_ ? "1" : "0");
+}
+
+void access_rules::adopt_etcd_users(store_batch& writes) {
+  if (version_ != 0 || judged_)
+    return;
+  has_etcd_users_ = true;
+  users_ = {};
+  std::string version;
+  put_little(version, ++version_);
+  writes.put(std::string{access_rows::version}, std::move(version));
+  writes.put(std::string{access_rows::etcd_users}, "1");
 }
 
 const access::User* access_rules::find_user(std::string_view name) const {
@@ -267,6 +282,7 @@ access_rules::result access_rules::answer(const principal_view& who, std::string
     return {errc::invalid_command, "The access control query is malformed."};
   access::Page page;
   page.set_judged(judged_);
+  page.set_etcd_users(has_etcd_users_);
   if (asked.what() == access::Query::NOTHING)
     return {errc::ok, page.SerializeAsString()};
   const std::array needs{access_need{access_verb::admin}};

@@ -48,6 +48,8 @@ inline constexpr std::uint32_t free_names_level = 6;
 inline constexpr std::uint32_t token_renewal_level = 6;
 /// The feature level from which the verb and the built-in role `backup` can be given.
 inline constexpr std::uint32_t backup_right_level = 6;
+/// The feature level from which a new cluster in etcd mode has no built-in user.
+inline constexpr std::uint32_t etcd_users_level = 7;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -56,7 +58,7 @@ inline constexpr std::uint32_t backup_right_level = 6;
 /// disabling, deleting) gives him another one, so that nothing which is ordered behind an acknowledged revocation is executed, also
 /// where it was on its way then.
 /// Invariants: there is always a user who is not disabled and has the role admin; the user admin is always there. He is who holds
-/// the certificate user/admin: there is no moment at which nobody is admin, or anybody.
+/// the certificate user/admin: there is no moment at which nobody is admin, or anybody. `adopt_etcd_users` relaxes both.
 /// Copying the rules takes constant time, and a change of the copy leaves the original as it is.
 class access_rules {
 public:
@@ -67,6 +69,8 @@ public:
   [[nodiscard]] static std::variant<access_rules, failure> load(const store_view& view, bool otherwise);
 
   [[nodiscard]] bool judged() const { return judged_; }
+  [[nodiscard]] bool has_etcd_users() const { return has_etcd_users_; }
+  [[nodiscard]] bool has_admin() const;
   /// Grows with every change.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   [[nodiscard]] const access::User* find_user(std::string_view name) const;
@@ -120,6 +124,9 @@ public:
                               std::uint32_t level = keyspace_grants_level);
   /// Turns judging on or off where a cluster begins, and writes it down.
   void begin(store_batch& writes) const;
+  /// Removes the built-in user, unless the rules have ever been changed. As in etcd, an administrator is then needed only
+  /// while access control is on, and an access::Edit can give the role admin a row, which does not affect its rights.
+  void adopt_etcd_users(store_batch& writes);
 
   /// The answer to a serialized access::Query. \pre `view` is where these rules are from
   [[nodiscard]] result answer(const principal_view& who, std::string_view query,
@@ -129,7 +136,7 @@ private:
   struct editor;
 
   [[nodiscard]] bool covers(const access::User& user, const access_need& need) const;
-  [[nodiscard]] bool has_admin() const;
+  [[nodiscard]] bool needs_admin() const { return judged_ || !has_etcd_users_; }
   /// Rejects a change that would give more than it states, or more than the sender's token has.
   [[nodiscard]] std::optional<result> refuse_escalation(const principal_view& by,
                                                         const access::Change& change) const;
@@ -137,6 +144,7 @@ private:
   [[nodiscard]] std::optional<result> expand_edit(const access::Edit& edit, access::Change& out) const;
 
   bool judged_ = false;
+  bool has_etcd_users_ = false;
   std::uint64_t version_ = 0;
   std::uint64_t next_past_ = 0;
   persistent_map<std::string, access::User> users_;

@@ -199,7 +199,7 @@ struct access_rules::editor {
     if (is_new || asked.has_password() || (next.disabled() && !before.disabled()))
       next.set_generation(place);
     rules.users_.set(asked.name(), next);
-    if (!rules.has_admin()) {
+    if (rules.needs_admin() && !rules.has_admin()) {
       rules.users_.set(asked.name(), before);
       return last_admin();
     }
@@ -223,11 +223,11 @@ struct access_rules::editor {
     const auto* known = rules.users_.find(name);
     if (known == nullptr)
       return {errc::no_such_user, "There is no user " + quoted(name) + "."};
-    if (name == first_admin)
+    if (name == first_admin && !rules.has_etcd_users_)
       return wrong("The user admin stays: he is who holds the certificate. He can be disabled.");
     const auto before = *known;
     rules.users_.erase(name);
-    if (!rules.has_admin()) {
+    if (rules.needs_admin() && !rules.has_admin()) {
       rules.users_.set(name, before);
       return last_admin();
     }
@@ -240,7 +240,7 @@ struct access_rules::editor {
   result set_role(const access::Change::SetRole& asked) {
     if (auto refusal = refuse_name("role", asked.name()))
       return std::move(*refusal);
-    if (find_built_in(asked.name()) != nullptr)
+    if (find_built_in(asked.name()) != nullptr && !is_from_etcd)
       return wrong("The role " + asked.name() + " is always the same.");
     if (auto refusal = refuse_hiding_backup_role(asked.name()))
       return std::move(*refusal);
@@ -256,10 +256,10 @@ struct access_rules::editor {
   }
 
   result delete_role(const std::string& name) {
+    if (find_built_in(name) != nullptr && (name != first_admin || rules.needs_admin()))
+      return wrong("The role " + name + " is always there.");
     if (rules.roles_.find(name) == nullptr)
-      return find_built_in(name) != nullptr
-                 ? wrong("The role " + name + " is always there.")
-                 : result{errc::no_such_role, "There is no role " + quoted(name) + "."};
+      return {errc::no_such_role, "There is no role " + quoted(name) + "."};
     rules.roles_.erase(name);
     writes.erase(access_rows::named(access_rows::role, name));
     // A role of that name that is made later is another one.
@@ -332,6 +332,8 @@ struct access_rules::editor {
   result run(const access::Change& asked) {
     switch (asked.what_case()) {
     case access::Change::kJudged:
+      if (asked.judged() && rules.has_etcd_users_ && !rules.has_admin())
+        return {errc::last_admin, "Access control needs a user with the role admin; create one first."};
       rules.judged_ = asked.judged();
       rules.begin(writes);
       told = asked.judged() ? "turned access control on" : "turned access control off";

@@ -38,9 +38,6 @@ bool has_same_keys(const access::Grant& a, const access::Grant& b) {
 }
 
 edit_result edit_role(const access::Edit& edit, const access::Role* role, access::Change::SetRole& out) {
-  if (find_built_in(edit.role()) != nullptr)
-    return {
-        {errc::invalid_command, "The role " + quoted(edit.role()) + " is built in; choose another name."}};
   out.set_name(edit.role());
   if (edit.kind() == access::Edit::ADD_ROLE) {
     if (role != nullptr)
@@ -73,6 +70,9 @@ std::optional<access_rules::result> access_rules::expand_edit(const access::Edit
   case access::Edit::ADD_ROLE:
   case access::Edit::SET_GRANT:
   case access::Edit::REMOVE_GRANT:
+    if (find_built_in(edit.role()) != nullptr && (edit.role() != first_admin || !has_etcd_users_))
+      return {
+          {errc::invalid_command, "The role " + quoted(edit.role()) + " is built in; choose another name."}};
     return edit_role(edit, roles_.find(edit.role()), *out.mutable_set_role());
   default:
     return result{errc::invalid_command, "Unknown kind of edit of a user or role."};

@@ -10,16 +10,17 @@ namespace quorate {
 
 std::optional<denial> access_control::charge(const access_rules& rules, const principal& who,
                                              std::size_t bytes, time_point now) {
-  return apply_rates(rules, who, bytes, now);
+  return apply_rates(rates_, rules, who, bytes, now);
 }
 
 std::optional<denial> access_control::check_rate(const access_rules& rules, const principal& who,
                                                  time_point now) {
-  return apply_rates(rules, who, std::nullopt, now);
+  return apply_rates(rates_, rules, who, std::nullopt, now);
 }
 
-std::optional<denial> access_control::apply_rates(const access_rules& rules, const principal& who,
-                                                  std::optional<std::size_t> bytes, time_point now) {
+std::optional<denial> access_control::apply_rates(user_rates& rates, const access_rules& rules,
+                                                  const principal& who, std::optional<std::size_t> bytes,
+                                                  time_point now) {
   if (!who.name.starts_with(user_prefix))
     return std::nullopt;
   const auto name = std::string_view{who.name}.substr(user_prefix.size());
@@ -28,7 +29,7 @@ std::optional<denial> access_control::apply_rates(const access_rules& rules, con
     return std::nullopt;
   const std::lock_guard lock{rates_mutex_};
   const user_rates::limits most{user->requests_per_second(), user->bytes_per_second()};
-  const auto wait = bytes ? rates_.charge(name, most, *bytes, now) : rates_.wait(name, most, now);
+  const auto wait = bytes ? rates.charge(name, most, *bytes, now) : rates.wait(name, most, now);
   if (wait == duration{0})
     return std::nullopt;
   return denial{denial_reason::rate_limited, who.name + " exceeded the rate limit; not executed.", wait};

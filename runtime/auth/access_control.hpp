@@ -57,6 +57,10 @@ public:
   [[nodiscard]] authenticator& identities() { return identities_; }
   [[nodiscard]] token_renewer& renewer() { return renewer_; }
 
+  /// Declares that client certificates were issued for etcd. Call it before the first request.
+  void use_etcd_certificates() { has_etcd_certificates_ = true; }
+  [[nodiscard]] bool has_etcd_certificates() const { return has_etcd_certificates_; }
+
   /// Whether clients need a certificate while access control is, or is not, `enforced`.
   [[nodiscard]] bool requires_certificate(bool enforced) const {
     return setup_.certificates == certificate_policy::required ||
@@ -67,6 +71,10 @@ public:
   /// without limits.
   [[nodiscard]] std::optional<denial> charge(const access_rules& rules, const principal& who,
                                              std::size_t bytes, time_point now);
+  /// The same for a login. Logins have their own allowance, so that one does not block the request that follows it.
+  [[nodiscard]] std::optional<denial> charge_login(const access_rules& rules, const principal& who) {
+    return apply_rates(login_rates_, rules, who, 0, now());
+  }
   /// The denial that `charge` would give now. Counts nothing.
   [[nodiscard]] std::optional<denial> check_rate(const access_rules& rules, const principal& who,
                                                  time_point now);
@@ -99,17 +107,20 @@ public:
 
 private:
   /// `charge`, or `check_rate` without `bytes`.
-  [[nodiscard]] std::optional<denial> apply_rates(const access_rules& rules, const principal& who,
-                                                  std::optional<std::size_t> bytes, time_point now);
+  [[nodiscard]] std::optional<denial> apply_rates(user_rates& rates, const access_rules& rules,
+                                                  const principal& who, std::optional<std::size_t> bytes,
+                                                  time_point now);
 
   const access_control_setup setup_;
   authenticator identities_;
   std::mutex rates_mutex_;
   user_rates rates_;
+  user_rates login_rates_;
   std::atomic<time_point> outdated_until_{time_point::min()};
   std::atomic<std::uint64_t> authentication_failures_{0};
   std::atomic<std::uint64_t> permission_denials_{0};
   mutable token_renewer renewer_;
+  bool has_etcd_certificates_ = false;
 };
 
 }  // namespace quorate

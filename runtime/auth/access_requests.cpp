@@ -26,10 +26,13 @@ client_request query_for(access::Query::What what, std::uint64_t from) {
   return request;
 }
 
-new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms) {
+new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms,
+                      bool has_deadline) {
   const auto now = wall_clock_ms();
   const auto expires_ms = std::min(now + seconds * 1'000, latest_ms);
   auto token = make_token();
+  if (has_deadline)
+    token = read_token(std::string{token.text.reveal()} + "." + std::to_string(expires_ms)).value_or(token);
   wanted.set_number(token.number);
   wanted.set_hash(token.hash);
   wanted.set_expires_ms(expires_ms);

@@ -22,7 +22,8 @@ struct new_token {
 };
 
 /// Completes `wanted` with a random secret. It expires after `seconds`, but not after `latest_ms`.
+/// `has_deadline`: its text ends in a dot and that time, after which no renewal lets it begin a request. The hash covers both.
 [[nodiscard]] new_token issue_token(access::Token wanted, std::uint64_t seconds,
-                                    std::uint64_t latest_ms = UINT64_MAX);
+                                    std::uint64_t latest_ms = UINT64_MAX, bool has_deadline = false);
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 #include "runtime/auth/authenticator.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 namespace quorate {
@@ -62,7 +63,11 @@ std::uint64_t wall_clock_ms() {
 
 std::optional<principal> authenticator::owner_of(const access_rules& rules, std::string_view token) {
   const auto parsed = read_token(token);
-  return parsed ? rules.owner_of(parsed->number, parsed->hash, wall_clock_ms()) : std::nullopt;
+  std::uint64_t deadline_ms = UINT64_MAX;  // see issue_token
+  if (const auto dot = token.find('.'); dot != std::string_view::npos)
+    std::from_chars(token.data() + dot + 1, token.data() + token.size(), deadline_ms);
+  const auto now_ms = wall_clock_ms();
+  return parsed && now_ms < deadline_ms ? rules.owner_of(parsed->number, parsed->hash, now_ms) : std::nullopt;
 }
 
 denial authenticator::wrong_password() {

@@ -16,6 +16,13 @@ request_guard::request_guard(access_control& control, source from, bool current)
 // --- authentication ------------------------------------------------------------------------------
 
 bool request_guard::authenticate(const client_credentials& given) {
+  // A CA for etcd may have given this name to anybody, so it must not mean the built-in administrator.
+  if (control_.has_etcd_certificates() && given.certificate == "user/admin" &&
+      !(rules_ && rules_->has_etcd_users())) {
+    auto unnamed = given;
+    unnamed.certificate = unnamed_certificate;
+    return authenticate(unnamed);
+  }
   has_certificate_ = given.has_certificate || (!given.certificate.empty() && given.connection_token == 0);
   is_unnamed_ = given.certificate == unnamed_certificate;
   if (enforced_)
@@ -64,8 +71,10 @@ bool request_guard::authenticate_as(std::string_view user, const secret_text& pa
     identity_ = early;
     return reject(std::move(*early.denied));
   }
-  return identify({.user = std::string{user}, .password = password}) &&
-         (!identity_.denied || reject(*identity_.denied));
+  if (!identify({.user = std::string{user}, .password = password}))
+    return false;
+  auto why = identity_.denied || !enforced_ ? identity_.denied : control_.charge_login(*rules_, who());
+  return !why || reject(std::move(*why));
 }
 
 bool request_guard::count_attempt(std::string_view user) {

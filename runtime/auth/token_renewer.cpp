@@ -2,7 +2,6 @@
 #include "runtime/auth/token_renewer.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/auth/access_requests.hpp"
 
 #include <algorithm>
 
@@ -10,6 +9,13 @@ namespace quorate {
 
 std::uint64_t token_renewer::login_lifetime_s() const {
   return lifetime_s_ != 0 ? lifetime_s_ : login_seconds;
+}
+
+new_token token_renewer::issue_login(const std::string& user) const {
+  access::Token wanted;
+  wanted.set_user(user);
+  wanted.set_login(true);
+  return issue_token(std::move(wanted), login_lifetime_s(), UINT64_MAX, is_fixed_);
 }
 
 void token_renewer::start(parts node) {

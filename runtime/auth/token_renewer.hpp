@@ -3,8 +3,8 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "actors/traffic.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/auth/access_requests.hpp"
 
 #include <condition_variable>
 #include <functional>
@@ -37,10 +37,13 @@ public:
   token_renewer& operator=(const token_renewer&) = delete;
 
   /// The time without use after which a login ends. Set it before the first use.
-  void set_login_lifetime(std::chrono::seconds lifetime) {
+  /// `is_fixed`: as with etcd's JWTs, it counts from the login, and only open streams outlast it.
+  void set_login_lifetime(std::chrono::seconds lifetime, bool is_fixed = false) {
+    is_fixed_ = is_fixed;
     lifetime_s_ = static_cast<std::uint64_t>(lifetime.count());
   }
   [[nodiscard]] std::uint64_t login_lifetime_s() const;
+  [[nodiscard]] new_token issue_login(const std::string& user) const;
 
   /// Uses are ignored until this is called. \pre it has not been called before
   void start(parts node);
@@ -58,6 +61,7 @@ private:
 
   parts node_;
   std::uint64_t lifetime_s_ = 0;  ///< 0: the default
+  bool is_fixed_ = false;
   std::mutex mutex_;
   std::condition_variable changed_;
   /// The expiry that each token has earned. Only valid tokens get here, so `limits::tokens_max` bounds it.

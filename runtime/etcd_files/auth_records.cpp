@@ -99,9 +99,12 @@ std::string digest_of(const records::Auth& auth) {
   return sha256{}.add(auth.SerializeAsString()).finish();
 }
 
-store_batch rows_of(const records::Auth& auth, service_id store) {
+store_batch rows_of(const records::Auth& auth, service_id store, bool has_etcd_users) {
   access_rules rules;
   store_batch rows;
+  // Without users or roles the first epoch decides, so that the rows suit founders of any feature level.
+  if (has_etcd_users && auth.users_size() + auth.roles_size() > 0)
+    rules.adopt_etcd_users(rows);
   std::uint64_t place = 0;
   const auto execute = [&](const access::Change& change, const std::string& subject) {
     if (const auto result =
@@ -115,6 +118,9 @@ store_batch rows_of(const records::Auth& auth, service_id store) {
     *change.mutable_set_role()->mutable_role() = stored_role_of(role, store);
     if (role.name() != etcd_root)
       execute(change, "the role " + quorate::quoted(role.name()));
+    else if (has_etcd_users)
+      rows.put(access_rows::named(access_rows::role, first_admin),
+               change.set_role().role().SerializeAsString());
   }
   // A user of etcd takes the place of the built-in administrator last, when another one exists.
   for (const auto is_built_in : {false, true})
@@ -158,6 +164,8 @@ records::Auth auth_in(const store_view& state, service_id store) {
                      .set_name(std::string{key.substr(access_rows::user.size())});
                return true;
              });
+  if (state.get(access_rows::etcd_users) && !state.get(access_rows::named(access_rows::role, first_admin)))
+    roles.erase(std::string{etcd_root});
   for (auto& [name, role] : roles)
     (*auth.add_roles() = std::move(role)).set_name(name);
   return auth;

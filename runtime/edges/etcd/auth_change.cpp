@@ -14,8 +14,6 @@ namespace {
 
 void submit_change(context& node, const grpc_call_ptr& call, const principal& who,
                    const auth_change& wanted) {
-  if (wanted.change.what_case() == access::Change::WHAT_NOT_SET)
-    return node.reply(*call, node.local_revision());
   auto request = request_for(wanted.change);
   request.who = who;
   request.timeout = node.timeout_of(*call);
@@ -32,14 +30,16 @@ void check_and_submit(context& node, const grpc_call_ptr& call, const principal&
   const auto rules = node.access().rules();
   if (const auto why = wanted->check && rules ? wanted->check(*rules) : std::nullopt)
     return fail(*call, *why);
+  if (wanted->changes_root_role && !(rules && rules->has_etcd_users()))
+    return node.reply(*call, node.local_revision());
   if (const auto why = node.access().check_level(wanted->change))
     return fail(*call, error_of(*why));
   if (rules && wanted->change.has_edit())
     match_stored_grant(*rules, *wanted->change.mutable_edit());
-  if (wanted->password.empty())
+  if (!wanted->password)
     return submit_change(node, call, who, *wanted);
   const auto hash = [wanted, cost = node.options().bcrypt_cost] {
-    const auto& password = wanted->password;
+    const auto& password = *wanted->password;
     wanted->change.mutable_edit()->set_password(
         cost != 0 && fits_bcrypt(password) ? bcrypt_hash(password, cost) : hash_password(password));
   };

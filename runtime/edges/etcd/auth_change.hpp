@@ -15,13 +15,14 @@ namespace quorate::etcd {
 
 /// A change of users or roles by an administrator.
 struct auth_change {
-  access::Change change = {};  ///< if empty, the call succeeds without effect
+  access::Change change = {};
   /// The error if the change finds that its user, role or grant already exists, or is missing.
   known_error conflict = errors::invalid_auth_management;
   /// May reject the change, given the current rules.
   std::function<std::optional<error>(const access_rules&)> check = {};
-  std::vector<access_need> keys = {};  ///< for the audit log
-  secret_text password = {};           ///< to be hashed into the change's edit
+  std::vector<access_need> keys = {};        ///< for the audit log
+  std::optional<secret_text> password = {};  ///< to be hashed into the change's edit
+  bool changes_root_role = false;            ///< succeeds without effect where that role has no row
 
   access::Edit& edit(access::Edit::Kind kind, const std::string& user, const std::string& role) {
     auto& out = *change.mutable_edit();

@@ -68,7 +68,7 @@ std::optional<error> protect_root(const access_rules& rules) {
 /// Fails the call and returns false if the password cannot be stored.
 bool take_password(const rpc& in, const secret_text& password, const std::string& hashed, auth_change& out) {
   auto& call = *in.call;
-  const std::size_t bytes_min = in.node.options().is_etcd_mode ? 1 : password_bytes_min;
+  const std::size_t bytes_min = in.node.options().is_etcd_mode ? 0 : password_bytes_min;
   if (!hashed.empty()) {
     fail(call,
          own_error(grpc_code::invalid_argument, "A hashed password is not accepted; send the password."));
@@ -80,7 +80,9 @@ bool take_password(const rpc& in, const secret_text& password, const std::string
                                                     std::to_string(password_bytes_max) + " bytes long."));
     return false;
   }
-  out.password = password;
+  // As in etcd, a new user can have the empty password, but a change to it removes the password.
+  if (!password.empty() || out.change.edit().kind() == access::Edit::ADD_USER)
+    out.password = password;
   return true;
 }
 
@@ -121,10 +123,7 @@ std::string name_list(std::vector<std::string_view> names) {
 
 void log_in(context& node, const grpc_call_ptr& call, const std::string& user, principal who) {
   call->credit_connection_to(who.name);
-  access::Token wanted;
-  wanted.set_user(user);
-  wanted.set_login(true);
-  auto issued = issue_token(std::move(wanted), node.access().renewer().login_lifetime_s());
+  auto issued = node.access().renewer().issue_login(user);
   issued.request.who = std::move(who);
   issued.request.timeout = node.timeout_of(*call);
   node.submit(std::move(issued.request), [&node, call, text = issued.token.text](const client_reply& reply) {
@@ -294,9 +293,8 @@ void serve_role_add(const rpc& in) {
     return;
   if (request.name().empty())
     return fail(*in.call, errors::empty_role);
-  auth_change wanted{.conflict = errors::role_exists};
-  if (request.name() != etcd_root)
-    wanted.edit(access::Edit::ADD_ROLE, {}, stored_role(in.node, request.name()));
+  auth_change wanted{.conflict = errors::role_exists, .changes_root_role = request.name() == etcd_root};
+  wanted.edit(access::Edit::ADD_ROLE, {}, stored_role(in.node, request.name()));
   run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -304,11 +302,10 @@ void serve_role_delete(const rpc& in) {
   pb::AuthRoleRequest request;
   if (!in.parse(request))
     return;
-  auth_change wanted;
-  if (request.role() == etcd_root)
+  auth_change wanted{.changes_root_role = request.role() == etcd_root};
+  if (wanted.changes_root_role)
     wanted.check = protect_root;
-  else
-    wanted.change.set_delete_role(stored_role(in.node, request.role()));
+  wanted.change.set_delete_role(stored_role(in.node, request.role()));
   run_change(in, std::move(wanted), {request.role()});
 }
 
@@ -327,12 +324,11 @@ void serve_role_grant_permission(const rpc& in) {
     grant.add_verbs(static_cast<std::uint32_t>(access_verb::read));
   if (permission.permtype() != pb::Permission::READ)
     grant.add_verbs(static_cast<std::uint32_t>(access_verb::write));
-  auth_change wanted;
+  auth_change wanted{.changes_root_role = request.name() == etcd_root};
   wanted.keys =
       keys_of_grant(in.node, grant, has_verb(grant, access_verb::read), has_verb(grant, access_verb::write));
-  if (request.name() != etcd_root)
-    *wanted.edit(access::Edit::SET_GRANT, {}, stored_role(in.node, request.name())).mutable_grant() =
-        std::move(grant);
+  *wanted.edit(access::Edit::SET_GRANT, {}, stored_role(in.node, request.name())).mutable_grant() =
+      std::move(grant);
   run_change(in, std::move(wanted), {request.name()});
 }
 
@@ -340,12 +336,12 @@ void serve_role_revoke_permission(const rpc& in) {
   pb::AuthRoleRevokePermissionRequest request;
   if (!in.parse(request))
     return;
-  auth_change wanted{.conflict = errors::permission_not_granted};
+  auth_change wanted{.conflict = errors::permission_not_granted,
+                     .changes_root_role = request.role() == etcd_root};
   auto grant = grant_for(in.node, request.key(), request.range_end());
   wanted.keys = keys_of_grant(in.node, grant, true, true);
-  if (request.role() != etcd_root)
-    *wanted.edit(access::Edit::REMOVE_GRANT, {}, stored_role(in.node, request.role())).mutable_grant() =
-        std::move(grant);
+  *wanted.edit(access::Edit::REMOVE_GRANT, {}, stored_role(in.node, request.role())).mutable_grant() =
+      std::move(grant);
   run_change(in, std::move(wanted), {request.role()});
 }
 
@@ -356,7 +352,13 @@ void serve_role_get(const rpc& in) {
   run_query(in, required_right::user,
             [&node = in.node, name = stored_role(in.node, request.role())](
                 const access::Page& page, bool is_admin) -> std::variant<std::string, error> {
-              if (const auto* built_in = find_built_in(name)) {
+              const auto may_see = is_admin || std::ranges::any_of(page.users(), [&](const auto& own) {
+                                     return has_role(own.user(), name);
+                                   });
+              if (!may_see && node.options().is_etcd_mode)
+                return static_cast<error>(errors::forbidden);
+              if (const auto* built_in = find_built_in(name);
+                  built_in != nullptr && !(name == first_admin && page.etcd_users())) {
                 pb::AuthRoleGetResponse response;
                 add_permission(response, built_in->verbs[static_cast<std::size_t>(access_verb::read)],
                                built_in->verbs[static_cast<std::size_t>(access_verb::write)], {});
@@ -371,9 +373,11 @@ void serve_role_get(const rpc& in) {
 
 void serve_role_list(const rpc& in) {
   run_query(in, required_right::admin, [&node = in.node](const access::Page& page, bool) {
-    std::vector<std::string_view> names{etcd_root};
+    std::vector<std::string_view> names;
+    if (!page.etcd_users())
+      names.push_back(etcd_root);
     for (const auto& role : page.roles())
-      if (role.name() != etcd_root)
+      if (role.name() != etcd_root && (page.etcd_users() || role.name() != first_admin))
         names.push_back(shown_role(node, role.name()));
     return name_list(std::move(names));
   });

@@ -245,8 +245,7 @@ std::vector<std::string> warnings_of(const access::Page& page) {
 
 /// A token that whoever has asked sees once: nobody else ever does. It expires after `seconds`, but not after
 /// `latest_ms`.
-own_request token_request(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms = UINT64_MAX) {
-  auto issued = issue_token(std::move(wanted), seconds, latest_ms);
+own_request token_request(new_token issued) {
   return {std::move(issued.request),
           [made = std::move(issued.token), seconds = issued.expires_in_seconds](std::string_view) {
             http_answer answer;
@@ -457,7 +456,8 @@ page_result post_token(const page_request& asked, const edge_backend& node) {
   // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
   const auto rules = node.rules && !seconds ? node.rules() : nullptr;
   const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
-  return token_request(std::move(token), seconds.value_or(30 * day_seconds), limit.value_or(UINT64_MAX));
+  return token_request(
+      issue_token(std::move(token), seconds.value_or(30 * day_seconds), limit.value_or(UINT64_MAX)));
 }
 
 page_result delete_token(const page_request& asked, const edge_backend&) {
@@ -491,11 +491,8 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
                                                        "\" is missing.");
   if (!node.rules || !node.rules())
     return error_answer(errc::not_founded, {});
-  access::Token token;
-  token.set_user(user);
-  token.set_login(true);
-  const auto seconds = node.access ? node.access->renewer().login_lifetime_s() : login_seconds;
-  return slow_page{{}, user, password, token_request(std::move(token), seconds)};
+  auto issued = node.access ? node.access->renewer().issue_login(user) : token_renewer{}.issue_login(user);
+  return slow_page{{}, user, password, token_request(std::move(issued))};
 }
 
 page_result get_changes(const page_request& asked, const edge_backend&) {
