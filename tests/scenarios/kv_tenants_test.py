@@ -47,6 +47,25 @@ class TenantsTest(unittest.TestCase):
     def etcd(self, user):
         return self.enterContext(Gateway(self.node, None, self.tokens[user]))
 
+    def test_the_list_of_leases_omits_those_of_other_tenants(self):
+        self.etcd("alice")("lease/grant", ID=61, TTL=600)
+        self.etcd("bob")("lease/grant", ID=62, TTL=600)
+        for user, expected in {"alice": {61, 71}, "bob": {62}, "monitor": {71}, "nobody": set()}.items():
+            listed = {int(lease["ID"]) for lease in self.etcd(user)("lease/leases").get("leases", [])}
+            self.assertEqual(listed & {61, 62, 71}, expected, user)
+
+    def test_logins_are_rate_limited_and_leave_room_for_a_request(self):
+        password = "slow-password"
+        self.node.ok("PUT", "/access/users/slow", {"password": password, "requests_per_second": 1})
+        with Gateway(self.node, None) as etcd:
+            self.tokens["slow"] = etcd("auth/authenticate", name="slow", password=password)["token"]
+        self.assertEqual(self.http("slow", "GET", "/access/me").status, 200)
+        for path, field in (("/access/login", "user"), ("/v3/auth/authenticate", "name")):
+            login = {field: "slow", "password": password}
+            statuses = [self.node.request("POST", path, login, identity=None, etcd=field == "name").status
+                        for _ in range(10)]
+            self.assertIn(429, statuses)
+
     def test_a_sort_cursor_needs_read_permission(self):
         self.node.ok("PUT", "/keyspaces/shop", {"shards": 1, "replicas": 1, "machine": "key_value"})
         self.node.wait_until_stable("shop")

@@ -200,7 +200,9 @@ void serve_lease_time_to_live(const rpc& in) {
 }
 
 void serve_lease_leases(const rpc& in) {
-  in.node.execute(in.call, in.node.store_request(request_kind::read, kvs::msg::Query::kLeaseFieldNumber, {}),
+  kvs::msg::Query query;
+  query.mutable_lease()->set_visible_only(true);
+  in.node.execute(in.call, in.node.store_request(request_kind::read, query.SerializeAsString()),
                   respond_to_leases);
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
+#include "runtime/machines/kv/quota_credit.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -73,7 +74,10 @@ void batch::write(std::string_view key, entry next, const pair& before) {
   changes_.add({next.mod, false, key, row, before.row ? std::string_view{*before.row} : std::string_view{}});
   // The replaced value belongs to the history from now on.
   const std::size_t replaced = before.live ? before.live->referenced_bytes : 0;
-  head_.history_bytes += replaced;
+  if (head_.measure == history_measure::stored_rows)
+    head_.history_bytes += replaced;
+  else if (head_.measure == history_measure::versions)
+    head_.history_bytes += counted_bytes(key, next, before.live ? &*before.live : nullptr);
   replaced_ += replaced;
   referenced_ += replaced + (written_ - written_before);
   ++changed_;
@@ -136,7 +140,7 @@ void batch::write_changes() {
     return;
   const auto first = changes_.first();
   auto row = changes_.finish();
-  head_.history_bytes += row.size();
+  head_.history_bytes += head_.measure == history_measure::stored_rows ? row.size() : 0;
   written_ += row.size();
   referenced_ = 0;
   rows_.put(change_key(first), std::move(row));
@@ -151,7 +155,9 @@ std::optional<failure> check_key(std::string_view key) {
 }
 
 batch::refusal batch::check_quota() const {
-  if (!head_.is_over_quota())
+  // A size that the end of this batch will replace may be far too high.
+  if (!head_.is_over_quota() ||
+      (head_.measure == history_measure::stored_rows && awaits_recount(head_, rows_.level())))
     return std::nullopt;
   return failure{errc::disk_full,
                  "The keys and their history have reached the quota of " + std::to_string(head_.quota_bytes) +
@@ -430,6 +436,8 @@ batch::refusal batch::execute(const msg::Txn& command, msg::Answer& out) {
 void batch::finish() {
   write_changes();
   empty_ranges_.save();
+  if (awaits_recount(head_, rows_.level()))
+    recount_some();
   forget_old();
   sweep();
   if (head_.layout == row_layout::converting)

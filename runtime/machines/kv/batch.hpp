@@ -162,6 +162,8 @@ private:
   // --- compaction ---
   void forget_old();
   void sweep();
+  /// Takes one step from history_measure::stored_rows to `versions`.
+  void recount_some();
 
   /// Moves the long values of some current rows, written below feature level 5, to rows of their own.
   void convert_some();

@@ -19,6 +19,7 @@ constexpr std::uint64_t compaction_steps = 1'024;  ///< a burst is this fraction
 constexpr std::size_t burst_row_bytes = 256 * 1024;  ///< of rows of changes
 constexpr std::size_t burst_value_bytes = 4u << 20;  ///< of replaced values
 constexpr std::size_t burst_released_rows = 1'024;   ///< replaced values and deleted keys
+constexpr std::size_t recount_bytes = 1U << 20;      ///< of rows of changes that such a batch recounts
 
 change change_in(const change_row& row, std::size_t i) {
   const auto c = i < row.size() ? row.at(i) : std::nullopt;
@@ -36,12 +37,20 @@ entry replaced_by(const change& c) {
   return c.before.empty() ? entry{} : stored_entry(c.before);
 }
 
-/// What a row counts in the history's size: its own bytes, and the long values that it has replaced.
-std::size_t retained_bytes(std::string_view bytes) {
+/// What a row's changes up to revision `upto` count in the history's size. A stored row counts only as a whole, with the
+/// long values that it has replaced.
+std::size_t retained_bytes(std::string_view bytes, const head& h, std::uint64_t upto = UINT64_MAX) {
   const change_row row{bytes};
-  auto total = bytes.size();
-  for (std::size_t i = 0; i < row.size(); ++i)
-    total += replaced_by(change_in(row, i)).referenced_bytes;
+  const auto as_stored = h.measure == history_measure::stored_rows;
+  auto total = as_stored ? bytes.size() : 0;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    const auto c = change_in(row, i);
+    if (c.at.main > upto)
+      return as_stored ? 0 : total;
+    const auto before = replaced_by(c);
+    const auto* replaced = c.before.empty() || before.deleted ? nullptr : &before;
+    total += as_stored ? before.referenced_bytes : counted_bytes(c.key, stored_entry(c.now), replaced);
+  }
   return total;
 }
 
@@ -95,12 +104,11 @@ void reduce_history(machine_state& state, head& h, std::uint64_t erased) {
   const auto row = state.level() >= large_requests_level ? state.get(quota_credit_key) : std::nullopt;
   const auto before = row ? byte_reader{*row}.big<std::uint64_t>() : 0;
   auto credit = before - std::min(before, erased);
-  if (h.quota_bytes != 0 && h.sweeping == 0) {
+  if ((h.quota_bytes != 0 || h.measure == history_measure::versions) && h.sweeping == 0) {
     credit = 0;
     state.scan(change_key({h.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
-      const auto is_compacted = last_revision_in(change_row{bytes}) <= h.compacted;
-      credit += is_compacted ? retained_bytes(bytes) : 0;
-      return is_compacted;
+      credit += retained_bytes(bytes, h, h.compacted);
+      return last_revision_in(change_row{bytes}) <= h.compacted;
     });
   }
   h.history_bytes += before;
@@ -148,7 +156,7 @@ void batch::forget_old() {
     rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
       // The newest revision stays readable, whatever its size.
       upto = std::max(upto, std::min(last_revision_in(change_row{bytes}) + 1, head_.revision));
-      excess -= std::min<std::uint64_t>(excess, retained_bytes(bytes));
+      excess -= std::min<std::uint64_t>(excess, retained_bytes(bytes, head_));
       read += bytes.size();
       return excess > 0 && ++rows < swept_rows_max && read < swept_bytes_max;
     });
@@ -159,10 +167,36 @@ void batch::forget_old() {
   }
 }
 
+void batch::recount_some() {
+  if (head_.measure == history_measure::stored_rows) {
+    head_.history_bytes = 0;
+    rows_.erase(std::string{quota_credit_key});
+  }
+  head_.measure = history_measure::versions;
+  head_.sweeping = 1;  // the sweep settles the credit
+  std::size_t read = 0;
+  std::string next;
+  const auto first = rows_.get(recount_key).value_or(change_key({head_.swept, 0}));
+  rows_.scan(first, behind(change_prefix), [&](std::string_view key, std::string_view bytes) {
+    if (read >= recount_bytes + 2 * written_)
+      next = key;
+    else
+      head_.history_bytes += retained_bytes(bytes, head_);
+    read += bytes.size();
+    return next.empty();
+  });
+  if (next.empty())
+    return rows_.erase(std::string{recount_key});
+  head_.measure = history_measure::recounting;
+  rows_.put(std::string{recount_key}, std::move(next));
+}
+
 void batch::sweep() {
-  if (head_.sweeping == 0)
+  if (head_.sweeping == 0 || head_.measure == history_measure::recounting)
     return;
   compacted_rows found;
+  const auto as_stored = head_.measure == history_measure::stored_rows;
+  std::size_t counted = 0;
   // Each batch may also erase twice what it has added, so that erasing keeps up with any load.
   const auto may_continue = [&] {
     if (found.rows.size() == swept_rows_max)
@@ -177,6 +211,7 @@ void batch::sweep() {
     if (last_revision_in(change_row{bytes}) >= head_.compacted)
       return false;
     found.add(key, bytes);
+    counted += as_stored ? 0 : retained_bytes(bytes, head_);
     head_.sweeping = may_continue() ? 0 : 1;
     return head_.sweeping == 0;
   };
@@ -184,7 +219,7 @@ void batch::sweep() {
   rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), collect);
   if (!found.rows.empty())
     head_.swept = found.next_revision;
-  const auto erased = found.row_bytes + found.value_bytes;
+  const auto erased = as_stored ? found.row_bytes + found.value_bytes : counted;
   std::move(found).erase_from(rows_, counts_);
   reduce_history(rows_, head_, erased);
 }

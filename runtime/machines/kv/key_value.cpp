@@ -2,6 +2,7 @@
 #include "runtime/machines/kv/key_value.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/message.hpp"  // its head_of must be declared before the using directive below
 #include "actors/probe_view.hpp"
 #include "actors/protobuf_versions.hpp"
 #include "runtime/machines/kv/arrival.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/queries.hpp"
+#include "runtime/machines/kv/quota_credit.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -160,7 +162,7 @@ void key_value::run_in_shard(std::uint32_t shards) {
 }
 
 void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
-  auto h = head_of(state);
+  auto h = kvs::head_of(state);
   h.revision = floor > h.revision ? floor : h.revision + lost_revisions;
   h.compacted = h.revision;
   h.sweeping = 1;
@@ -184,7 +186,7 @@ std::vector<event_rows> key_value::events() const {
 }
 
 std::vector<machine_clock> key_value::clocks(const store_view& state) const {
-  const auto h = head_of(state);
+  const auto h = kvs::head_of(state);
   const auto unfinished =
       h.sweeping != 0 || (h.overdue != 0 && !h.closed) || h.layout == row_layout::converting;
   const auto awaited = h.due > 0 && !h.closed && h.rests_until_ms == 0;
@@ -193,7 +195,7 @@ std::vector<machine_clock> key_value::clocks(const store_view& state) const {
 }
 
 std::vector<std::pair<std::string, double>> key_value::figures(const store_view& state) const {
-  const auto h = head_of(state);
+  const auto h = kvs::head_of(state);
   std::vector<std::pair<std::string, double>> out{{"kv_revision", static_cast<double>(h.revision)},
                                                   {"kv_compacted_revision", static_cast<double>(h.compacted)},
                                                   {"kv_keys", static_cast<double>(h.keys)},
@@ -207,7 +209,7 @@ std::vector<std::pair<std::string, double>> key_value::figures(const store_view&
 
 std::optional<event_window> key_value::retained_events(service_id /*service*/,
                                                        const store_view& state) const {
-  const auto h = head_of(state);
+  const auto h = kvs::head_of(state);
   // Compaction keeps the rows of the newest revision, so they are missing only if that revision was skipped to.
   auto skipped = h.revision > 1 && h.compacted == h.revision;
   if (const auto newest = skipped ? state.last(change_prefix, change_key({h.revision, 0})) : std::nullopt)
@@ -219,17 +221,18 @@ bool key_value::awaits_conversion(service_id /*service*/, const store_view& stat
                                   std::uint32_t level) const {
   if (level < value_rows_level)
     return false;
-  const auto h = head_of(state);
-  return (h.layout == row_layout::inline_values && h.keys > 0) || count_index{}.is_due(state, h.keys, level);
+  const auto h = kvs::head_of(state);
+  return (h.layout == row_layout::inline_values && h.keys > 0) ||
+         count_index{}.is_due(state, h.keys, level) || awaits_recount(h, level);
 }
 
 std::optional<std::uint64_t> key_value::clock_horizon(service_id /*service*/, const store_view& state) const {
-  return horizon_of(head_of(state));
+  return horizon_of(kvs::head_of(state));
 }
 
 std::optional<std::uint64_t> key_value::next_deadline(service_id /*service*/, const store_view& state,
                                                       std::uint32_t level) const {
-  const auto h = head_of(state);
+  const auto h = kvs::head_of(state);
   std::optional<std::uint64_t> deadline;
   // A lease's deadline changes without a new revision, which is the clock's version.
   if (level >= resting_clock_level && h.leases == 0)
@@ -312,10 +315,12 @@ std::optional<machine_answer> key_value::answer_instead_of_denial(std::string_vi
   msg::Query asked;
   if (parse_query(request, asked) || !asked.has_lease())
     return std::nullopt;
+  if (asked.lease().visible_only())
+    return list_visible_leases(who, may, state);
   const auto sight = sight_of(asked.lease(), who, may, state);
   if (sight == lease_sight::denied)
     return std::nullopt;
-  const auto h = head_of(state);
+  const auto h = kvs::head_of(state);
   if (sight == lease_sight::visible || h.closed)
     return query(request, state);
   const probe_view no_leases;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The permissions that depend on a lease's owner and keys. Declared in needs.hpp.
+#include "actors/bytes.hpp"
 #include "runtime/encoding/protobuf_wire.hpp"
 #include "runtime/machines/kv/any_key.hpp"
 #include "runtime/machines/kv/arrival.hpp"
@@ -148,7 +149,7 @@ std::optional<list> alternative_needs_of(std::string_view request, const princip
   if (query.what_case() == msg::Query::kStatus)
     return list{{access_verb::observe}};
   const auto& asked = query.lease();
-  if (asked.id() == 0 && !asked.single())
+  if (asked.id() == 0 && !asked.single() && !asked.visible_only())
     return std::nullopt;
   const auto id = static_cast<std::uint64_t>(asked.id());
   const auto owner = owner_of_lease(id, rows);
@@ -176,6 +177,28 @@ lease_sight sight_of(const msg::LeaseQuery& asked, const principal_view& who,
     return lease_sight::visible;
   // Its holder must not be told that it has expired.
   return may(std::move(keys)) ? lease_sight::denied : lease_sight::missing;
+}
+
+std::optional<machine_answer> list_visible_leases(const principal_view& who,
+                                                  const admission_hooks::permission_test& may,
+                                                  const store_view& rows) {
+  constexpr std::uint64_t searched_max = 100'000;  // other reads wait meanwhile
+  const auto h = head_of(rows);
+  if (h.closed || h.leases > searched_max)
+    return std::nullopt;
+  msg::LeaseAnswers out;
+  out.set_revision(static_cast<std::int64_t>(h.revision));
+  rows.scan(lease_prefix, behind(lease_prefix), [&](std::string_view key, std::string_view row) {
+    const auto id = byte_reader{key.substr(lease_prefix.size())}.big<std::uint64_t>();
+    const auto lease = decode_lease(row).value_or(lease_row{});
+    list keys;
+    if (lease.owner.empty())
+      add_attached_keys(keys, id, 1, rows);
+    if (lease.expires_at != 0 && (keys.empty() ? lease.owner == who.name : may(for_reading(keys))))
+      out.add_list()->set_id(static_cast<std::int64_t>(id));
+    return true;
+  });
+  return machine_answer{errc::ok, out.SerializeAsString()};
 }
 
 audit_subject lease_subject_of(const command_view& command, const store_view& rows) {

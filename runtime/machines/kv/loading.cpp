@@ -9,8 +9,9 @@ void batch::clear(std::uint64_t revision) {
   for (const auto prefix : {current_prefix, change_prefix, value_prefix, lease_prefix, owned_prefix,
                             attached_prefix, due_prefix, conversion_key})
     rows_.erase_range(std::string{prefix}, behind(prefix));
-  if (rows_.get(quota_credit_key))
-    rows_.erase(std::string{quota_credit_key});
+  for (const auto key : {quota_credit_key, recount_key})
+    if (rows_.get(key))
+      rows_.erase(std::string{key});
   empty_ranges_.clear();
   counts_.clear(rows_);
   changes_ = {};

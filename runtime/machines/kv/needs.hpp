@@ -48,6 +48,12 @@ enum class lease_sight : std::uint8_t {
 [[nodiscard]] lease_sight sight_of(const msg::LeaseQuery& asked, const principal_view& who,
                                    const admission_hooks::permission_test& may, const store_view& rows);
 
+/// The IDs of the user's leases, and of those without an owner whose first and last key the user may read. Nothing if the
+/// store has too many leases to search.
+[[nodiscard]] std::optional<machine_answer> list_visible_leases(const principal_view& who,
+                                                                const admission_hooks::permission_test& may,
+                                                                const store_view& rows);
+
 /// The leases that a command grants, renews or revokes, and the first keys that a revocation deletes.
 [[nodiscard]] audit_subject lease_subject_of(const command_view& command, const store_view& rows);
 

@@ -156,11 +156,13 @@ std::string encode(const head& h) {
                h.live_bytes, h.loaded, h.generation);
   else if (h.horizon_ms != 0)
     put_little(out, h.horizon_ms);
-  if (h.layout != row_layout::inline_values &&
-      (h.rests_until_ms != 0 || h.overdue_from != 0 || h.quota_bytes != 0))
+  const auto has_quota = h.quota_bytes != 0 || h.measure != history_measure::stored_rows;
+  if (h.layout != row_layout::inline_values && (h.rests_until_ms != 0 || h.overdue_from != 0 || has_quota))
     put_little(out, h.rests_until_ms, h.overdue_from);
-  if (h.layout != row_layout::inline_values && h.quota_bytes != 0)
+  if (h.layout != row_layout::inline_values && has_quota)
     put_little(out, h.quota_bytes);
+  if (h.measure != history_measure::stored_rows)
+    put_little(out, static_cast<std::uint8_t>(h.measure));
   return out;
 }
 
@@ -196,7 +198,9 @@ std::optional<head> decode_head(std::string_view bytes) {
   }
   if (in.ok() && !in.at_end())
     h.quota_bytes = in.little<std::uint64_t>();
-  return in.ok() && in.at_end() ? std::optional{h} : std::nullopt;
+  if (in.ok() && !in.at_end())
+    h.measure = static_cast<history_measure>(in.little<std::uint8_t>());
+  return in.ok() && in.at_end() && h.measure <= history_measure::versions ? std::optional{h} : std::nullopt;
 }
 
 std::string encode(const lease_row& l) {

@@ -97,6 +97,13 @@ enum class row_layout : std::uint8_t {
   value_rows,     ///< no current row contains a long value
 };
 
+/// What `head::history_bytes` counts.
+enum class history_measure : std::uint8_t {
+  stored_rows,
+  recounting,  ///< `versions`, but only of the rows before the key in `recount_key`; no row is erased meanwhile
+  versions,    ///< with a quota, from feature level 7 on: the sum of `counted_bytes`
+};
+
 /// What is known of the whole store, written with every batch.
 struct head {
   std::uint64_t revision = 1;
@@ -125,6 +132,7 @@ struct head {
   std::uint64_t overdue_from = 0;    ///< with `overdue`: the expiry index has no row before this time
   /// Once `used_bytes` has reached it, puts, increments and lease grants fail with `disk_full`. 0, and not stored: none.
   std::uint64_t quota_bytes = 0;
+  history_measure measure = history_measure::stored_rows;  ///< the default is not stored
 
   [[nodiscard]] std::uint64_t used_bytes() const { return live_bytes + history_bytes; }
   [[nodiscard]] bool is_over_quota() const { return quota_bytes != 0 && used_bytes() >= quota_bytes; }
