@@ -41,10 +41,11 @@ void grpc_exchange::add_header(std::string_view name, std::string_view value) {
     if (is_grpc_ && *codec != "proto")
       keep_field(name, value);
   } else if (name == ":method") {
-    verb_ = value == "POST"   ? verb::post
-            : value == "GET"  ? verb::get
-            : value == "HEAD" ? verb::head
-                              : verb::other;
+    verb_ = value == "POST"      ? verb::post
+            : value == "GET"     ? verb::get
+            : value == "HEAD"    ? verb::head
+            : value == "OPTIONS" ? verb::options
+                                 : verb::other;
   } else if (name == ":path") {
     const auto mark = value.find('?');
     route_ = loop.routes().find(value.substr(0, mark));
@@ -229,6 +230,12 @@ bool grpc_exchange::check_grpc_request() {
 }
 
 bool grpc_exchange::check_http_request() {
+  // Load balancers probe with it. As in etcd, it succeeds for any path.
+  if (verb_ == verb::options) {
+    text_ = "text/plain";
+    end(grpc_code::ok);
+    return false;
+  }
   if (route_.method == nullptr && route_.endpoint == nullptr)
     return refuse(grpc_code::not_found, "Not Found");
   if (route_.method != nullptr && !route_.json)

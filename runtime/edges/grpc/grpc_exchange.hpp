@@ -150,7 +150,7 @@ public:
   } transport;
 
 private:
-  enum class verb : std::uint8_t { other, get, head, post };
+  enum class verb : std::uint8_t { other, get, head, post, options };
 
   [[nodiscard]] std::string_view field(std::string_view name) const;
   void keep_field(std::string_view name, std::string_view value);

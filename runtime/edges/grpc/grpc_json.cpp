@@ -7,6 +7,7 @@
 
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
+#include <nlohmann/json.hpp>
 
 #include <memory>
 
@@ -22,6 +23,21 @@ std::unique_ptr<google::protobuf::Message> new_message_of(const google::protobuf
       google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New()};
 }
 
+/// MIME encoders break base64 into lines, which Go accepts and libprotobuf does not. `type` is null for bytes.
+void join_base64_lines(const google::protobuf::Descriptor* type, nlohmann::json& value) {
+  if (value.is_string() && type == nullptr)
+    std::erase_if(value.get_ref<std::string&>(), [](char c) { return c == '\r' || c == '\n'; });
+  if (value.is_array())
+    for (auto& element : value)
+      join_base64_lines(type, element);
+  for (int i = 0; type != nullptr && i < type->field_count(); ++i) {
+    const auto& field = *type->field(i);
+    const auto found = value.find(value.contains(field.name()) ? field.name() : field.json_name());
+    if (found != value.end() && field.type() != google::protobuf::FieldDescriptor::TYPE_STRING)
+      join_base64_lines(field.message_type(), *found);
+  }
+}
+
 }  // namespace
 
 status json_to_protobuf(const google::protobuf::Descriptor& type, std::string_view json, std::string& out) {
@@ -30,6 +46,12 @@ status json_to_protobuf(const google::protobuf::Descriptor& type, std::string_vi
                    "the body is not a valid " + std::string{type.name()} + ": " + problem};
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
+  std::string joined;
+  if (json.find('\\') != std::string_view::npos) {
+    auto tree = nlohmann::json::parse(json);
+    join_base64_lines(&type, tree);
+    json = joined = tree.dump();
+  }
   const auto message = new_message_of(type);
   const auto parsed =
       google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, message.get(), options);
