@@ -47,6 +47,8 @@ struct etcd_traffic {
     std::map<node_id, peer> peers;
   };
   presented cluster = {};
+  std::uint64_t txn_puts = 0;
+  std::uint64_t txn_deletes = 0;
 };
 
 }  // namespace quorate

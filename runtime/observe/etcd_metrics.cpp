@@ -96,6 +96,12 @@ void add_store_series(etcd_series& out, const metric_facts& f) {
             quota);
   for (const auto* name : {"etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"})
     out.gauge(name, "What counts against etcd_server_quota_backend_bytes.", size);
+  const auto calls = [&f](const std::string& name) {
+    return value_under(value_under(f.etcd->methods, "etcdserverpb.KV/" + name).codes, "OK");
+  };
+  out.counter("etcd_mvcc_put_total", "Puts through this node.", calls("Put") + f.etcd->txn_puts);
+  out.counter("etcd_mvcc_delete_total", "Deletes through this node.",
+              calls("DeleteRange") + f.etcd->txn_deletes);
   out.gauge("etcd_debugging_mvcc_keys_total", "Live keys.", value_under(store, "kv_keys"));
   out.gauge("etcd_debugging_mvcc_current_revision", "The store's revision.",
             value_under(store, "kv_revision"));

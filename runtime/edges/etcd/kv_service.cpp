@@ -39,6 +39,8 @@ void respond_to_write(context& node, const grpc_call_ptr& call, const payload& r
   if (Field != kvs::msg::Answer::kPutFieldNumber &&
       continue_large_delete(node, call, request, who, answer, respond_to_write<Field, Append>))
     return;
+  if (Field == kvs::msg::Answer::kTxnFieldNumber)
+    node.traffic().count_operations(bytes_in(answer, Field));
   node.reply_with(*call, revision_of_command(answer),
                   [answer](std::string& out) { Append(out, bytes_in(answer, Field)); });
 }

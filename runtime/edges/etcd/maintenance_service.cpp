@@ -15,6 +15,8 @@ namespace {
 /// Clients expect a positive size, but a new store has no files yet.
 constexpr std::uint64_t database_bytes_min = 4'096;
 constexpr std::uint64_t hash_page_bytes = 16U << 20;
+/// Clients take the hash 0, that of no keys, for a failure. From this level on, all members report 1 instead.
+constexpr std::uint32_t nonzero_hash_level = 7;
 
 void reply_with_status(context& node, grpc_call& call) {
   const auto cluster = node.monitor().executed_status();
@@ -69,7 +71,7 @@ void continue_hash(context& node, const grpc_call_ptr& call, const principal& wh
       return;
     if (answer.next_key().empty()) {
       return node.reply_with(*call, answer.revision(), [&](std::string& out) {
-        append_number(out, 2, answer.hash());
+        append_number(out, 2, std::max(answer.hash(), node.cluster().level >= nonzero_hash_level ? 1U : 0U));
         if (with_compacted)
           append_number(out, 3, answer.compacted() > 0 ? answer.compacted() : -1);
       });

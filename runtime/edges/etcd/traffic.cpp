@@ -3,6 +3,8 @@
 
 #include "runtime/edges/etcd/members_view.hpp"
 #include "runtime/edges/etcd/options.hpp"
+#include "runtime/edges/etcd/wire.hpp"
+#include "runtime/machines/kv/kv.pb.h"
 
 namespace quorate::etcd {
 
@@ -53,6 +55,18 @@ void traffic_counter::observe(const cluster_status& cluster) {
     if (node.disk != cluster.self && (node.votes || !cluster.record || !is_large_cluster(*cluster.record)))
       shown.peers[node.id] = {member_id_in(cluster, node.disk),
                               before[node.id].missed_checks + (node.reachable ? 0 : 1)};
+}
+
+void traffic_counter::count_operations(std::string_view txn_answer) {
+  using kvs::msg::OpAnswer;
+  for (field_reader ops{txn_answer}; ops.next();)
+    for (field_reader op{ops.is_bytes() ? ops.bytes() : ""}; op.next();) {
+      if (op.field() == OpAnswer::kTxnFieldNumber)
+        count_operations(op.bytes());
+      const std::lock_guard lock{mutex_};
+      totals_.txn_puts += op.field() == OpAnswer::kPutFieldNumber ? 1 : 0;
+      totals_.txn_deletes += op.field() == OpAnswer::kDeleteRangeFieldNumber ? 1 : 0;
+    }
 }
 
 void traffic_counter::set_watchers(std::size_t count) {

@@ -35,6 +35,7 @@ public:
   void end_write(errc code, duration took) { writes_->end(code, took); }
   /// The writes that have ended since the last call end one write gap together.
   void end_turn(time_point now) { writes_->end_turn(now); }
+  void count_operations(std::string_view txn_answer);
   void set_watchers(std::size_t count);
 
   /// `sample`: the longest write gap starts over.
