@@ -28,6 +28,8 @@ public:
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
   /// Returns the liveness checks if `alive` is set, and otherwise the readiness checks.
   [[nodiscard]] virtual std::vector<health_check> checks(bool alive) const = 0;
+  /// Whether the node has been ready since its start. It stays true when the node loses its majority.
+  [[nodiscard]] virtual bool has_been_ready() const { return true; }
   /// Returns the check that GET /readyz?shards adds to the readiness checks.
   [[nodiscard]] virtual health_check shard_check() const { return {"shards"}; }
   /// Returns the metrics in Prometheus' text format.

@@ -117,6 +117,9 @@ bool context::check_available(grpc_call& call) {
   auto why = unsupported();
   if (!why && !has_leader() && requires_leader(call))
     why = errors::no_leader;
+  if (!why && is_starting() && !call.method()->path.starts_with("/etcdserverpb.Cluster/") &&
+      !call.method()->path.starts_with("/etcdserverpb.Maintenance/"))
+    why = errors::not_executed;
   if (why)
     fail(call, *why);
   return !why;

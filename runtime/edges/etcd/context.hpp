@@ -85,6 +85,8 @@ public:
   /// Fails the call and returns false if the cluster cannot serve the etcd API, or if the call
   /// `requires_leader` and there is none.
   [[nodiscard]] bool check_available(grpc_call& call);
+  /// Whether only the Cluster and Maintenance services are available yet, because the keys may be old.
+  [[nodiscard]] bool is_starting() const { return options_.is_etcd_mode && !monitor_.has_been_ready(); }
   /// Returns why the cluster cannot serve the etcd API.
   [[nodiscard]] std::optional<error> unsupported();
   /// If the call `requires_leader`, fails it as soon as there is none.

@@ -35,6 +35,8 @@ bool all_pass(const std::vector<health_check>& checks) {
 std::string store_fault_of(context& node) {
   if (const auto why = node.unsupported())
     return why->text;
+  if (node.is_starting())
+    return "this member has not been ready since its start";
   const auto head = node.local_head();
   return head && head->closed ? "an import is in progress; see quorate import-etcd --status" : "";
 }
@@ -119,10 +121,12 @@ void get_health(context& node, const grpc_call_ptr& call) {
     return respond_with_health(*call, all_pass(node.monitor().checks(true)) ? "" : "RANGE ERROR");
   if (!node.cluster().has_majority)
     return respond_with_health(*call, "RAFT NO LEADER");
-  const auto is_behind = [](const health_check& check) {
-    return check.name == "log" && !check.fault.empty();
+  // The alarms were judged above.
+  const auto fails = [](const health_check& check) {
+    return !check.fault.empty() &&
+           (check.name == "log" || (check.why != errc::disk_full && check.why != errc::state_differs));
   };
-  if (!store_fault_of(node).empty() || std::ranges::any_of(node.monitor().checks(false), is_behind))
+  if (std::ranges::any_of(readiness_of(node), fails))
     return respond_with_health(*call, "RANGE ERROR");
   node.catch_up(node.options().request_timeout, [call](const client_reply& reply) {
     // All members share an overload, so it takes none out of service.
