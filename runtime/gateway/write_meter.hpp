@@ -22,7 +22,9 @@ public:
     ++(ends_write_gap(code) ? acknowledged_ : failed_);
     const std::lock_guard lock{mutex_};
     ++by_code_[code];
-    took_.add(took);
+    // A quick refusal must not look like a fast write.
+    if (ends_write_gap(code))
+      took_.add(took);
   }
 
   /// The writes that have ended since the last call end one write gap together.
