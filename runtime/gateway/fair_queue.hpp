@@ -49,7 +49,7 @@ public:
         waiting_.erase(next);
       start(std::move(item), std::move(*slot));
     }
-    ENSURE(waiting_.empty() == (size_ == 0), "a user waits without an item");
+    QUORATE_ENSURE(waiting_.empty() == (size_ == 0), "a user waits without an item");
   }
 
   [[nodiscard]] std::size_t waiting() const { return size_; }

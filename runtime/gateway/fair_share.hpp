@@ -41,7 +41,7 @@ public:
     ~ticket() {
       if (!ledger_)
         return;
-      ENSURE(entry_->second >= amount_ && ledger_->used >= amount_, "a share was returned twice");
+      QUORATE_ENSURE(entry_->second >= amount_ && ledger_->used >= amount_, "a share was returned twice");
       ledger_->used -= amount_;
       entry_->second -= amount_;
       if (entry_->second == 0)
