@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "actors/messages.pb.h"
+#include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/etcd_files/auth_records.hpp"
 #include "runtime/files/sha256.hpp"
@@ -157,7 +158,7 @@ private:
     for (int i = 0; i < rows.keys_size(); ++i)
       if (const auto& key = rows.keys(i);
           key.starts_with(store_keys::access)
-              ? with_users
+              ? with_users && (options_.has_etcd_users || key != access_rows::etcd_users)
               : key.starts_with(store_keys::machine) && !key.starts_with(options_.store.prefix()))
         changes.put(key, rows.values(i));
     write(changes);
@@ -175,12 +176,17 @@ private:
       if (own.version() != own_bucket_version || own.next() > imported_index_max)
         throw bad_file{"it was written by a newer version of Quorate; upgrade this program"};
     });
-    auto users = own.auth_digest() == auth_digest ? store_batch{} : rows_of(auth, options_.store.service());
+    auto users = own.auth_digest() == auth_digest
+                     ? store_batch{}
+                     : rows_of(auth, options_.store.service(), options_.has_etcd_users);
     if (options_.requires_users)
       access_rules{true}.begin(users);
     write(users);
-    if (std::holds_alternative<failure>(access_rules::load(to_, false)))
+    const auto rules = access_rules::load(to_, options_.requires_users);
+    if (std::holds_alternative<failure>(rules))
       throw bad_file{"the file is damaged: its users cannot be read"};
+    if (options_.requires_users && !std::get<access_rules>(rules).has_admin())
+      throw bad_file{"none of its users has the role root; grant it, and save a new snapshot"};
     return log_index{std::max(own.next(), imported_index_min)};
   }
 

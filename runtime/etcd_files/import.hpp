@@ -13,6 +13,7 @@ struct import_options {
   store_location store = {};
   kvs::history_limits history = {INT64_MAX, INT64_MAX};
   bool requires_users = false;  ///< turns access control on, also if it was off in etcd
+  bool has_etcd_users = false;  ///< for etcd mode: see access_rules::adopt_etcd_users
   /// Of records in memory at a time. The rows depend on it, so members that import together must agree.
   std::size_t batch_bytes = 2U << 20;
   /// Gets the bytes of records so far, after each batch. It may throw. Optional.

@@ -26,7 +26,8 @@ etcd_files::imported read_etcd_file(const etcd_import_setup& setup, changing_sta
   const auto size = std::to_string(file.size() >> 20) + " MiB";
   log.write(severity::info, "node", "importing " + setup.file + " (" + size + ")");
   etcd_files::import_options options{.store = {is_services_machine(setup.spec.machine)},
-                                     .requires_users = setup.spec.users};
+                                     .requires_users = setup.spec.users,
+                                     .has_etcd_users = !setup.is_backup};
   if (setup.is_backup)
     options.history = {};
   options.progress = [&, reported = std::chrono::steady_clock::now()](std::uint64_t bytes) mutable {
