@@ -31,6 +31,10 @@ namespace {
 /// From this feature level on, the chain of state hashes takes batches and values with `hash_in_lanes`.
 constexpr std::uint32_t lane_hash_level = 7;
 
+bool has_etcd_flags(const wire::Epoch& record) {
+  return std::ranges::any_of(record.members(), [](const auto& one) { return !one.etcd_member().empty(); });
+}
+
 /// What a repeated command hears, of which the first answer was lost.
 constexpr std::string_view thrown_earlier =
     "the state machine has refused it by an exception, whose text was in the first answer";
@@ -187,6 +191,12 @@ outcome executor::change_cluster(const command_view& c, log_index index, store_b
       return {c.id, wrong->code, payload{std::move(wrong->message)}};
     if (auto map = forget_departed_nodes(*shards_, *result.record, index, writes))
       shards_ = std::move(map);
+    // A cluster shows itself to be in etcd mode when its first member publishes its flags, before any is ready.
+    if (record_.level() >= etcd_users_level && !has_etcd_flags(record_) && has_etcd_flags(*result.record)) {
+      auto rules = std::make_shared<access_rules>(*access_);
+      rules->adopt_etcd_users(writes);
+      access_ = std::move(rules);
+    }
     record_ = std::move(*result.record);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
