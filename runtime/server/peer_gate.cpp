@@ -2,6 +2,7 @@
 #include "runtime/server/peer_gate.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/edges/etcd/members_view.hpp"
 #include "runtime/etcd_mode/settings.hpp"
 #include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/lineage.hpp"
@@ -12,11 +13,14 @@
 
 namespace quorate {
 
-peer_gate::peer_gate(const cluster_spec& spec, std::function<void(const wire::Change&)> propose)
+peer_gate::peer_gate(const cluster_spec& spec, const etcd_mode::Bootstrap& plan,
+                     std::function<void(const wire::Change&)> propose)
     : propose_(std::move(propose)) {
   for (const auto& node : spec.nodes)
     if (!node.host.empty())
       hosts_[node.name].insert(node.host);
+  for (const auto& peer : plan.peers())
+    urls_[peer.name()] = peer.urls(0);
 }
 
 void peer_gate::update(const wire::Epoch& record) {
@@ -28,7 +32,21 @@ void peer_gate::update(const wire::Epoch& record) {
       for (const auto& address : {node.address, listing != nullptr ? listing->address() : ""})
         if (const auto place = split_endpoint(address))
           hosts_[node.name].insert(place->first);
+      const auto urls = listing != nullptr ? listing->peer_urls() : etcd::flags_of(to_wire(node)).peer_urls();
+      if (!urls.empty())
+        urls_[node.name] = urls[0];
     }
+  if (!record.members().empty())
+    std::erase_if(urls_, [&](const auto& one) {
+      return member_named(record, one.first) == nullptr && observer_named(record, one.first) == nullptr;
+    });
+}
+
+bool peer_gate::dials_with_tls(const std::string& name, std::uint64_t attempt, bool listens_with_tls) {
+  const std::lock_guard lock{mutex_};
+  const auto url = urls_.contains(name) ? parse_peer_url(urls_.at(name)) : std::nullopt;
+  // An http URL may be out of date. Every third attempt meets both of the addresses that take turns.
+  return url ? url->is_encrypted || (listens_with_tls && attempt % 3 == 1) : listens_with_tls;
 }
 
 bool peer_gate::have_forked(const std::string& ours, const std::string& theirs) {
@@ -73,7 +91,8 @@ std::string peer_gate::check_invitation(const visitor& peer) const {
     return "this node has no cluster yet";
   if (member_named(record_, peer.name) != nullptr || observer_named(record_, peer.name) != nullptr)
     return "the member " + peer.name +
-           " has another data directory. If that is lost, run etcdctl member remove and member add";
+           " has another data directory. If that is lost, run etcdctl member remove and member add. If that "
+           "member was renamed, choose another --name";
   const auto invitation = std::ranges::find_if(record_.listings(), [&](const wire::Listing& one) {
     return one.disk() == 0 &&
            (one.address() == url->address() || std::ranges::count(one.peer_urls(), url->text) > 0);

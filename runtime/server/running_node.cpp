@@ -88,6 +88,8 @@ private:
   void create_actor_system();
   [[nodiscard]] std::unique_ptr<tls_watch> watch_certificates(const std::shared_ptr<tls_context>& tls);
   void guard_etcd_peers(transport_setup& network);
+  /// While this node joins: the peer's entry in --initial-cluster, where a renamed member has its new name.
+  [[nodiscard]] const node_spec* join_contact(const std::string& history) const;
   [[nodiscard]] status start_etcd_port();
   [[nodiscard]] status create_transport();
   [[nodiscard]] http_options gateway_options();
@@ -116,6 +118,7 @@ private:
   std::unique_ptr<tls_watch> certificates_;
   std::unique_ptr<tls_watch> client_certificates_;  ///< these two are null outside etcd mode
   std::unique_ptr<peer_gate> peers_;
+  stream_factory peer_tls_streams_;
   caf::actor_system_config config_;
   std::unique_ptr<caf::actor_system> system_;
   std::shared_ptr<links> links_;
@@ -173,8 +176,11 @@ status running_node::assembly::start_parts() {
   certificates_ = watch_certificates(boot_.peer_tls);
   if (boot_.client_tls != boot_.peer_tls)
     client_certificates_ = watch_certificates(boot_.client_tls);
-  if (boot_.etcd)
-    access_->control()->renewer().set_login_lifetime(boot_.etcd->settings().token_lifetime);
+  if (boot_.etcd) {
+    const auto& flags = boot_.etcd->settings();
+    access_->control()->renewer().set_login_lifetime(flags.token_lifetime, flags.has_jwt);
+    access_->control()->use_etcd_certificates();
+  }
   create_actor_system();
   if (auto failed = create_transport())
     return failed;
@@ -199,6 +205,10 @@ status running_node::assembly::start_parts() {
 
   const auto serves_http = boot_.http_port.is_open();
   auto failed = http_->bind(std::move(boot_.http_port));
+  for (auto& port : boot_.peer_listeners) {
+    ENSURE(!port.is_encrypted || peer_tls_streams_, "an https peer URL has no certificate");
+    network_->accept_on(std::move(port.socket), port.is_encrypted ? peer_tls_streams_ : plain_streams);
+  }
   if (!failed)
     failed = network_->start();
   if (!failed)
@@ -228,6 +238,8 @@ status running_node::assembly::start_etcd_port() {
     if (one.is_encrypted)
       listeners.back().streams =
           boot_.client_tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
+    if (one.also_plain)
+      listeners.back().streams = tls_or_plain_streams(std::move(listeners.back().streams));
   }
   if (auto failed = grpc_->start_on(std::move(listeners), std::bind_front(&failure_latch::guard, &failure_)))
     return failed;
@@ -318,25 +330,47 @@ status running_node::assembly::create_transport() {
 
 void running_node::assembly::guard_etcd_peers(transport_setup& network) {
   // No peer connects before `admin_` exists. A node repeats its request until it is admitted.
-  peers_ = std::make_unique<peer_gate>(boot_.spec, [this](const wire::Change& change) {
+  peers_ = std::make_unique<peer_gate>(boot_.spec, boot_.etcd->plan(), [this](const wire::Change& change) {
     admin_->reconfigure({{.what = cluster_wish::kind::listing, .listing_change = change.SerializeAsString()},
                          boot_.spec.timeouts.request},
                         [](const reconfiguration_reply&) {});
   });
   peers_->update(boot_.members_at_join);
+  peers_->update(boot_.storage.epoch().value_or(boot_.members_at_join));
   network.check_peer = [this](const peer_hello& hello, const std::string& principal) {
     if (peer_gate::have_forked(history_->describe(hello.disk), hello.history))
       return std::string{"a restore, a new bootstrap or --force-new-cluster has separated it from this "
                          "member. Stop the side that is not to be kept"};
     // With a majority, this node learns of new members from those that it knows.
     const auto ahead = history_->hears_majority() ? std::nullopt : history_->standing_if_ahead(hello.history);
-    return peers_->check(
-        {hello.name, hello.disk, principal, hello.refused ? "" : hello.join, ahead ? ahead->address() : ""});
+    const auto* contact = join_contact(hello.history);
+    return peers_->check({contact != nullptr ? contact->name : hello.name, hello.disk, principal,
+                          hello.refused ? "" : hello.join, ahead ? ahead->address() : ""});
+  };
+  network.id_if_renamed = [this](const std::string& history) {
+    const auto* contact = join_contact(history);
+    return contact != nullptr ? std::optional{contact->id} : std::nullopt;
   };
   network.join = boot_.etcd->join_request();
   network.serves_clients = false;
-  if (boot_.peer_tls)
-    network.streams = boot_.peer_tls->streams(access_->refusal_recorder("transport"));
+  network.opens_port = false;
+  if (!boot_.peer_tls)
+    return;
+  peer_tls_streams_ = boot_.peer_tls->streams(access_->refusal_recorder("transport"));
+  const auto listens_with_tls = std::ranges::any_of(boot_.peer_listeners, &etcd_listener::is_encrypted);
+  network.streams_to = [this, listens_with_tls](const std::string& name, std::uint64_t attempt) {
+    return peers_->dials_with_tls(name, attempt, listens_with_tls) ? peer_tls_streams_ : plain_streams;
+  };
+}
+
+const node_spec* running_node::assembly::join_contact(const std::string& history) const {
+  wire::History theirs;
+  if (boot_.etcd->join_request().empty() || host_->figures().founded || !theirs.ParseFromString(history))
+    return nullptr;
+  for (const auto& node : boot_.spec.nodes)
+    if (node.id != boot_.self.id && endpoint(node.host, node.port) == theirs.standing().address())
+      return &node;
+  return nullptr;
 }
 
 http_options running_node::assembly::gateway_options() {
