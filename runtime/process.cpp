@@ -13,6 +13,7 @@
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/file_budget.hpp"
+#include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/supervision/self_restart.hpp"
@@ -33,6 +34,9 @@ namespace {
 
 constexpr unsigned stop_within_seconds = 5;
 constexpr std::chrono::milliseconds log_written_within{500};
+constexpr timespec readiness_polled_every{0, 20'000'000};
+constexpr std::chrono::seconds majority_awaited_for{5};
+constexpr std::chrono::seconds readiness_awaited_for{30};
 /// Restarts in a row that may end without verification finding anything.
 constexpr unsigned futile_restarts_max = 3;
 
@@ -76,16 +80,34 @@ node_hooks process_hooks(const std::atomic<bool>& stopping) {
               }};
 }
 
-/// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. \pre begin_process has blocked these
-/// signals
-int await_stop(running_node& node) {
+/// Native nodes are started one by one, by a unit without a timeout, so they must not wait for each other for ever.
+bool has_waited_enough(const node_monitor& monitor, duration waited) {
+  return monitor.facts().empty ||
+         waited >= (monitor.status_of_cluster().has_majority ? readiness_awaited_for : majority_awaited_for);
+}
+
+/// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. Meanwhile it reports readiness.
+/// \pre begin_process has blocked these signals
+int await_stop(running_node& node, bool is_native) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const auto signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
     sigaddset(&signals, signal);
-  for (;;) {
-    int signal = 0;
-    sigwait(&signals, &signal);
+  const auto& monitor = *node.parts().monitor;
+  const auto began = std::chrono::steady_clock::now();
+  for (auto is_ready = false, may_report_early = is_native;;) {
+    if (!is_ready && monitor.has_been_ready()) {
+      is_ready = true;
+      log(severity::info, "node", "ready to serve client requests");
+      tell_supervisor("READY=1\nSTATUS=");
+    } else if (!is_ready && may_report_early &&
+               has_waited_enough(monitor, std::chrono::steady_clock::now() - began)) {
+      may_report_early = false;
+      tell_supervisor("READY=1\nSTATUS=Not serving yet; see /readyz");
+    }
+    const auto signal = sigtimedwait(&signals, nullptr, is_ready ? nullptr : &readiness_polled_every);
+    if (signal < 0)
+      continue;
     if (signal == SIGTERM || signal == SIGINT)
       return signal;
     if (!node.restart_reason().empty())
@@ -135,8 +157,7 @@ std::optional<int> run_once(const running_node_setup& setup) {
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
   }
-  tell_supervisor("READY=1");
-  const auto signal = await_stop(node);
+  const auto signal = await_stop(node, setup.etcd == nullptr);
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
   if (!again)
@@ -311,11 +332,16 @@ status add(program_parts&& own) {
       return failed;
   if (auto failed = set_process_actors(std::move(own.actors)))
     return failed;
+  if (!own.protocols.empty())
+    running_node::register_messages();  // so that a collision with them is reported
   for (auto& p : own.protocols)
     if (auto failed = add_protocol(std::move(p)))
       return failed;
   for (auto& b : own.balancers)
     if (auto failed = add_balancer(b))
+      return failed;
+  for (auto& s : own.strategies)
+    if (auto failed = add_strategy(std::move(s)))
       return failed;
   for (const auto& p : own.pages)
     if (auto failed = add_page(p))

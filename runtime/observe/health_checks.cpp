@@ -76,6 +76,8 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
                   errc::not_caught_up};
   else if (board.replica.catching_up)
     out.back() = {"log", "This node is catching up after its start.", errc::not_caught_up};
+  else if (board.replica.epoch && !board.replica.member && is_joining(*board.replica.epoch, facts.self))
+    out.back() = {"log", "This node is joining and has no vote yet.", errc::not_caught_up};
   out.push_back({"disk"});
   const auto hangs = facts.journal_syncing_for > journal_sync_max;
   if (board.peers.disk >= disk_level::full)
@@ -86,6 +88,12 @@ std::vector<health_check> readiness_checks(const status_board::contents& board,
                   "The journal has waited for the disk for " + whole_seconds(facts.journal_syncing_for) + ".",
                   errc::not_caught_up};
   return out;
+}
+
+bool completes_start(const std::vector<health_check>& checks) {
+  return std::ranges::none_of(checks, [](const health_check& one) {
+    return !one.fault.empty() && (one.name == "log" || (one.name == "cluster" && !one.shared));
+  });
 }
 
 health_check shard_readiness(const shard_view* view, node_id self) {

@@ -29,6 +29,10 @@ struct readiness_facts {
 [[nodiscard]] std::vector<health_check> readiness_checks(const status_board::contents& board,
                                                          const readiness_facts& facts);
 
+/// Whether these readiness checks show a node that has caught up with a majority, and votes if it is meant to. A full
+/// disk or an expired certificate does not hold up a start, since clients must be able to read and to delete.
+[[nodiscard]] bool completes_start(const std::vector<health_check>& checks);
+
 /// Fails until `self` has the vote and the shard replicas that it should have, so that no other node is stopped
 /// before. `view` is null until the node has one. The message names no keyspace, since anybody may read it.
 [[nodiscard]] health_check shard_readiness(const shard_view* view, node_id self);

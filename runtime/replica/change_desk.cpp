@@ -68,14 +68,16 @@ std::string_view to_string(change_desk::stage stage) {
 
 void change_desk::look(const wire::Epoch& record) {
   const auto* seat = seat_.disk == disk_id{} ? nullptr : find_disk(record, seat_.disk);
-  described_ = seat_;
+  const auto earlier_flags = std::exchange(described_, seat_).etcd_member;
   if (record.level() < shards_level) {
     described_.zone.clear();
     described_.machines.clear();
     described_.holds_shards = false;
     described_.etcd.clear();
   }
-  if (record.level() < listings_level)
+  // An added member publishes its flags as a voter, so they prove that its epoch has a working majority.
+  if (const auto* own = observer_with_id(record, self_);
+      record.level() < listings_level || (own != nullptr && own->purpose() == wire::Observer::JOINING))
     described_.etcd_member.clear();
   // The planner needs to know observers too.
   outdated_ = seat != nullptr && (is_member(record, self_) || !described_.zone.empty()) &&
@@ -84,7 +86,7 @@ void change_desk::look(const wire::Epoch& record) {
                seat->zone() != described_.zone || seat->holds_shards() != described_.holds_shards ||
                seat->etcd() != described_.etcd || seat->etcd_member() != described_.etcd_member ||
                !std::ranges::equal(seat->machines(), described_.machines));
-  if (!outdated_)
+  if (!outdated_ || earlier_flags != described_.etcd_member)
     renewed_at_.reset();
   std::map<std::uint32_t, joiner> joining;
   if (is_member(record, self_))
@@ -268,8 +270,13 @@ void change_desk::adopt_left_behind(const surroundings& around) {
     }
     if (!node.ready_at)
       node.ready_at = around.now;
+    // No request follows an accepted invitation, so the first member goes on once the node has described itself.
+    const auto* seat = observer_named(around.record, node.name);
+    const auto is_due = node.tries == 0 && seat != nullptr && !seat->address().empty() &&
+                        listing_of(around.record, disk_id{seat->disk()}) != nullptr;
     const auto patience = std::max(left_behind_after, 8 * around.round_trip) *
-                          (std::int64_t{1} << std::min(node.tries, left_behind_doublings)) * (place + 1);
+                          (std::int64_t{1} << std::min(node.tries, left_behind_doublings)) *
+                          (place + (is_due ? 0 : 1));
     if (around.now - *node.ready_at < patience)
       continue;
     ++node.tries;

@@ -83,6 +83,8 @@ public:
   [[nodiscard]] steps turn(const surroundings& around);
 
   [[nodiscard]] bool idle() const { return wishes_.empty() && !outdated_ && joining_.empty(); }
+  /// In etcd mode: whether the record still lacks the flags that this node has started with.
+  [[nodiscard]] bool is_publishing() const { return outdated_ && !described_.etcd_member.empty(); }
   [[nodiscard]] std::vector<std::string> new_disks(const wire::Epoch& record, time_point now) const {
     return planner_.new_disks(record, now);
   }

@@ -40,6 +40,7 @@ public:
   /// After a start, this replica may be behind a state that it has shown, so it answers probes only once it has passed a
   /// barrier. This adds a read for that purpose if one is needed, and returns whether it did.
   [[nodiscard]] bool add_first_read();
+  [[nodiscard]] bool has_passed_barrier() const { return passed_barrier_; }
   void answer_probe(node_id from, const wire::ReadPoint& msg, log_index next, replica_out& o) const;
   /// Whether the waiting reads may try to overtake the running batch; see read_probe. Sets a timer if it is too early.
   [[nodiscard]] bool may_probe(const replica_view& group, replica_out& o) const;

@@ -332,8 +332,10 @@ void replica::publish_stats(out& o) {
   for (const auto node : others())
     if (peers_.heard_at(node))
       figures.lag_of_others[node] = lag_.of(peers_.applied(node));
-  lag_.check_start(next(), peers_);
-  figures.catching_up = !lag_.has_caught_up();
+  // If all members have crashed, an acknowledged write may exist only in their votes.
+  if (shard_ || !setup_.threads || !is_member() || reads_.has_passed_barrier())
+    lag_.check_start(next(), peers_);
+  figures.catching_up = !lag_.has_caught_up() || desk_.is_publishing();
   figures.waiting = intake_.size();
   figures.sessions = state_.sessions();
   figures.thrown = thrown_;

@@ -199,6 +199,8 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   if (const auto certificates = expiries(); !certificates.empty())
     f.certificate = certificate_check(certificates);
   auto all = readiness_checks(board, f);
+  if (completes_start(all))
+    was_ready_ = true;
   if (const auto view = parts_.host->shard_view(); view && spec_.observe.shutdown_delay > duration{} &&
                                                    view->map->is_draining(facts_.self) &&
                                                    view->map->held_by(facts_.self).empty())

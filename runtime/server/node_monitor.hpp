@@ -71,6 +71,7 @@ public:
 
   [[nodiscard]] std::string cluster() const override;
   [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
+  [[nodiscard]] bool has_been_ready() const override { return was_ready_ || completes_start(checks(false)); }
   [[nodiscard]] health_check shard_check() const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] cluster_status executed_status() const override;
@@ -110,6 +111,7 @@ private:
   node_logger& log_;
   observed parts_;
   std::atomic<bool> stopping_ = false;
+  mutable std::atomic<bool> was_ready_ = false;
   std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node
   std::shared_ptr<transport_accounts> accounts_ = std::make_shared<transport_accounts>();
   std::shared_ptr<outcome_counts> client_commands_ = std::make_shared<outcome_counts>();

@@ -55,6 +55,7 @@ void recoverable_node::start() {
 void recoverable_node::crash() {
   roles_.clear();
   assembly_.reset();
+  board_ = {};
   for (auto& [group, state] : stores_)
     state.crash();
 }
@@ -188,6 +189,13 @@ void recoverable_node::write(sim_role& by, std::vector<journal_op> ops, bool syn
 void recoverable_node::send(sim_role& by, send_effect&& effect) {
   const auto& from = by.identity();
   const auto to = address_of(effect.message.to(), from.at, effect.at);
+  if (const auto* peers = effect.message.get<connectivity>())
+    board_.peers = *peers;
+  if (const auto* figures = effect.message.get<replica_stats>();
+      figures != nullptr && from.at.group == group_id{0}) {
+    board_.founded = true;
+    board_.replica = *figures;
+  }
   for (const auto node : effect.to) {
     if (node != id())
       around_.transmit(from.self, node, to, effect.message);

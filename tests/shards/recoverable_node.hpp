@@ -4,6 +4,7 @@
 
 #include "actors/memory/memory_journal.hpp"
 #include "actors/memory/memory_store.hpp"
+#include "runtime/observe/status_board.hpp"
 #include "tests/harness/core/assembly.hpp"
 #include "tests/harness/core/event_queue.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
@@ -38,6 +39,8 @@ public:
   /// Group 0's, as its store has them.
   [[nodiscard]] wire::Epoch record() const;
   [[nodiscard]] shard_map map() const;
+  /// The figures of group 0 that decide readiness.
+  [[nodiscard]] const status_board::contents& board() const { return board_; }
 
   void start();
   void crash();
@@ -79,6 +82,7 @@ private:
 
   node_setup setup_;
   surroundings& around_;
+  status_board::contents board_;
   memory_journal journal_;
   std::map<group_id, memory_store> stores_;
   std::unique_ptr<assembly> assembly_;
