@@ -95,7 +95,8 @@ struct command {
   int (*run)(const invocation&) = nullptr;
   std::vector<command> subcommands = {};
   std::string_view alias = {};
-  bool is_data_command = false;  ///< --keyspace and --shard select its data
+  bool is_data_command = false;   ///< --keyspace and --shard select its data
+  std::string_view heading = {};  ///< under which the parent's help lists it
 
   /// The reference is valid until the next call.
   command& add(std::string_view child, std::string_view child_summary, std::string_view child_example,

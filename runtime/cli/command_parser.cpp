@@ -81,6 +81,8 @@ void declare(CLI::App& app, const command& described) {
     auto* below = app.add_subcommand(std::string{child.name}, std::string{child.summary});
     if (!child.alias.empty())
       below->alias(std::string{child.alias});
+    if (!child.heading.empty())
+      below->group(std::string{child.heading});
     declare(*below, child);
   }
 }
@@ -107,14 +109,24 @@ void collect(const CLI::App& app, const command& described, invocation& out) {
     collect(*below, *child, out);
 }
 
+std::vector<std::string> subcommand_names(const command& parent) {
+  std::vector<std::string> names;
+  names.reserve(parent.subcommands.size());
+  for (const auto& child : parent.subcommands)
+    names.emplace_back(child.name);
+  return names;
+}
+
+std::string unknown_subcommand_text(const command& parent, const std::string& word) {
+  const auto names = subcommand_names(parent);
+  const auto guess = nearest(word, names);
+  return "unknown subcommand \"" + word + "\"" + (guess.empty() ? "" : "; did you mean " + guess + "?");
+}
+
 std::string explain(const CLI::ParseError& error, const CLI::App& root_app, const command& root) {
   std::pair at{&root_app, &root};
   for (auto below = at; below.first != nullptr; below = chosen_below(*at.first, *at.second))
     at = below;
-  std::vector<std::string> names;
-  names.reserve(at.second->subcommands.size());
-  for (const auto& child : at.second->subcommands)
-    names.emplace_back(child.name);
   const auto rest = root_app.remaining(true);
   if (!rest.empty() && rest.front().starts_with('-') && rest.front() != "--")
     return "unknown option " + rest.front() + "; put -- before a value that starts with a dash";
@@ -123,10 +135,9 @@ std::string explain(const CLI::ParseError& error, const CLI::App& root_app, cons
   if (rest.empty())
     return dynamic_cast<const CLI::RequiredError*>(&error) == nullptr ? error.what()
            : at.second == &root                                       ? "a subcommand is required"
-                                : std::string{at.second->name} + " needs a subcommand: " + listed(names);
-  const auto guess = nearest(rest.front(), names);
-  return "unknown subcommand \"" + rest.front() + "\"" +
-         (guess.empty() ? "" : "; did you mean " + guess + "?");
+                                                                      : std::string{at.second->name} +
+                                      " needs a subcommand: " + listed(subcommand_names(*at.second));
+  return unknown_subcommand_text(*at.second, rest.front());
 }
 
 }  // namespace
@@ -151,6 +162,22 @@ std::optional<invocation> parse_command_line(const command& root, const std::str
   invocation out{&root, &root, {}, std::ranges::find(words, "--") != words.end()};
   collect(app, root, out);
   return out;
+}
+
+void print_help(const command& root, const std::vector<std::string>& names) {
+  std::vector<std::string> words;
+  const auto* at = &root;
+  for (const auto& name : names)
+    for (const auto& word : split_words(name)) {
+      const auto child = std::ranges::find_if(
+          at->subcommands, [&](const command& one) { return one.name == word || one.alias == word; });
+      if (child == at->subcommands.end())
+        throw std::invalid_argument{unknown_subcommand_text(*at, word) + " (see --help)"};
+      at = &*child;
+      words.push_back(word);
+    }
+  words.emplace_back("--help");
+  static_cast<void>(parse_command_line(root, {}, words));
 }
 
 }  // namespace quorate::cli

@@ -12,4 +12,7 @@ namespace quorate::cli {
 [[nodiscard]] std::optional<invocation> parse_command_line(const command& root, const std::string& version,
                                                            const std::vector<std::string>& words);
 
+/// Prints the help of a subcommand such as {"lease", "grant"}. Throws std::invalid_argument if there is none.
+void print_help(const command& root, const std::vector<std::string>& names);
+
 }  // namespace quorate::cli

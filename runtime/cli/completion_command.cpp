@@ -19,7 +19,7 @@ _quorate_candidates() {
   for word in "$@"; do
     case $word in
       --) reply=; return ;;
-      -*=*) option= ;;
+      -*=* | help) option= ;;
       -*) option=$word ;;
       =) ;;
       *) option=; case $node/$word in @PATHS@) node=$node/$word ;; esac ;;

@@ -137,11 +137,15 @@ int run_snapshot_verify(const invocation& args) {
 }  // namespace
 
 void add_snapshot_commands(command& root) {
-  auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups",
-                            "quorate snapshot save backup.snapshot");
+  constexpr std::string_view example =
+      "quorate snapshot save backup.snapshot\n\n"
+      "To restore it, stop all nodes, and start each on an empty data directory:\n"
+      "  node_runtime --config-file=FILE --node=NAME --data-dir=DIR --restore-if-empty=backup.snapshot\n"
+      "Or start one node with --restore=backup.snapshot, and let the others join. See docs/recovery.md.";
+  auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups", example);
   snapshot.add("save",
                "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",
-               "quorate snapshot save backup.snapshot",
+               example,
                {text_value("file", "File, or - for standard output").required(),
                 flag("--local", "Accept one node's state, which may be stale, even without a majority")},
                run_snapshot_save);

@@ -28,6 +28,25 @@ int run_version(const invocation& args) {
   return done;
 }
 
+int run_help(const invocation& args) {
+  print_help(*args.root, args.list("subcommand"));
+  return done;
+}
+
+void add_version_and_help(command& root) {
+  root.add("version", "Print the version", "quorate version", {}, run_version);
+  root.add("help", "Print the options of a subcommand, with an example", "quorate help lease grant",
+           {text_value("subcommand", "Name of the subcommand").repeated()}, run_help);
+}
+
+void add_under(command& root, std::string_view heading, std::initializer_list<void (*)(command&)> groups) {
+  for (const auto add : groups)
+    add(root);
+  for (auto& child : root.subcommands)
+    if (child.heading.empty())
+      child.heading = heading;
+}
+
 command all_commands() {
   command root{
       "quorate",
@@ -50,13 +69,16 @@ command all_commands() {
        text_value("--keyspace", "Use the keys, log or actors of this keyspace"),
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        flag("--json", "Print JSON, one document per line")}};
-  for (const auto add :
-       {add_key_commands, add_log_commands, add_actor_commands, add_lease_commands, add_keyspace_commands,
-        add_cluster_commands, add_doctor_command, add_health_command, add_snapshot_commands,
-        add_backup_commands, add_import_command, add_user_commands, add_role_commands, add_cert_commands,
-        add_dev_command, add_bench_command, add_completion_command})
-    add(root);
-  root.add("version", "Print the version", "quorate version", {}, run_version);
+  add_under(root, "Key-value commands", {add_key_commands});
+  add_under(root, "Actor and log commands", {add_actor_commands, add_log_commands});
+  add_under(root, "Coordination commands", {add_lease_commands});
+  add_under(root, "Cluster commands",
+            {add_cluster_commands, add_keyspace_commands, add_doctor_command, add_health_command});
+  add_under(root, "Backup and migration commands",
+            {add_backup_commands, add_snapshot_commands, add_import_command});
+  add_under(root, "Security commands", {add_user_commands, add_role_commands, add_cert_commands});
+  add_under(root, "Other commands",
+            {add_dev_command, add_bench_command, add_completion_command, add_version_and_help});
   return root;
 }
 

@@ -33,7 +33,7 @@ def cli_interface(program: Path, *words: str) -> set[str]:
     options = help_options(text) - ({"-h", "--help"} if words else set())
     entries = {command} | {f"{command} {option}" for option in options}
     entries.update(re.findall(r"Env:(\w+)", text))
-    subcommands = text.partition("Subcommands:\n")[2].partition("\n\n")[0]
+    subcommands = "".join(re.findall(r"commands:\n((?:.+\n)+)", text))
     for name in re.findall(r"^  ([a-z][\w-]*)", subcommands, re.MULTILINE):
         entries |= cli_interface(program, *words, name)
     return entries

@@ -20,8 +20,8 @@ def subcommands(*words):
     """Yields each command below `words` with its help text."""
     text = quorate(*words, "--help").stdout.decode()
     yield words, text
-    for name in re.findall(r"^  ([a-z][\w-]*)", text.partition("Subcommands:\n")[2].partition("\n\n")[0],
-                           re.M):
+    listing = "".join(re.findall(r"commands:\n((?:.+\n)+)", text))
+    for name in re.findall(r"^  ([a-z][\w-]*)", listing, re.M):
         yield from subcommands(*words, name)
 
 
@@ -33,6 +33,23 @@ class Offline(unittest.TestCase):
         for words, text in subcommands():
             self.assertRegex(text, r"Example:\n  .*quorate " + " ".join(words))
             self.assertTrue(", ".join(f'"{word}"' for word in words) in source, words)
+
+    def test_help_lists_the_subcommands_in_groups(self):
+        groups = dict(re.findall(r"(.*)commands:\n((?:.+\n)+)", quorate("--help").stdout.decode()))
+        self.assertNotIn("Sub", groups)
+        self.assertIn("  put ", groups["Key-value "])
+        self.assertIn("  doctor ", groups["Cluster "])
+
+    def test_help_is_also_a_subcommand(self):
+        for words in (), ("put",), ("lock",), ("lease", "grant"), ("feature-level",), ("help",):
+            result = quorate("--timeout=1s", "help", *words)
+            self.assertEqual((result.returncode, result.stdout), (0, quorate(*words, "--help").stdout))
+        result = quorate("help", "lease", "grnat")
+        self.assertEqual((result.returncode, result.stdout), (2, b""))
+        self.assertIn(b"did you mean grant?", result.stderr)
+
+    def test_the_help_of_snapshots_says_how_to_restore(self):
+        self.assertIn(b"--restore-if-empty=", quorate("snapshot", "--help").stdout)
 
     def test_the_manual_page_has_every_subcommand(self):
         page = (ROOT / "runtime/cli/quorate.1").read_text()
@@ -47,6 +64,7 @@ class Offline(unittest.TestCase):
         self.assertEqual(complete("dev", "--protocol", ""), ["mencius", "paxos", "raft"])
         self.assertIn("snapshot", complete("--json", ""))
         self.assertLessEqual({"--forget-old", "--dir", "--json"}, set(complete("cert", "authority", "--")))
+        self.assertIn("grant", complete("help", "lease", ""))
         self.assertEqual(complete("-K", ""), [])
 
     def test_bash_completion(self):
