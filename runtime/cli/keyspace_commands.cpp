@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that create, show and drop keyspaces.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/confirmation.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/keyspace_poll.hpp"
@@ -163,6 +164,12 @@ void wait_for_drop(const invocation& args, endpoints& cluster, const std::string
 
 int run_keyspace_drop(const invocation& args) {
   const auto path = keyspace_path(args.text("name"));
+  if (args.has("--interactive")) {
+    const auto keyspace = parse_keyspace(parse_object(args.send({"GET", path}).body));
+    print_note("this deletes all data of the keyspace " + keyspace.name + ": " + keyspace.summary());
+    if (!user_confirms(keyspace.name))
+      throw std::runtime_error{"nothing was dropped; to drop the keyspace, answer with " + keyspace.name};
+  }
   auto cluster = args.settings().cluster();
   if (!begin_drop(args, cluster, path))
     wait_for_drop(args, cluster, path);
@@ -198,9 +205,11 @@ void add_keyspace_commands(command& root) {
                "quorate keyspace show users --key='{alice}/cart'",
                {name, text_value("--key", "Show only the shard of this key"), until_stable},
                run_keyspace_show);
-  keyspace.add("drop", "Delete a keyspace and all its data", "quorate keyspace drop users",
+  keyspace.add("drop", "Delete a keyspace and all its data; asks first only with -i",
+               "quorate keyspace drop -i users",
                {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),
-                flag("--force", "Do not wait for the shards to end, for example if one has no majority")},
+                flag("--force", "Do not wait for the shards to end, for example if one has no majority"),
+                flag("-i,--interactive", "Describe the keyspace, and ask for its name before deleting it")},
                run_keyspace_drop);
   add_keyspace_backup_commands(keyspace);
 }

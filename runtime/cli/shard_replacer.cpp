@@ -3,15 +3,12 @@
 
 #include "actors/wording.hpp"
 #include "runtime/backup/directory_target.hpp"
-#include "runtime/cli/descriptors.hpp"
+#include "runtime/cli/confirmation.hpp"
 #include "runtime/cli/keyspace_poll.hpp"
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/transfer_progress.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <iostream>
 
 namespace quorate::cli {
 
@@ -22,8 +19,6 @@ using nlohmann::json;
 constexpr std::size_t upload_piece_bytes = 1024 * 1024;
 /// An older node reads the whole upload before it responds to the restore request.
 constexpr std::uint64_t verified_bytes_per_ms = 5'000;
-/// A script that has not passed an answer must fail rather than hang.
-constexpr std::chrono::milliseconds piped_answer_within{2'000};
 
 std::vector<node_report> serving_nodes(std::vector<node_report> nodes) {
   std::erase_if(nodes, [](const node_report& node) {
@@ -133,12 +128,7 @@ void shard_replacer::confirm(const std::vector<std::string>& losses) const {
   if (losses.empty() || args_.has("--yes"))
     return;
   const auto name = args_.text("name");
-  std::string answer;
-  if (::isatty(STDIN_FILENO) != 0)
-    std::cerr << "To continue, type the keyspace's name: " << std::flush;
-  if (::isatty(STDIN_FILENO) != 0 || wait_readable({STDIN_FILENO}, piped_answer_within))
-    std::getline(std::cin, answer);
-  if (answer != name)
+  if (!user_confirms(name))
     throw std::runtime_error{
         "nothing was changed, because writes would be lost; to accept that, answer with " + name +
         " or add --yes"};

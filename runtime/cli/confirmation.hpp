@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Asks before a keyspace loses data.
+// Internal header: it may change in any release.
+#pragma once
+
+#include <string>
+
+namespace quorate::cli {
+
+/// Returns whether the next line of standard input is the keyspace's name. Prompts on a terminal.
+[[nodiscard]] bool user_confirms(const std::string& keyspace);
+
+}  // namespace quorate::cli
