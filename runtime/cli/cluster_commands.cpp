@@ -5,6 +5,7 @@
 #include "runtime/cli/member_trim.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
+#include "runtime/cli/status_summary.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -40,40 +41,8 @@ table keyspace_status_rows(const keyspace_info& keyspace, const json& view) {
   return rows;
 }
 
-int run_status(const invocation& args) {
-  auto node = args.settings().cluster();
-  auto body = ask(node, {"GET", "/cluster"}).body;
-  const auto view = parse_object(body);
-  const auto listing = view.contains("shards") ? local_keyspaces(node) : json::object();
-  if (args.as_json()) {
-    // Editing the text keeps the order of the fields.
-    if (const auto& keyspaces = list_of(listing, "keyspaces"); !keyspaces.empty())
-      body.insert(body.rfind('}'), R"(,"keyspaces":)" + keyspaces.dump());
-    print_json(body);
-    return done;
-  }
-  auto rows = field_rows(view);
-  // A fenced node runs no replica, and reports its index only with its history.
-  if (view.contains("history"))
-    rows.push_back({"applied", view["history"].value("index", json{}).dump()});
-  else if (view.contains("log"))
-    rows.push_back({"applied", view["log"].value("applied", json{}).dump()});
-  for (const auto& member : list_of(view, "members"))
-    if (const auto lag = member.value("lag_ms", std::uint64_t{0});
-        lag > 0 && member.value("reachable", false))
-      rows.push_back(
-          {"lag." + text_of(member, "name"), std::to_string(lag) + " ms, " + text_of(member, "pace")});
-  for (const auto& keyspace : parse_keyspaces(listing))
-    for (auto& row : keyspace_status_rows(keyspace, view))
-      rows.push_back(std::move(row));
-  print_table(rows);
-  return done;
-}
-
 /// Scripts rely on the three columns of `members`, so only `member list` has more.
-int list_members(const invocation& args, bool detailed) {
-  const auto response = args.send({"GET", "/cluster"});
-  const auto view = parse_object(response.body);
+table member_rows(const json& view, bool detailed) {
   table rows{{"NAME", "STATE", "APPLIED"}};
   if (detailed)
     rows = {{"NAME", "ROLE", "STATE", "APPLIED", "SPACE", "HTTP", "ZONE"}};
@@ -98,7 +67,52 @@ int list_members(const invocation& args, bool detailed) {
         rows.push_back({text_of(node, "name"), role + (is_down ? ", unreachable" : "") + draining,
                         text_of(node, "applied")});
     }
-  print_listing(args.as_json(), response.body, rows);
+  return rows;
+}
+
+int run_status(const invocation& args) {
+  auto settings = args.settings();
+  auto node = settings.cluster();
+  auto body = ask(node, {"GET", "/cluster"}).body;
+  settings.nodes = node.current();
+  const auto view = parse_object(body);
+  const auto listing = view.contains("shards") ? local_keyspaces(node) : json::object();
+  if (args.as_json()) {
+    // Editing the text keeps the order of the fields.
+    if (const auto& keyspaces = list_of(listing, "keyspaces"); !keyspaces.empty())
+      body.insert(body.rfind('}'), R"(,"keyspaces":)" + keyspaces.dump());
+    print_json(body);
+    return done;
+  }
+  const auto keyspaces = parse_keyspaces(listing);
+  if (on_terminal()) {
+    print(health_summary(settings.cluster(), view, keyspaces) + "\n");
+    print_table(member_rows(view, true));
+    print("\n");
+  }
+  auto rows = field_rows(view);
+  // A fenced node runs no replica, and reports its index only with its history.
+  if (view.contains("history"))
+    rows.push_back({"applied", view["history"].value("index", json{}).dump()});
+  else if (view.contains("log"))
+    rows.push_back({"applied", view["log"].value("applied", json{}).dump()});
+  for (const auto& member : list_of(view, "members"))
+    if (const auto lag = member.value("lag_ms", std::uint64_t{0});
+        lag > 0 && member.value("reachable", false))
+      rows.push_back(
+          {"lag." + text_of(member, "name"), std::to_string(lag) + " ms, " + text_of(member, "pace")});
+  for (const auto& keyspace : keyspaces)
+    for (auto& row : keyspace_status_rows(keyspace, view))
+      rows.push_back(std::move(row));
+  print_table(rows);
+  if (on_terminal())
+    print(safe_to_stop_explanation(view));
+  return done;
+}
+
+int list_members(const invocation& args, bool detailed) {
+  const auto response = args.send({"GET", "/cluster"});
+  print_listing(args.as_json(), response.body, member_rows(parse_object(response.body), detailed));
   return done;
 }
 

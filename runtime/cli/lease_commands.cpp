@@ -7,13 +7,19 @@
 
 #include <nlohmann/json.hpp>
 
+#include <unistd.h>
+
 namespace quorate::cli {
 
 namespace {
 
 int run_lease_grant(const invocation& args) {
-  print_result(args.as_json(), args.send({"POST", "/leases", R"({"ttl_ms":)" + args.text("ttl") + "}"}),
-               "id");
+  const auto response = args.send({"POST", "/leases", R"({"ttl_ms":)" + args.text("ttl") + "}"});
+  print_result(args.as_json(), response, "id");
+  const auto granted_ms = parse_object(response.body).value("ttl_ms", std::uint64_t{0});
+  if (granted_ms > args.number("ttl") && !args.as_json() && ::isatty(STDERR_FILENO) != 0)
+    print_note("the lease got the minimum TTL of " + std::to_string(granted_ms / 1'000) + " s instead of " +
+               args.text("ttl") + " ms; for seconds, write " + args.text("ttl") + "s");
   return done;
 }
 
@@ -54,7 +60,9 @@ void add_lease_commands(command& root) {
   const auto id = number_value("id", "Lease ID").required();
   auto& lease = root.add("lease", "Grant, renew, revoke and list leases", "quorate lease list");
   lease.add("grant", "Create a lease and print its ID", "quorate lease grant 30s",
-            {duration_value("ttl", "Time to live").required()}, run_lease_grant);
+            {duration_value("ttl", "Time to live, in milliseconds or with a unit; at least 2s is granted")
+                 .required()},
+            run_lease_grant);
   lease.add("keep-alive", "Renew a lease once and print its TTL in milliseconds",
             "quorate lease keep-alive 4711", {id},
             [](const invocation& args) { return send_for_lease(args, "PUT", "ttl_ms"); });
