@@ -4,6 +4,7 @@ import {html, useLayoutEffect, useRef, useState} from "./preact-htm.js";
 import {Chart, colourOf} from "./charts.js";
 import {actions} from "./actions.js";
 import {Quiet} from "./controls.js";
+import {describeChange} from "./changes.js";
 import {bytes, clock, duration, latency, millis, number, plural} from "./format.js";
 import {totalOf} from "./placement.js";
 import {absences, freshForMs, happenings, isLow, longestGap, span} from "./state.js";
@@ -73,7 +74,7 @@ export function Glance({view, members, judged: {level, title, text}, mayChange})
       ${figure("rate", "Writes", number(total), "/s")}
       ${figure("reads", "Reads", number(last.reads), "/s")}
       ${figure("etcd", "etcd requests", number(last.etcd_requests), "/s")}
-      ${figure("latency", "Write latency", latency(last.p50_ms), "ms p50", last.p99_ms ? `${millis(last.p99_ms)} ms p99` : "no writes")}
+      ${figure("latency", "Write latency", latency(last.p50_ms), "ms p50", last.p99_ms ? `${millis(last.p99_ms)} ms p99` : last.refused > 0 ? "no successful writes" : "no writes")}
       ${figure("gap", "Longest write gap", number(gap?.gap_ms), "ms", gap && `at ${clock(gap.t, view.now)}`)}
       ${figure("refused", "Rejected or failed", number(last.refused, last.refused > 0 && last.refused < 10 ? 1 : 0), "/s now", failed > 0 && `${number(failed)} since ${clock(view.samples[0].t, view.now)}`)}
       ${figure("watches", "Watches", number(totalOf(live, "watches")), "", view.store.leases >= 0 && plural(view.store.leases, "lease"))}
@@ -220,11 +221,12 @@ function Lane({view, member, place, time, chosen, choose}) {
 
 function Event({view, e}) {
   const [name, level, meaning] = kindOf(e.what);
+  const {title, text} = (e.what === "admin" && describeChange(e)) || {title: `${e.node} ${name}`, text: e.text};
   return html`<li>
     <time>${clock(e.t, view.now)}</time>
     <div>
-      <b class=${level} title=${meaning}>${e.node} ${name}</b>${e.count > 1 && html` <small>${number(e.count)} times</small>`}
-      <p>${e.text}</p>
+      <b class=${level} title=${meaning}>${title}</b>${e.count > 1 && html` <small>${number(e.count)} times</small>`}
+      <p>${text}</p>
     </div>
   </li>`;
 }

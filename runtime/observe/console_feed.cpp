@@ -133,7 +133,8 @@ void show_audit_entry(console_board& console, const audit_entry& entry) {
       (is_keyspace ||
        std::ranges::any_of(shown, [&](std::string_view begin) { return path.starts_with(begin); })))
     console.happened(console_time(), "admin", {},
-                     (entry.principal.empty() ? "somebody" : entry.principal) + ": " + entry.action);
+                     (entry.principal.empty() ? "an anonymous client" : entry.principal) + ": " +
+                         entry.action);
 }
 
 void show_figures(console_board& console, const std::string& self, const wire::Figures& own,
@@ -142,7 +143,7 @@ void show_figures(console_board& console, const std::string& self, const wire::F
   const node_labels labels{board};
   const auto many = board.peers.peers.size() > sampled_peers_max;
   for (const auto& [other, peer] : board.peers.peers) {
-    if (!peer.figures || peer.figures_age >= figures_fresh_for)
+    if (!peer.reachable || !peer.figures || peer.figures_age >= figures_fresh_for)
       continue;
     const auto is_summed = many && std::ranges::count(board.members, other, &member::id) == 0;
     add_traffic(all[is_summed ? "non-voting nodes" : labels.of(other)], *peer.figures);

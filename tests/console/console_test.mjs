@@ -245,6 +245,12 @@ try {
     await untilSeen(30, '[data-shard="1"]', "n3");
     await show("cluster");
   });
+  await check("the timeline says who dropped which keyspace", async () => {
+    await ask("PUT", "/keyspaces/brief?timeout_ms=60000", JSON.stringify({shards: 1}));
+    await ask("DELETE", "/keyspaces/brief?timeout_ms=60000");
+    await untilSeen(30, ".events", "keyspace brief dropped");
+    await untilSeen(30, ".events", ": DELETE /keyspaces/brief");
+  });
   await checkKeys(tools);
   await check("keys, leases and the missing backup are counted, and idle latency is not zero", async () => {
     await untilSeen(30, "#stored", "1,022");

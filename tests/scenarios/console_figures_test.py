@@ -5,7 +5,7 @@ import os
 import re
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import Cluster, timed, wait_until
 
 BACKUP_TIME = "backup_last_success_timestamp_seconds"
 
@@ -54,6 +54,30 @@ class ConsoleFiguresTest(unittest.TestCase):
                 one for one in figures(voter, other).get("transfers", [])
                 if "keyspace" in one and 0 < one["done_bytes"] < one["total_bytes"]])
             self.assertEqual((copy["keyspace"], copy["shard"], copy["from"]), ("k", 0, "n1"))
+
+    @timed
+    def test_failed_writes_have_no_latency(self):
+        with Cluster(size=2, tls=False, product_timeouts=True) as cluster:
+            node, other = cluster.start()
+            wait_until("writes", lambda: other.ok("PUT", "/kv/a", "1") and figures(node, other).get("writes"))
+            other.kill()
+            wait_until("the loss", lambda: not state(node)["cluster"]["majority"])
+
+            def figures_of_failures():
+                self.assertGreaterEqual(node.request("PUT", "/kv/a?timeout_ms=50", "1").status, 500)
+                sample = state(node)["samples"][-1]
+                return sample["refused"] > 2 and sample
+
+            sample = wait_until("failed writes", figures_of_failures)
+            self.assertEqual((sample["writes"], sample["p50_ms"], sample["p99_ms"]), ({"n1": 0}, 0, 0))
+
+    def test_a_change_without_a_user_is_anonymous(self):
+        with Cluster(size=1, tls=False) as cluster:
+            node, = cluster.start()
+            node.ok("PUT", "/keyspaces/k", {"shards": 1, "replicas": 1})
+            node.ok("DELETE", "/keyspaces/k")
+            self.assertIn("an anonymous client: DELETE /keyspaces/k",
+                          [event["text"] for event in state(node)["events"]])
 
     def test_the_last_backup_is_reported(self):
         with Cluster(size=1) as cluster:
