@@ -190,6 +190,20 @@ set_source_files_properties("${console_source}" PROPERTIES SKIP_UNITY_BUILD_INCL
 quorate_compiled_in(server_library runtime/server)
 target_sources(${server_library} PRIVATE "${console_source}")
 
+# Nodes serve the manual's OpenAPI description.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs/openapi.json)
+file(READ "${PROJECT_SOURCE_DIR}/docs/openapi.json" openapi)
+set(openapi_source "${PROJECT_BINARY_DIR}/generated/runtime/edges/http/pages/openapi_text.cpp")
+file(CONFIGURE OUTPUT "${openapi_source}" @ONLY CONTENT [[#include <string>
+namespace quorate::pages {
+std::string openapi_text() { return R"json(@openapi@)json"; }
+}
+]])
+set_source_files_properties("${openapi_source}" PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -Wno-overlength-strings)
+quorate_compiled_in(pages_library runtime/edges/http/pages)
+target_sources(${pages_library} PRIVATE "${openapi_source}")
+
 # A role and the actor that it becomes need each other, where the program is linked: the object behind `any_role` names
 # its spawner (actors/role_host.hpp), and the spawner makes the role's actor. Of two libraries that need each other CMake
 # lets one be compiled before the other's headers are generated, so the order is said here.

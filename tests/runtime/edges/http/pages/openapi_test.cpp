@@ -1,35 +1,81 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The description in the tree is what a node says. QUORATE_WRITE_OPENAPI=1 writes it.
+// Compares docs/openapi.json with the tables of routes and errors. tests/scenarios/openapi_test.py checks the
+// responses.
 #include "runtime/edges/http/pages/pages.hpp"
 #include "tests/source_dir.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
-#include <cstdlib>
 #include <fstream>
+#include <map>
+#include <set>
 #include <sstream>
 
 namespace quorate::openapi_test {
 
-TEST_CASE("docs/openapi.json has every page, every method and every error, each with a sentence") {
-  const auto text = pages::openapi_text();
-  const auto path = testing::source_dir() + "/docs/openapi.json";
-  if (std::getenv("QUORATE_WRITE_OPENAPI") != nullptr)
-    std::ofstream{path} << text;
-  std::ifstream file{path};
+namespace {
+
+void check_operation(const http_page& page, const nlohmann::json& operation) {
+  CHECK(operation.value("summary", "").size() > 5);
+  std::multiset<std::string> accepted;
+  for (const std::string name : {"keyspace", "name", "message"})
+    if (page.path.find("{" + name + "}") != std::string_view::npos)
+      accepted.insert("path " + name);
+  for (const auto name : page.parameters)
+    accepted.insert("query " + std::string{name});
+  std::multiset<std::string> described;
+  for (const auto& parameter : operation.at("parameters"))
+    described.insert(parameter.value("in", "") + " " + parameter.value("name", ""));
+  CHECK(nlohmann::json(described).dump() == nlohmann::json(accepted).dump());
+  const auto& responses = operation.at("responses");
+  CHECK(responses.contains("default"));
+  if (page.kind == page_class::stream)
+    CHECK(responses.at("200").at("content").contains("text/event-stream"));
+}
+
+}  // namespace
+
+TEST_CASE("a node serves docs/openapi.json") {
   std::ostringstream kept;
-  kept << file.rdbuf();
-  CHECK_MESSAGE(kept.str() == text, "write it anew with QUORATE_WRITE_OPENAPI=1");
-  const auto read = nlohmann::json::parse(text);
-  std::size_t operations = 0;
-  for (const auto& [name, methods] : read["paths"].items())
-    for (const auto& [method, what] : methods.items()) {
-      ++operations;
-      CHECK_MESSAGE(what["summary"].get<std::string>().size() > 5,
-                    method << " " << name << " has no sentence");
+  kept << std::ifstream{testing::source_dir() + "/docs/openapi.json"}.rdbuf();
+  CHECK((kept.str() == pages::openapi_text()));
+}
+
+TEST_CASE("docs/openapi.json has exactly the node's routes and parameters") {
+  const std::map<std::string, http_method> methods{{"get", http_method::get},
+                                                   {"put", http_method::put},
+                                                   {"post", http_method::post},
+                                                   {"delete", http_method::del}};
+  auto paths = nlohmann::json::parse(pages::openapi_text()).at("paths");
+  for (const auto& page : http_pages())
+    for (const auto& method : methods) {
+      if (!page.methods.has(method.second))
+        continue;
+      const std::string path{page.path};
+      INFO(method.first << " " << path);
+      REQUIRE(paths[path].contains(method.first));
+      check_operation(page, paths[path][method.first]);
+      paths[path].erase(method.first);
     }
-  CHECK(operations == http_pages().size());
+  for (const auto& left : paths.items())
+    CHECK_MESSAGE(left.value().empty(), left.key() << " has an operation that no node serves");
+}
+
+TEST_CASE("docs/openapi.json has exactly the node's error codes") {
+  std::map<unsigned, std::set<std::string_view>> codes;
+  for (const auto& row : http_errors())
+    codes[row.status].insert(row.code);
+  std::string expected = "An error, with one of these codes:";
+  for (const auto& [status, names] : codes) {
+    expected += " " + std::to_string(status);
+    for (const auto name : names)
+      expected.append(" ").append(name);
+    expected += ";";
+  }
+  expected.back() = '.';
+  const auto document = nlohmann::json::parse(pages::openapi_text());
+  CHECK(document.at("components").at("responses").at("Error").value("description", "") == expected);
 }
 
 }  // namespace quorate::openapi_test
