@@ -26,12 +26,13 @@ std::string add_plugin_types(void (*register_messages)()) noexcept {
   merged.resize(std::max(merged.size(), before.size()));
   std::string why;
   for (std::size_t id = 0; id < before.size() && why.empty(); ++id) {
+    // Names alone do not tell: CAF looks them up by ID, so the linker may give both types the same one.
     if (merged[id].type_name.empty())
       merged[id] = before[id];
-    else if (!before[id].type_name.empty() && before[id].type_name != merged[id].type_name)
-      why = "its message " + caf::to_string(merged[id].type_name) + " has the CAF type ID " +
-            std::to_string(id) + " of " + caf::to_string(before[id].type_name) +
-            "; move its CAF_BEGIN_TYPE_ID_BLOCK to unused IDs";
+    else if (!before[id].type_name.empty() &&
+             (before[id].type_name != merged[id].type_name || before[id].save != merged[id].save))
+      why = "the CAF type ID " + std::to_string(id) + " (" + caf::to_string(before[id].type_name) +
+            ") is used twice; move its CAF_BEGIN_TYPE_ID_BLOCK to unused IDs";
   }
   if (const auto& table = why.empty() ? merged : before; !table.empty())
     caf::detail::set_global_meta_objects(0, caf::make_span(table));
