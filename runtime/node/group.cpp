@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/group.hpp"
 
-#include "actors/ensure.hpp"
+#include "actors/fatal_storage_error.hpp"
 #include "actors/role_host.hpp"
 #include "actors/shard_aware.hpp"
 #include "actors/wording.hpp"
@@ -200,8 +200,11 @@ void group::run_epoch(const wire::Epoch& record, cursor at, const node_identity&
     return;
   const auto* ordering =
       record.protocol() == node_.ordering->name ? node_.ordering : node_.find_protocol(record.protocol());
-  ENSURE(ordering, "epoch " + std::to_string(record.number()) + " has the protocol " +
-                       quoted(record.protocol()) + ", which this program does not know");
+  if (ordering == nullptr)
+    fatal_storage_error(
+        (setup_.shard ? "the keyspace " + quorate::quoted(setup_.shard->row->keyspace()) : "the cluster") +
+        " needs the protocol " + quorate::quoted(record.protocol()) +
+        ", which this program lacks; start this node with a program that registers it");
   protocol_context context;
   context.group = setup_.id;
   context.epoch = epoch_id{record.number()};

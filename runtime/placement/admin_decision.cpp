@@ -66,7 +66,8 @@ std::string excuse_of(const node_state& node, const shards::Keyspace& keyspace, 
   if (node.joining || !node.is_described())
     return "is still joining";
   if (!node.can_run(keyspace))
-    return "lacks the machine or the protocol";
+    return "lacks the machine " + quoted(keyspace.machine()) + " or the protocol " +
+           quoted(keyspace.protocol());
   return node.full ? "has a full disk" : "";
 }
 

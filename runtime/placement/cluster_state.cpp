@@ -95,8 +95,7 @@ bool node_state::can_run(const shards::Keyspace& keyspace) const {
   const auto& machines = described->machines();
   const auto& protocols = described->protocols();
   return std::ranges::find(machines, keyspace.machine()) != machines.end() &&
-         (protocols.empty() || keyspace.protocol() == cluster_protocol ||
-          std::ranges::find(protocols, keyspace.protocol()) != protocols.end());
+         (protocols.empty() || std::ranges::find(protocols, keyspace.protocol()) != protocols.end());
 }
 
 std::vector<node_state> node_states(const shard_view& view, const planner_setup& setup,
@@ -108,7 +107,7 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
   const auto at_member = is_member(*view.record, setup.self);
   std::vector<node_state> nodes;
   for (const auto& [id, described] : nodes_in(*view.record)) {
-    nodes.push_back({id, described, view.record->protocol(), joining.contains(id)});
+    nodes.push_back({id, described, joining.contains(id)});
     judge_health(nodes.back(), view, setup.self, at_member);
     if (const auto report = view.reports.find(id); report != view.reports.end())
       nodes.back().report = report->second;

@@ -13,9 +13,8 @@ namespace quorate {
 struct node_state {
   node_id id;
   const wire::Member* described = nullptr;  ///< points into the view's record
-  std::string_view cluster_protocol;  ///< every node has it, even if it is the program's own and not listed
-  bool joining = false;               ///< it catches up in order to become a member
-  bool unheard = false;               ///< by a majority of the members
+  bool joining = false;                     ///< it catches up in order to become a member
+  bool unheard = false;                     ///< by a majority of the members
   bool full = false;
   bool unreachable = false;  ///< from this node only, or not for long enough to be unheard
   node_standing standing = node_standing::absent;
