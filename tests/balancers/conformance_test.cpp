@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What every policy of the registry has to do, whatever else it promises.
 #include "tests/balancers/node_set.hpp"
+#include "tests/harness/suites/balancer_conformance.hpp"
 #include "tests/tier.hpp"
 
 #include <map>
@@ -40,7 +41,83 @@ std::vector<node_id> picks_of(const std::string& name, std::uint64_t seed) {
   return picked;
 }
 
+enum class mistake {
+  returns_id,
+  stale_turn,
+  expects_self,
+  expects_key,
+  skips_failing,
+  exits,
+  flips,
+  shares_state
+};
+
+template <mistake Made>
+class mutant final : public balancers::policy {
+public:
+  static std::unique_ptr<policy> make(const balancers::policy_options&) { return std::make_unique<mutant>(); }
+
+  [[nodiscard]] bool always_local() const override { return Made == mistake::flips && turn_ > 0; }
+  std::size_t pick(std::string_view key, const balancers::choice& from, prng&) override {
+    static std::size_t shared_turn = 0;
+    const auto first = [&](auto fits) {
+      return static_cast<std::size_t>(std::ranges::find_if(from.nodes, fits) - from.nodes.begin());
+    };
+    const auto turn = std::exchange(turn_, (turn_ + 1) % from.nodes.size());
+    switch (Made) {
+    case mistake::returns_id:
+      return from.nodes[0].node.value - 1;
+    case mistake::stale_turn:
+      return turn;
+    case mistake::expects_self:
+      return first([](const auto& node) { return node.self; });
+    case mistake::expects_key:
+      return static_cast<unsigned char>(key.at(0)) % from.nodes.size();
+    case mistake::skips_failing:
+      return first([](const auto& node) { return node.failures < 1; });
+    case mistake::exits:
+      std::_Exit(1);
+    case mistake::shares_state:
+      return ++shared_turn % from.nodes.size();
+    default:
+      return 0;
+    }
+  }
+
+private:
+  std::size_t turn_ = 0;
+};
+
 }  // namespace
+
+TEST_CASE("the built-in policies conform") {
+  for (const auto& policy : all_balancers())
+    for (const auto& line : conformance(policy, {.seeds = seeds_for_tier(100, 5)}))
+      FAIL_CHECK(std::string{policy.name} << ": " << line);
+}
+
+TEST_CASE("a policy that does not conform is reported with the rule, its page and the seed") {
+  // Each is named after the rule that it breaks.
+  const std::vector<balancer_policy> broken{
+      {"options", "", [](const auto&) { return status{}; }, find_balancer("random")->make},
+      {"pick", "", nullptr, nullptr},
+      {"pick", "", nullptr, &mutant<mistake::returns_id>::make},
+      {"pick", "", nullptr, &mutant<mistake::stale_turn>::make},
+      {"pick", "", nullptr, &mutant<mistake::expects_self>::make},
+      {"pick", "", nullptr, &mutant<mistake::expects_key>::make},
+      {"pick", "", nullptr, &mutant<mistake::skips_failing>::make},
+      {"pick", "", nullptr, &mutant<mistake::exits>::make},
+      {"locality", "", nullptr, &mutant<mistake::flips>::make},
+      {"determinism", "", nullptr, &mutant<mistake::shares_state>::make},
+  };
+  for (const auto& policy : broken) {
+    const auto lines = conformance(policy, {.seeds = 5});
+    const auto line = lines.empty() ? "none" : lines.front();
+    CHECK_MESSAGE(
+        line.starts_with("rule " + std::string{policy.name} + " (docs/balancing.md#the-contract), seed "),
+        line);
+  }
+}
 
 TEST_CASE("no policy picks a node that is not there, and the same seed gives the same picks") {
   for (const auto& b : all_balancers()) {
