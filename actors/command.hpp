@@ -55,11 +55,22 @@ bool inspect(Inspector& f, command_kind& x) {
   return true;
 }
 
+/// A command with a time has a mark in the upper half of its kind, and the time at its end. Other commands have the format
+/// that clients and earlier releases know.
 template <class Inspector>
 bool inspect(Inspector& f, command& x) {
-  return f.object(x).fields(f.field("id", x.id), f.field("done_below", x.done_below), f.field("kind", x.kind),
-                            f.field("key", x.key), f.field("body", x.body),
-                            f.field("idempotency", x.idempotency), f.field("who", x.who));
+  constexpr unsigned timed_mark = 0xa0;
+  auto kind = static_cast<std::uint8_t>(static_cast<unsigned>(x.kind) | (x.time_ms != 0 ? timed_mark : 0));
+  if (!f.object(x).fields(f.field("id", x.id), f.field("done_below", x.done_below), f.field("kind", kind),
+                          f.field("key", x.key), f.field("body", x.body),
+                          f.field("idempotency", x.idempotency), f.field("who", x.who)))
+    return false;
+  const auto is_timed = (kind & 0xf0U) == timed_mark;
+  if constexpr (Inspector::is_loading) {
+    x.kind = static_cast<command_kind>(is_timed ? kind ^ timed_mark : kind);
+    x.time_ms = 0;
+  }
+  return !is_timed || (f.apply(x.time_ms) && x.time_ms != 0);
 }
 
 /// A command inside a batch: its texts point into the batch's bytes.

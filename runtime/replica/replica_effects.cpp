@@ -43,6 +43,8 @@ bool replica::has_effects() const {
 }
 
 void replica::stamp(propose& fresh, out& o) {
+  for (auto& c : fresh.commands)
+    c.time_ms = 0;  // a client may have sent one
   if (!has_effects())
     return;
   effects_->clock().set_own(o.node_now(), o.wall_time());

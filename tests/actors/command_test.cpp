@@ -5,6 +5,8 @@
 #include "actors/prng.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 
+#include <caf/binary_deserializer.hpp>
+#include <caf/binary_serializer.hpp>
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -158,6 +160,26 @@ TEST_CASE("a batch of another format or with an unknown kind of command is no ba
   other = whole;
   other[head_bytes + 24] = 4;
   CHECK(!decode_commands(other));
+}
+
+TEST_CASE("a command keeps its time on the wire, and one without a time keeps its format") {
+  const auto bytes_of = [](auto&... parts) {
+    caf::byte_buffer bytes;
+    caf::binary_serializer sink{nullptr, bytes};
+    const auto saved = (sink.apply(parts) && ...);
+    REQUIRE(saved);
+    return bytes;
+  };
+  command plain{{session_id{1}, sequence{2}}, 3, command_kind::node, "key", payload{"body"}};
+  CHECK((bytes_of(plain) == bytes_of(plain.id, plain.done_below, plain.kind, plain.key, plain.body,
+                                     plain.idempotency, plain.who)));
+  std::vector sent{plain, plain};
+  sent.front().time_ms = 1'800'000'000'000;
+  const auto bytes = bytes_of(sent);
+  caf::binary_deserializer source{nullptr, bytes};
+  std::vector<command> received;
+  REQUIRE(source.apply(received));
+  CHECK(encode_commands(received) == encode_commands(sent));
 }
 
 }  // namespace quorate::testing::command_test
