@@ -36,6 +36,11 @@ void replica::on(node_id, const delivered& msg, out& o) {
   skips_deliveries_ = skips_deliveries_ || backlog_.is_full();
   if (!follows_learner())
     return;
+  // In the log, such a batch would outlive a corrected plug-in, and sync would spread it.
+  ENSURE(msg.at > here() && count_commands(msg.value.body.view()) > 0,
+         "the protocol " + newest().protocol() + " delivered batch " + text(msg.value.id) + " at cursor " +
+             std::to_string(msg.at.value) + " after cursor " + std::to_string(here().value) +
+             "; cursors must ascend, and a batch must hold commands (docs/protocols.md#delivery)");
   backlog_.append({epoch(), msg.at, msg.value});
   run_backlog(o);
 }

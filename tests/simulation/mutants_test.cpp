@@ -73,12 +73,15 @@ bool reads_at_once(node_id&, box& message) {
 
 /// Applies what its learner delivered before a fast-forward, too.
 defect takes_old_deliveries() {
-  auto generation = std::make_shared<std::uint64_t>(0);
-  return {[generation](std::vector<effect>& list) {
-            change<fast_forward>(list, [&](fast_forward& m) { *generation = m.generation; });
+  auto newest = std::make_shared<fast_forward>();
+  return {[newest](std::vector<effect>& list) {
+            change<fast_forward>(list, [&](fast_forward& m) { *newest = m; });
           },
-          [generation](node_id&, box& message) {
-            change<delivered>(message, [&](delivered& m) { m.generation = *generation; });
+          [newest](node_id&, box& message) {
+            // The cursor gets it past the replica's own check.
+            change<delivered>(message, [&](delivered& m) {
+              m = {m.value, std::max(m.at, newest->at.next()), newest->generation};
+            });
             return true;
           }};
 }

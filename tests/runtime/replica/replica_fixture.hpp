@@ -70,7 +70,7 @@ public:
   /// The next batch as the learner would deliver it.
   [[nodiscard]] delivered batch_of(const std::vector<command>& commands, std::uint64_t generation = 0) {
     ++batches_;
-    return {{{n2, boot_id{1}, batches_}, encode_commands(commands)}, cursor{batches_}, generation};
+    return {{{n2, boot_id{1}, batches_}, encode_commands(commands)}, cursor{++cursor_}, generation};
   }
   std::string deliver(const std::vector<command>& commands, std::uint64_t generation = 0) {
     return on(n1, batch_of(commands, generation));
@@ -124,6 +124,8 @@ public:
 
 private:
   std::string done(std::string said) {
+    for (const auto& skipped : sent<fast_forward>())
+      cursor_ = std::max(cursor_, skipped.at.value);
     auto ops = role_->ops(space);
     bool sync = false;
     for (const auto& save : role_->wanted<save_effect>())
@@ -136,6 +138,7 @@ private:
   log_limits limits_;
   std::unique_ptr<lone_role<replica>> role_;
   std::uint64_t batches_ = 0;
+  std::uint64_t cursor_ = 0;
 };
 
 [[nodiscard]] inline wire::Applied applied(std::uint64_t next, std::uint64_t durable,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/replica.hpp"
 
+#include "tests/harness/core/invariant_trap.hpp"
 #include "tests/runtime/replica/replica_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -26,6 +27,31 @@ TEST_CASE("a submission is proposed, once however often it comes") {
         "send_now n1 propose{8192#0+1, 8192#1+1}");
   CHECK(d.on(n1, submission{{count_command(a, 1, "x"), count_command(a, 2, "x")}}) ==
         "send_now n1 propose{8192#2+1}");
+}
+
+TEST_CASE("a command's sender cannot choose its time") {
+  replica_fixture d;
+  auto timed = count_command(d.open(), 0, "x");
+  timed.time_ms = 5;
+  d.on(n1, submission{{timed}});
+  CHECK(d.sent<propose>().at(0).commands.at(0).time_ms == 0);
+}
+
+TEST_CASE("a delivery that breaks the contract stops the replica before it is executed") {
+  replica_fixture d;
+  auto next = d.batch_of({count_command(d.open(), 0, "x")});
+  SUBCASE("its cursor does not ascend") {
+    next.at = cursor{1};
+  }
+  SUBCASE("it is empty") {
+    next.value.body = {};
+  }
+  SUBCASE("it is not a batch") {
+    next.value.body = payload{"other bytes"};
+  }
+  const invariant_trap trap;
+  CHECK_THROWS_WITH(d.on(n1, next), doctest::Contains("docs/protocols.md#delivery"));
+  CHECK(d.next() == 1);
 }
 
 TEST_CASE("a delivered batch is executed, saved lazily with its bytes, and who waits is answered") {
