@@ -124,16 +124,17 @@ public:
   }
   /// A learner that has delivered everything below `next` holds no barrier of the replica that is reached.
   void verify(std::uint64_t next) const {
-    ENSURE(overlapped_ || list_.size() <= 2, "more than two barriers are open");
-    ENSURE(overlapped_ || asked_count() <= 1, "two barriers of the replica are open");
-    ENSURE(list_.size() <= overlapping_max + 1, "too many barriers overlap");
+    QUORATE_ENSURE(overlapped_ || list_.size() <= 2, "more than two barriers are open");
+    QUORATE_ENSURE(overlapped_ || asked_count() <= 1, "two barriers of the replica are open");
+    QUORATE_ENSURE(list_.size() <= overlapping_max + 1, "too many barriers overlap");
     for (const auto& [number, b] : list_) {
-      ENSURE(number <= count_, "a barrier has a number that was never given");
-      ENSURE(b.target.has_value() == quorum_.reached(b.replies.size()),
-             "a barrier has a target without answers of a majority, or the other way round");
-      ENSURE(!b.target || *b.target == std::min(b.highest, b.bound.value_or(b.highest)),
-             "a barrier's target is not the highest answer");
-      ENSURE(!b.asked || !b.target || *b.target > next, "a barrier is reached, and the replica was not told");
+      QUORATE_ENSURE(number <= count_, "a barrier has a number that was never given");
+      QUORATE_ENSURE(b.target.has_value() == quorum_.reached(b.replies.size()),
+                     "a barrier has a target without answers of a majority, or the other way round");
+      QUORATE_ENSURE(!b.target || *b.target == std::min(b.highest, b.bound.value_or(b.highest)),
+                     "a barrier's target is not the highest answer");
+      QUORATE_ENSURE(!b.asked || !b.target || *b.target > next,
+                     "a barrier is reached, and the replica was not told");
     }
   }
   /// The replica asks again; our own question still stands.

@@ -94,8 +94,8 @@ public:
     std::size_t bytes = 0;
     for (const auto& q : list_)
       bytes += q.what.size();
-    ENSURE(bytes == bytes_, "a queue counts " + std::to_string(bytes_) + " bytes of commands, and " +
-                                std::to_string(bytes) + " wait");
+    QUORATE_ENSURE(bytes == bytes_, "a queue counts " + std::to_string(bytes_) + " bytes of commands, and " +
+                                        std::to_string(bytes) + " wait");
   }
 
 private:

@@ -47,7 +47,7 @@ inline void put_batch_id(std::string& out, const batch_id& id) {
 [[nodiscard]] inline std::uint64_t number_in(const std::string& row, const char* unreadable) {
   byte_reader in{row};
   const auto n = in.little<std::uint64_t>();
-  ENSURE(in.ok() && in.at_end(), unreadable);
+  QUORATE_ENSURE(in.ok() && in.at_end(), unreadable);
   return n;
 }
 

@@ -300,7 +300,7 @@ private:
   template <class... Ms>
   void convert(box& message, caf::message& result, messages<Ms...>*) {
     const auto done = (convert_one<Ms>(message, result) || ...);
-    ENSURE(done, "a role sends a message that it does not name");
+    QUORATE_ENSURE(done, "a role sends a message that it does not name");
   }
   template <class M>
   bool convert_one(box& message, caf::message& result) {
