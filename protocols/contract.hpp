@@ -31,7 +31,7 @@ struct protocol_context {
   /// The round trips to other nodes, and which of this node's long messages are on their way.
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
 
-  /// A proposer numbers its batches from here on: they have the same ids in all epochs, and each id one batch, for ever.
+  /// A proposer numbers its batches from here on, so that no ID repeats in a later epoch (docs/protocols.md#batch-ids).
   [[nodiscard]] std::uint64_t batches_before() const { return epoch.value << 40; }
   [[nodiscard]] std::vector<node_id> ids() const {
     std::vector<node_id> out;

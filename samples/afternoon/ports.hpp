@@ -12,8 +12,8 @@ namespace afternoon {
 using quorate::with_payload;
 
 using ports = quorate::message_ports<
-    quorate::port<quorate::role_kind::acceptor, Prepare, with_payload<Promise>, with_payload<Accept>,
-                  Accepted, Refused, with_payload<Chosen>, Forgotten, Ask, Tell>>;
+    quorate::role_port<quorate::role_kind::acceptor, Prepare, with_payload<Promise>, with_payload<Accept>,
+                       Accepted, Refused, with_payload<Chosen>, Forgotten, Ask, Tell>>;
 template <class M>
 ports ports_of(quorate::messages<M>);
 

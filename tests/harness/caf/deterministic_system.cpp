@@ -3,9 +3,26 @@
 
 #include "runtime/embed/local_cluster.hpp"
 
+#include <caf/binary_deserializer.hpp>
+#include <caf/binary_serializer.hpp>
 #include <caf/event_based_actor.hpp>
 
 namespace quorate::testing {
+
+namespace {
+
+caf::message through_bytes(caf::actor_system& system, const caf::message& content) {
+  caf::byte_buffer bytes;
+  caf::binary_serializer sink{system, bytes};
+  const auto saved = content.save(sink);
+  caf::binary_deserializer source{system, bytes};
+  caf::message copy;
+  const auto loaded = saved && copy.load(source);
+  ENSURE(loaded, "a message between nodes cannot be serialized: " + caf::to_string(content));
+  return copy;
+}
+
+}  // namespace
 
 deterministic_system::deterministic_system(std::uint64_t seed) : random_(seed) {
   static const bool once = [] {
@@ -69,22 +86,24 @@ void deterministic_system::drain() {
 }
 
 caf::strong_actor_ptr spawn_faulty_link(deterministic_system& around, caf::strong_actor_ptr target,
-                                        std::shared_ptr<const link_faults> faults) {
-  auto link = around.system().spawn([&around, target, faults](caf::event_based_actor* self) -> caf::behavior {
-    self->set_default_handler(
-        [&around, target, faults](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
-          auto& random = around.random();
-          if (random.chance(faults->loss))
-            return caf::message{};
-          const auto copies = random.chance(faults->duplicates) ? 2 : 1;
-          for (int i = 0; i < copies; ++i) {
-            const duration wait{random.below(static_cast<std::uint64_t>(faults->delay_max.count()) + 1)};
-            me->run_delayed(wait, [me, target, content] {
-              target->enqueue(me->ctrl(), caf::make_message_id(), content, me->context());
-            });
-          }
-          return caf::message{};
+                                        std::shared_ptr<const link_faults> faults, bool serializes) {
+  auto link = around.system().spawn([&around, target, faults,
+                                     serializes](caf::event_based_actor* self) -> caf::behavior {
+    self->set_default_handler([&around, target, faults, serializes](
+                                  caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
+      auto& random = around.random();
+      if (random.chance(faults->loss))
+        return caf::message{};
+      const auto arriving = serializes ? through_bytes(around.system(), content) : content;
+      const auto copies = random.chance(faults->duplicates) ? 2 : 1;
+      for (int i = 0; i < copies; ++i) {
+        const duration wait{random.below(static_cast<std::uint64_t>(faults->delay_max.count()) + 1)};
+        me->run_delayed(wait, [me, target, arriving] {
+          target->enqueue(me->ctrl(), caf::make_message_id(), arriving, me->context());
         });
+      }
+      return caf::message{};
+    });
     return {[](caf::unit_t) {}};
   });
   return caf::actor_cast<caf::strong_actor_ptr>(link);

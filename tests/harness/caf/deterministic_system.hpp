@@ -62,9 +62,10 @@ struct link_faults {
 };
 
 /// An actor that passes on everything it gets to `target`, as `faults` say at that moment. It ends with the system's
-/// other actors: send it an exit.
+/// other actors: send it an exit. With `serializes`, each message is converted to bytes and back.
 [[nodiscard]] caf::strong_actor_ptr spawn_faulty_link(deterministic_system& around,
                                                       caf::strong_actor_ptr target,
-                                                      std::shared_ptr<const link_faults> faults);
+                                                      std::shared_ptr<const link_faults> faults,
+                                                      bool serializes = false);
 
 }  // namespace quorate::testing

@@ -121,7 +121,7 @@ private:
       verdict_.fail("invariant", text(node) + ": " + why);
     };
     options.between = [this](node_id, node_id, const role_address&, const caf::strong_actor_ptr& handle) {
-      links_.push_back(spawn_faulty_link(det_, handle, faults_));
+      links_.push_back(spawn_faulty_link(det_, handle, faults_, true));
       return links_.back();
     };
     return options;

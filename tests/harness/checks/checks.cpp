@@ -132,6 +132,8 @@ void add_group_checks(watchers& to, verdict& result, const checked_group& group,
       to.add(std::move(one));
   };
   add(delivery_check(result, ordered));
+  if (!without.contains("repeats"))
+    add(repeat_check(result, ordered));
   add(execution_check(result, ordered, group.sessions, group.users));
   add(state_check(result));
   add(restart_check(result));

@@ -10,10 +10,12 @@
 namespace quorate::testing {
 
 /// Agreement, validity, integrity: learners deliver the same batches at the same cursors in the same order,
-/// without gaps, nothing that no client has asked for, and no command twice. But one that a proposer had been
-/// asked for, and had not seen delivered, when a fast-forward passed it may come again, and one that was handed to
-/// another node.
+/// without gaps, and nothing that no client has asked for.
 [[nodiscard]] std::unique_ptr<check> delivery_check(verdict& result, const ledger& ordered);
+
+/// A built-in protocol orders a command twice only after a fast-forward has passed it, or after it was handed to another
+/// node. It fails as "delivery", and "repeats" in `without` switches off this part alone.
+[[nodiscard]] std::unique_ptr<check> repeat_check(verdict& result, const ledger& ordered);
 
 /// Replicas change their states in the same way at the same index, one index after the other; at an index all
 /// states are equal, however they came there; and so they are at the end.

@@ -36,6 +36,13 @@ public:
   }
   void after(duration wait, action what) { at(now_ + wait, std::move(what)); }
 
+  /// Drops all waiting actions.
+  void clear() {
+    heap_.clear();
+    actions_.clear();
+    free_.clear();
+  }
+
   /// Runs the next action; false where there is none.
   bool step() {
     if (heap_.empty())

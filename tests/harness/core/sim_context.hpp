@@ -74,6 +74,7 @@ struct sim_context {
   std::map<std::string, std::uint64_t> rare{};  ///< how often the roles of all nodes took each rare path
   shard_checks* shards = nullptr;               ///< null without keyspaces; `checks` are those of group 0
   std::uint64_t commands_applied = 0;           ///< by all machines together
+  std::vector<std::string> protocols{};         ///< that the nodes know
 };
 
 }  // namespace quorate::testing

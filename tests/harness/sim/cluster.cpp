@@ -3,7 +3,6 @@
 
 #include "actors/ensure.hpp"
 #include "actors/round_trip_window.hpp"
-#include "actors/rows.hpp"
 #include "balancers/registry.hpp"
 #include "protocols/quorum.hpp"
 #include "protocols/registry.hpp"
@@ -108,6 +107,7 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
     : around_(around), network_(around.plan.members + around.plan.spares + around.plan.observers,
                                 around.plan.network, around.plan.seed * 3 + 1),
       prng_(around.plan.seed * 3 + 2), load_(load) {
+  around.protocols = protocols_beside(ordering);
   node_setup setup;
   setup.cluster = "simulated";
   for (std::uint32_t i = 1; i <= around.plan.members; ++i)
@@ -150,7 +150,7 @@ cluster::cluster(sim_context& around, const protocol& ordering, const options& h
       setup.purpose = observer_purpose::permanent;
     if (around.plan.spares + around.plan.observers > 0 || load != nullptr) {
       setup.http = m.name + ":80";
-      setup.protocols = names_of(all_protocols());
+      setup.protocols = around.protocols;
     }
     if (load != nullptr)
       set_up_shards(setup, place, how);
@@ -314,7 +314,7 @@ void cluster::ask_for_change(const fault& f) {
     what.node.name = name_of(f.nodes.front());
   } else {
     what.what = cluster_wish::kind::protocol;
-    what.protocol = all_protocols()[f.amount % all_protocols().size()].name;
+    what.protocol = around_.protocols[f.amount % around_.protocols.size()];
   }
   ask_any(request);
 }

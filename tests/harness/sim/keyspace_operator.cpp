@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/sim/keyspace_operator.hpp"
 
-#include "protocols/registry.hpp"
-
 #include <algorithm>
 
 namespace quorate::testing {
@@ -66,7 +64,7 @@ keyspace_admin keyspace_operator::admin_request(const task& one) const {
   if (f.kind == fault_kind::set_replicas)
     request.keyspace.set_replicas(static_cast<std::uint32_t>(f.amount));
   if (f.kind == fault_kind::set_shard_protocol)
-    request.keyspace.set_protocol(all_protocols()[f.amount % all_protocols().size()].name);
+    request.keyspace.set_protocol(around_.protocols[f.amount % around_.protocols.size()]);
   return request;
 }
 

@@ -48,13 +48,15 @@ void sim_role::start() {
   after();
 }
 
-void sim_role::take(const origin& from, const box& message) {
+bool sim_role::take(const origin& from, const box& message) {
   before();
   role_->out().set_sender(from.address());
+  const auto handled = role_->on(from.node, message);
   // Handling step_aside is optional: protocols of the first release predate it, and a node stops without an answer.
-  if (!role_->on(from.node, message) && message.get<step_aside>() == nullptr)
+  if (!handled && message.get<step_aside>() == nullptr)
     home_.broken("routing", text(where_) + " does not take " + message.type().name);
   after();
+  return handled;
 }
 
 void sim_role::fire(timer_tag tag, std::uint64_t generation) {

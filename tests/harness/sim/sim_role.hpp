@@ -67,7 +67,8 @@ public:
     role_->adopt(*identity.newest);
     after();
   }
-  void take(const origin& from, const box& message);
+  /// Returns whether the role handles this type.
+  bool take(const origin& from, const box& message);
   /// A timer of this generation is due; nothing where it was set again or cancelled since.
   void fire(timer_tag tag, std::uint64_t generation);
   void rows(journal_rows found);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/sim/simulator.hpp"
 
+#include "actors/rows.hpp"
+#include "protocols/registry.hpp"
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 #include "tests/harness/sim/cluster.hpp"
@@ -24,6 +26,9 @@ public:
                                                                    s,      how_.mutants, events_,
                                                                    log_,   result_,      checks_,
                                                                    count_, how_.without, how_.verify_every} {
+    // The contract allows repeats. Only the built-in protocols promise to avoid them.
+    if (checks_of(ordering.name, s.members).empty())
+      around_.without.emplace("repeats");
     auto drawing = how.draw == nullptr ? nullptr : recorder(result_, events_, *work_, *how.draw);
     if (!s.keyspaces.empty()) {
       load_.emplace(s, *work_, how.work);
@@ -33,7 +38,7 @@ public:
     }
     if (drawing)
       checks_.add(std::move(drawing));
-    add_group_checks(checks_, result_, {s.members, s.sessions, s.users > 0}, how.without);
+    add_group_checks(checks_, result_, {s.members, s.sessions, s.users > 0}, around_.without);
     for (const auto& make : how.checks)
       add([&](verdict& v) { return check_by_epoch(v, make(v)); });
     add([this](verdict& v) { return work_->make_check(v); });
@@ -241,6 +246,13 @@ private:
 };
 
 }  // namespace
+
+std::vector<std::string> protocols_beside(const protocol& ordering) {
+  auto names = names_of(all_protocols());
+  if (find_protocol(ordering.name) == nullptr)
+    names.push_back(ordering.name);
+  return names;
+}
 
 std::string replay_line(std::string_view protocol, std::uint64_t seed, std::size_t members) {
   const auto number = std::to_string(seed);

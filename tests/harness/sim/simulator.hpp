@@ -52,6 +52,9 @@ struct report {
 /// A broken invariant (ENSURE) of a role is a failure like any other.
 [[nodiscard]] report run(const scenario& s, const protocol& ordering, const options& how = {});
 
+/// The names of the protocols in a run of `ordering`: the registered ones, and then its own if that is not among them.
+[[nodiscard]] std::vector<std::string> protocols_beside(const protocol& ordering);
+
 /// The line that runs a seed again: "QUORATE_PROTOCOL=paxos QUORATE_SEED=2 QUORATE_MEMBERS=3 ./my_test", for a program that
 /// calls `replay_if_asked`; or, where QUORATE_REPLAY names a command in the environment, that with --protocol, --seed and
 /// --members.

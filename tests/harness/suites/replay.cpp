@@ -83,7 +83,8 @@ replay_if_asked(const std::function<std::unique_ptr<workload>()>& work, const pr
                 const std::function<options(std::string_view protocol, std::size_t members)>& how,
                 const std::string& scripts, const std::function<void(scenario&)>& shape) {
   const auto wanted = run_options_of_environment();
-  if (!wanted.one_run())
+  // `conformance` replays its stages itself.
+  if (!wanted.one_run() || std::getenv("QUORATE_STAGE") != nullptr)
     return std::nullopt;
   const auto of = [&](const protocol& p) -> options_of {
     return [&how, &work, name = p.name](std::size_t members) {

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Takes the members of one epoch through faults, and through each duty of a protocol.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "tests/harness/contract/contract_member.hpp"
+
+namespace quorate::testing {
+
+/// Failures go to the world's verdict, after which time stands still.
+class contract_epoch {
+public:
+  /// Starts a member for each of `context.members`.
+  contract_epoch(contract_world& world, const protocol_context& context);
+  ~contract_epoch() { world_.events.clear(); }
+  contract_epoch(const contract_epoch&) = delete;
+  contract_epoch& operator=(const contract_epoch&) = delete;
+
+  /// Every member that is up orders a command and reaches a barrier. `when` ends the sentence of a failure.
+  void check_service(const std::string& when);
+  /// Makes random requests during faults, and then repairs the network.
+  void run_faults();
+  /// Lets two sides compete that reach each other only through one member, which keeps losing power. Agreement then rests
+  /// on that member's journal alone.
+  void run_duel();
+  /// Checks the service while the largest minority is down, and after its return.
+  void check_majority();
+  void check_delivery_after_sync();
+  void check_repeated_proposal();
+  /// Proposes `count` commands of `bytes` at once.
+  void check_burst(std::size_t count, std::size_t bytes);
+  void check_truncation();
+  void check_stop();
+
+  [[nodiscard]] std::size_t batches() const { return log_.size(); }
+
+private:
+  void transmit(const origin& from, node_id to, const box& message);
+  void draw_conditions(duration pace);
+  void make_request(contract_member& at);
+  void strike(contract_member& at, duration pace);
+  void maintain(contract_member& at);
+  void propose_new(contract_member& at, std::size_t count, std::size_t bytes = 1);
+  void run_for(duration span);
+  /// Waits until all requests are served and all replicas have the whole log.
+  void settle(const std::string& when);
+  [[nodiscard]] bool is_settled();
+  [[nodiscard]] std::size_t furthest_position();
+  [[nodiscard]] contract_member& any_member() { return members_[world_.random.below(members_.size())]; }
+
+  contract_world& world_;
+  contract_log log_;
+  std::deque<contract_member> members_;
+  std::set<std::pair<node_id, node_id>> cut_links_;
+};
+
+}  // namespace quorate::testing
