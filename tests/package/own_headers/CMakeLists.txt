@@ -10,6 +10,6 @@ foreach(header IN LISTS headers)
   file(CONFIGURE OUTPUT "own/${header}" CONTENT "#error Quorate has included the program's own @header@\n" @ONLY)
 endforeach()
 
-add_library(own_headers OBJECT program.cpp)
+add_library(own_headers OBJECT program.cpp later_macro.cpp)
 target_include_directories(own_headers PRIVATE "${PROJECT_BINARY_DIR}/own")
 target_link_libraries(own_headers PRIVATE quorate::testing)
