@@ -14,5 +14,5 @@ foreach(folder IN ITEMS counter orders testing_kit own_node afternoon map_reduce
 endforeach()
 add_custom_target(sample_programs)
 add_dependencies(sample_programs ${programs})
-quorate_compile_quickly(asio_client compose counter durable_counter counter_test orders orders_test lock tail testing_kit afternoon afternoon_test)
+quorate_compile_quickly(asio_client compose counter durable_counter counter_test orders orders_test lock tail testing_kit afternoon afternoon_embedded plugins_test afternoon_test)
 set_target_properties(testing_kit PROPERTIES UNITY_BUILD ${QUORATE_UNITY})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# A protocol of your own: docs/writing-a-protocol.md goes through it. Builds inside this tree, and alone
+# A protocol, a balancing policy and a sync strategy: see docs/plugins.md. Builds inside this tree, and alone
 # against an installed quorate.
 cmake_minimum_required(VERSION 3.25)
 project(afternoon CXX)
@@ -17,7 +17,7 @@ set(Protobuf_IMPORT_DIRS "${quorate_PROTO_DIR}")
 protobuf_generate_cpp(sources headers afternoon.proto)
 set_source_files_properties(${sources} PROPERTIES COMPILE_OPTIONS "-w")
 
-add_library(afternoon STATIC member.cpp plug.cpp ${sources})
+add_library(afternoon STATIC member.cpp plug.cpp plugins.cpp ${sources})
 target_include_directories(afternoon PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_include_directories(afternoon SYSTEM PUBLIC "${CMAKE_CURRENT_BINARY_DIR}")
 target_link_libraries(afternoon PUBLIC quorate::runtime)
@@ -25,6 +25,13 @@ target_link_libraries(afternoon PUBLIC quorate::runtime)
 add_executable(afternoon_node main.cpp)
 target_link_libraries(afternoon_node PRIVATE afternoon)
 
-add_executable(afternoon_test afternoon_test.cpp)
+add_executable(afternoon_embedded embedded.cpp)
+target_link_libraries(afternoon_embedded PRIVATE afternoon quorate::quorate)
+
+add_executable(plugins_test plugins_test.cpp)
+target_link_libraries(plugins_test PRIVATE afternoon quorate::testing doctest::doctest)
+add_test(NAME plugins_test COMMAND plugins_test)
+
+add_executable(afternoon_test afternoon_test.cpp mistakes_test.cpp)
 target_link_libraries(afternoon_test PRIVATE afternoon quorate::testing doctest::doctest)
 add_test(NAME afternoon_test COMMAND afternoon_test)

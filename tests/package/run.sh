@@ -54,6 +54,7 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   "$work/testing_kit/testing_kit"
   "$work/afternoon/afternoon_test"
+  "$work/afternoon/plugins_test"
   "$work/map_reduce/map_reduce" --help
 fi
 
