@@ -15,6 +15,8 @@ constexpr duration contract_deadline = 120s;
 /// A waiting replica repeats its barrier and uses sync this often.
 constexpr duration replica_patience = 500ms;
 constexpr std::uint64_t contract_steps_max = 5'000'000;
+/// Ends the faults early for a protocol whose timers are much faster than the seed's pace.
+constexpr std::uint64_t fault_steps_max = 20'000;
 /// A protocol may keep this many forgotten batches, for example to erase them in bulk.
 constexpr std::size_t forgotten_batches_max = 4'096;
 
@@ -144,7 +146,8 @@ void contract_epoch::run_faults() {
   const auto faults = draw_from<double>(random, {0, 5, 20});
   const auto maintenance = draw_from<double>(random, {0, 10, 50});
   draw_conditions(pace);
-  for (auto left = 200; left > 0 && !world_.result.failed(); --left) {
+  const auto steps_end = world_.events.steps() + fault_steps_max;
+  for (auto left = 200; left > 0 && world_.events.steps() < steps_end && !world_.result.failed(); --left) {
     if (auto& at = any_member(); at.is_up())
       make_request(at);
     else if (random.chance(20))
@@ -172,7 +175,8 @@ void contract_epoch::run_duel() {
   for (const auto left : sides[0])
     for (const auto right : sides[1])
       cut_links_.insert({{left, right}, {right, left}});
-  for (auto round = 0; round < 60 && !world_.result.failed(); ++round) {
+  const auto steps_end = world_.events.steps() + fault_steps_max;
+  for (auto round = 0; round < 60 && world_.events.steps() < steps_end && !world_.result.failed(); ++round) {
     // Restarting together makes the sides hold their elections at the same time.
     const auto restarts = random.chance(10);
     for (auto& one : members_) {
