@@ -95,6 +95,17 @@ class EarlierRelease(unittest.TestCase):
         self.assertIn("two versions", install(write_with(ETCD, node, "other"), CURRENT).refusal())
         self.assertEqual(city(node.start("--data-dir=copy")), "new")
 
+    def test_etcd_still_fails_after_the_documented_rollback(self):
+        node = write_with(CURRENT, self.move_in(), "newer")
+        manual = (RELEASED.parent.parent / "docs/upgrading.md").read_text()
+        commands = manual.split("cd /var/lib/etcd\n")[1].split("```")[0]
+        subprocess.run(["sh", "-ec", commands], cwd=node.directory, check=True)
+        self.assertFalse(serves(install(node, ETCD).start()))
+        for program in (self.release, CURRENT):
+            self.assertEqual(city(install(node, program).start()), "newer")
+            node.stop()
+        self.assert_others_fail()
+
     def test_a_kill_at_any_step_of_the_migration_leaves_one_version(self):
         node = self.move_in()
         original = node.directory.rename(self.cluster.path / "original")
