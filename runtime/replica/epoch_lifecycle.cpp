@@ -159,7 +159,9 @@ bool epoch_lifecycle::retire(const wire::Epoch& newest, const peer_progress& pee
   o.save(std::string{replica_rows::retired}, retired_row(below));
   o.erase(own_epoch_key(epoch_id{0}), own_epoch_key(below));
   own_.erase(own_.begin(), own_.lower_bound(below));
-  const auto stays = is_member(newest, self_) || observer_with_id(newest, self_) != nullptr;
+  // A joining node also replays the epochs before its admission.
+  const auto stays = is_member(newest, self_) || observer_with_id(newest, self_) != nullptr ||
+                     self_.value >= newest.next_node();
   // Whether a node can be shut down is for group 0 to say.
   o.note(newest.plan() == 0 ? severity::info : severity::debug,
          "the epochs before " + std::to_string(below.value) + " are closed" +

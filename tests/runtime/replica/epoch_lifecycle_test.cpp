@@ -169,6 +169,17 @@ TEST_CASE("epoch lifecycle: a removed node keeps its old roles until peers repor
   CHECK(f.o.commit().ends_with("can be shut down"));
 }
 
+TEST_CASE("epoch lifecycle: a node is not told to shut down in an epoch before its admission") {
+  fixture f{{2, 3}};
+  f.change_to({2, 3, 4});
+  f.newest.set_next_node(self.value);
+  wire::Applied report;
+  report.set_epoch(5);
+  f.epochs.heard(report);
+  CHECK(f.durable_at(1));
+  CHECK(f.o.commit().ends_with("are closed"));
+}
+
 TEST_CASE("epoch lifecycle: a forced epoch retires all earlier ones") {
   fixture f;
   CHECK_FALSE(epoch_lifecycle::forced_epoch_in(*f.o.saved()));
