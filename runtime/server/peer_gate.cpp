@@ -91,8 +91,9 @@ std::string peer_gate::check_invitation(const visitor& peer) const {
     return "this node has no cluster yet";
   if (member_named(record_, peer.name) != nullptr || observer_named(record_, peer.name) != nullptr)
     return "the member " + peer.name +
-           " has another data directory. If that is lost, run etcdctl member remove and member add. If that "
-           "member was renamed, choose another --name";
+           " has another data directory. If that is lost, run etcdctl member remove and member add; if a "
+           "keyspace prevents the removal, use quorate member remove --force. If that member was renamed, "
+           "choose another --name";
   const auto invitation = std::ranges::find_if(record_.listings(), [&](const wire::Listing& one) {
     return one.disk() == 0 &&
            (one.address() == url->address() || std::ranges::count(one.peer_urls(), url->text) > 0);

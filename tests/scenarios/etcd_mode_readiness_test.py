@@ -66,6 +66,18 @@ class Readiness(unittest.TestCase):
             self.assertEqual(first("kv/range", key=b"city", serializable=True)["count"], "1")
 
     @quorate_only
+    def test_a_member_that_is_behind_on_a_full_disk_fails_the_read_check(self):
+        def checks():
+            return full.request("GET", "/readyz?exclude=cluster", etcd=True).body
+
+        with EtcdCluster(2) as cluster:
+            full, _ = [node.kill() for node in cluster.start()]
+            cluster.settings = f"limits {{ disk-reserve = {1 << 40} }}"
+            full.start()
+            wait_until("a full disk", lambda: b"is behind, and its free disk" in checks())
+            self.assertIn(b"[-]linearizable_read", checks())
+
+    @quorate_only
     def test_native_nodes_start_one_by_one_and_a_restart_waits_for_readiness(self):
         def start(node, step):
             systemd = Supervisor(cluster, step + node.name)
@@ -92,6 +104,22 @@ class Identity(unittest.TestCase):
             second = first.add(cluster.add_node()).wait_until_ready()
             second.kill().start().wait_until_ready()
             self.assertCountEqual(second.members(), ["renamed", second.name])
+
+    @quorate_only
+    def test_a_lost_disk_that_a_keyspace_needs_is_replaced_as_the_log_advises(self):
+        def quorate(*arguments):
+            result = cluster.cli(f"--endpoints={first.address}", *arguments)
+            self.assertEqual(result.returncode, 0, result.stderr)
+
+        with EtcdCluster(http=True) as cluster:
+            first, _, lost = cluster.start()
+            quorate("keyspace", "create", "users", "--shards=1", "--replicas=3")
+            quorate("--keyspace=users", "put", "city", "Lisbon")
+            lost.wipe().start("--initial-cluster-state=existing").wait_for_log("another data directory")
+            self.assertIn("quorate member remove --force", lost.log())
+            quorate("member", "remove", lost.wipe().name, "--force")
+            first.add(lost).wait_until_ready()
+            quorate("keyspace", "show", "users", "--wait=1m")
 
     def test_peers_change_to_https_one_at_a_time(self):
         with EtcdCluster(0) as cluster:

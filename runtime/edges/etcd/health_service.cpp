@@ -61,7 +61,7 @@ void respond_to_probe(grpc_call& call, const std::vector<health_check>& checks) 
 std::string_view etcd_check_of(const health_check& check) {
   if (check.why == errc::state_differs)
     return "data_corruption";
-  if (check.why == errc::disk_full || check.name == "disk")
+  if ((check.why == errc::disk_full && check.name != "log") || check.name == "disk")
     return {};
   return check.name == "cluster" || check.name == "log" ? "linearizable_read" : "serializable_read";
 }
