@@ -113,6 +113,7 @@ def upgrade_etcd_mode(earlier: Path) -> None:
                     for path in list(node.directory.glob("member/quorate/*")):
                         path.rename(node.directory / path.name)
                     (node.directory / "member/snap/db").unlink()
+                    (node.directory / "member/snap/db").symlink_to("missing/db")
                 node.start().wait_until_ready()
                 goal = len(written) + 20
                 wait_until("more writes", lambda: len(written) >= goal)
