@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace quorate {
 
@@ -303,9 +304,22 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
       std::optional<group_batch_id> batch;
       if (op.batch) {
         batch = {group_of_key(op.key), op.batch->id};
-        if (const auto [stored, fresh] = batches_.try_emplace(*batch); fresh) {
-          encode_batch(*batch, op.batch->body.view(), stored->second);
-          stored->second.sum = crc32c(op.batch->body.view());
+        const auto bytes = op.batch->body.view();
+        const auto [entry, fresh] = batches_.try_emplace(*batch);
+        auto& stored = entry->second;
+        // The replica logs every batch after its vote. That save compares only the size, which spares a pass over the bytes.
+        const auto is_vote = !op.key.empty() && lives_in_epoch(static_cast<role_kind>(op.key.front()));
+        const auto follows_vote = std::exchange(stored.is_vote, is_vote) && !is_vote;
+        if (fresh) {
+          encode_batch(*batch, bytes, stored);
+          stored.sum = crc32c(bytes);
+        } else if (stored.size != bytes.size() || (!follows_vote && stored.sum != crc32c(bytes))) {
+          // After a restart, the row would come back with the other batch's commands.
+          failed_ = failure{
+              errc::io_failed,
+              "the protocol has reused the ID of " + batch_name(*batch) +
+                  " for other commands; it must number its batches as docs/protocols.md#batch-ids says"};
+          return failed_;
         }
       }
       put_row(buffer_, op.key, op.value, batch);

@@ -73,6 +73,7 @@ private:
     std::uint32_t size = 0;
     std::uint32_t sum = 0;
     std::uint32_t rows = 0;  ///< that refer to it
+    bool is_vote = false;    ///< a protocol has saved it last, in this boot
   };
 
   explicit segment_journal(std::filesystem::path directory, const tuning& sizes)

@@ -296,4 +296,21 @@ TEST_CASE("checksums with and without the processor's help are the same") {
   CHECK(crc32c("123456789") == 0xe3069283U);
 }
 
+TEST_CASE("the journal refuses other bytes under a batch ID that is in use") {
+  const temporary_directory directory;
+  const auto path = directory.path() / "journal";
+  auto subject = open_journal(path);
+  REQUIRE(!subject->commit({put("a", "1", a_batch(1))}, true));
+  for (const auto reused : {1U, 1U, 2U}) {
+    const auto failed = subject->commit(
+        {put("b", "2", a_batch(2)), put("c", "3", batch_ref{a_batch(reused).id, a_batch(3).body})}, true);
+    REQUIRE(failed);
+    CHECK(failed->message.find("reused the ID of batch n1.2." + std::to_string(reused)) != std::string::npos);
+    CHECK(subject->commit({put("d", "4")}, true));
+    subject.reset();
+    subject = open_journal(path);
+    CHECK(rows_of(*subject) == "a=1 n1.2.1 bytes of batch 1\n");
+  }
+}
+
 }  // namespace segment_journal_test
