@@ -7,10 +7,6 @@
 #include <cstring>
 #include <string_view>
 
-#if defined(__aarch64__)
-#include <sys/auxv.h>
-#endif
-
 namespace quorate {
 
 namespace detail {
@@ -33,6 +29,13 @@ namespace detail {
   return ~rest;
 }
 #elif defined(__AARCH64EL__)
+/// Reads the CRC32 field of the processor's feature register, which Linux allows since 4.11.
+[[nodiscard]] inline bool has_crc_instructions() {
+  std::uint64_t features = 0;
+  asm volatile("mrs %0, ID_AA64ISAR0_EL1" : "=r"(features));
+  return (features >> 16 & 0xf) != 0;
+}
+
 /// In assembly, because GCC and Clang enable the intrinsics for one function in different ways.
 [[nodiscard]] inline std::uint32_t crc32c_fast(std::string_view bytes, std::uint32_t before) {
   auto crc = ~before;
@@ -71,7 +74,7 @@ namespace detail {
   if (__builtin_cpu_supports("sse4.2"))
     return detail::crc32c_fast(bytes, before);
 #elif defined(__AARCH64EL__)
-  if ((::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0)
+  if (static const bool has_crc = detail::has_crc_instructions(); has_crc)
     return detail::crc32c_fast(bytes, before);
 #endif
   return detail::crc32c_portable(bytes, before);
