@@ -72,6 +72,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It assumes that a returned reference points into any temporary argument, such as the key of a lookup.
   add_compile_options(-Wno-dangling-reference)
+else()
+  # GCC leaves this out of -Wconversion.
+  add_compile_options(-Wno-sign-conversion)
 endif()
 
 # What is installed is for whoever runs it, whatever the umask of whoever installs it.
