@@ -2,13 +2,13 @@
 // Reads a struct from a client's JSON.
 #include "actors/wording.hpp"
 #include "runtime/encoding/base64.hpp"
+#include "runtime/encoding/number.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
 #include "runtime/replicated/codec/struct_json.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <deque>
 #include <limits>
@@ -231,11 +231,8 @@ private:
   /// As in Protobuf's mapping, a number may be written as a string.
   template <class Number>
   static bool parse_number(const json& given, Number& x) {
-    if (!given.is_string() && !given.is_number())
-      return false;
-    const auto text = given.is_string() ? given.get<std::string>() : given.dump();
-    const auto [rest, failed] = std::from_chars(text.data(), text.data() + text.size(), x);
-    return failed == std::errc{} && rest == text.data() + text.size();
+    return (given.is_string() || given.is_number()) &&
+           encoding::parse_number(given.is_string() ? given.get<std::string>() : given.dump(), x);
   }
   template <class Integer>
   bool read_integer(Integer& x) {
