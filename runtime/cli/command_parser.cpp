@@ -147,6 +147,13 @@ std::optional<invocation> parse_command_line(const command& root, const std::str
   CLI::App app{std::string{root.summary}, std::string{root.name}};
   // Global options may follow the subcommand.
   app.fallthrough();
+  // Recent versions of CLI11 otherwise refuse an argument that is named like an option.
+  app.option_defaults()->configurable(false);
+  // They would also reflow the examples.
+  [](auto& formatter) {
+    if constexpr (requires { formatter.enable_footer_formatting(false); })
+      formatter.enable_footer_formatting(false);
+  }(*app.get_formatter());
   app.set_version_flag("--version", version, "Print the version and commit");
   declare(app, root);
   try {

@@ -30,5 +30,5 @@ failed=0
 tests/run.sh || failed=1
 tests/run.sh --only runtime_test -- --source-file='*/storage/*,*/recovery/*,*/edges/*' || failed=1
 tests/run.sh --only power_test || failed=1
-tests/scenarios/run.py build/release damaged_state || failed=1
+tests/scenarios/run.py build/release damaged_state_test cli_tools_test etcd_responses_test http_standards_test || failed=1
 exit "$failed"
