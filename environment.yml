@@ -20,7 +20,6 @@ dependencies:
   - benchmark
   - cli11
   - doctest
-  - jemalloc
   - libboost-headers
   - libnghttp2
   - libprotobuf
