@@ -54,8 +54,10 @@ public:
 
   journal& now() override { return *journal_; }
   status commit(std::vector<journal_op> ops, bool sync) override {
+    const auto syncs_before = journal_->syncs().count();
     auto failed = journal_->commit(std::move(ops), sync);
-    if (sync)
+    // The journal also syncs by itself, after it has moved rows out of an old file.
+    if (sync || journal_->syncs().count() != syncs_before)
       synced_ = journal_->tail();
     return failed;
   }
