@@ -46,6 +46,8 @@ void contract_epoch::transmit(const origin& from, node_id to, const box& message
   if (receiver == members_.end())
     return world_.result.fail("members", text(from.node) + " sends " + message.type().name + " to " +
                                              text(to) + ", which is not a member");
+  if (to == recorded_receiver_)
+    recorded_.emplace_back(from, message);
   const auto& now = world_.conditions;
   auto& random = world_.random;
   if (cut_links_.contains({from.node, to}) || random.chance(now.loss))
@@ -192,6 +194,30 @@ void contract_epoch::run_duel() {
   }
   world_.conditions = {};
   cut_links_.clear();
+}
+
+void contract_epoch::check_stale_responses() {
+  auto& at = any_member();
+  at.crash();
+  at.start();
+  recorded_receiver_ = at.id();
+  at.replica().request_barrier(1);
+  settle("after a restart");
+  recorded_receiver_ = {};
+  at.flush_replica();
+  at.crash();
+  check_service("while one member is down");
+  for (const auto& one : members_)
+    cut_links_.emplace(one.id(), at.id());
+  run_for(1ms);
+  at.start();
+  at.replica().request_barrier(1);
+  run_for(1ms);
+  for (const auto& [from, message] : std::exchange(recorded_, {}))
+    at.receive(from, message);
+  run_for(10ms);
+  cut_links_.clear();
+  settle("after a restart");
 }
 
 void contract_epoch::make_request(contract_member& at) {

@@ -25,6 +25,8 @@ public:
   void run_duel();
   /// Checks the service while the largest minority is down, and after its return.
   void check_majority();
+  /// A restarted member that has missed writes receives only the responses to a barrier of its previous boot.
+  void check_stale_responses();
   void check_delivery_after_sync();
   void check_repeated_proposal();
   /// Proposes `count` commands of `bytes` at once.
@@ -52,6 +54,8 @@ private:
   contract_log log_;
   std::deque<contract_member> members_;
   std::set<std::pair<node_id, node_id>> cut_links_;
+  node_id recorded_receiver_;
+  std::vector<std::pair<origin, box>> recorded_;
 };
 
 }  // namespace quorate::testing

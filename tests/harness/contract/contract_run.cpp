@@ -51,6 +51,8 @@ std::size_t play_contract(contract_world& world, const scenario& plan) {
     epoch.run_faults();
   epoch.check_majority();
   epoch.check_delivery_after_sync();
+  if (plan.seed % 8 == 5 && plan.members > 2)
+    epoch.check_stale_responses();
   return epoch.batches();
 }
 

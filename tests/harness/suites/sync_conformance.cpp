@@ -28,6 +28,8 @@ public:
     role_->adopt({epoch_id{0}, members, {}});
   }
 
+  void adopt(const epoch_view& newest) { role_->adopt(newest); }
+
   template <class Message>
   void tell(Message message, node_id from = node_id{1}) {
     static_cast<void>(role_->on(from, box::of(std::move(message))));
@@ -41,6 +43,8 @@ public:
     auto& out = role_->out();
     for (const auto end = out.now() + patience_; out.now() < end; out.set_now(out.now() + 1ms)) {
       for (const auto& one : out.list()) {
+        if (const auto* any = std::get_if<send_effect>(&one))
+          receivers_.insert(any->to.begin(), any->to.end());
         if (const auto* timer = std::get_if<timer_effect>(&one))
           timers_[timer->tag] = out.now() + timer->after;
         else if (const auto* cancel = std::get_if<cancel_effect>(&one))
@@ -58,7 +62,10 @@ public:
     return sent;
   }
 
+  [[nodiscard]] bool has_sent_to(node_id node) const { return receivers_.contains(node); }
+
 private:
+  std::set<node_id> receivers_;
   duration patience_;
   prng random_;
   std::map<timer_tag, time_point> timers_;
@@ -127,7 +134,13 @@ public:
       role.tell(behind);
       requests += role.after<sync::wire::Pull>(behind).size();
     }
-    return requests >= 2 ? "" : "a replica stays one batch behind, and Pull is not sent or not repeated";
+    if (requests < 2)
+      return "a replica stays one batch behind, and Pull is not sent or not repeated";
+    lone_strategy later{strategy_, how_, seed};
+    later.adopt({epoch_id{1}, {{node_id{1}, "n1", disk_id{1}}, {node_id{4}, "n4", disk_id{4}}}, {}});
+    for (int call = 0; call < 10 && !later.has_sent_to(node_id{4}); ++call)
+      later.after<sync::wire::Pull>(catch_up{log_index{seed}, {}, log_index{seed + 1}});
+    return later.has_sent_to(node_id{4}) ? "" : "a member that adopt has added is never asked";
   }
 
   [[nodiscard]] std::string quarantine(std::uint64_t seed) const {
