@@ -197,8 +197,10 @@ void member::on(node_id from, const Prepare& msg, out& o) {
   to_wire(r.voted, answer.head.mutable_voted());
   to_wire(r.what.id, answer.head.mutable_id());
   o.send(from, std::move(answer));
+  // The other member needs a round trip to finish, which may take longer than the initial patience.
+  const auto patience = patience_ * (1U << std::min(tries_, doublings_max));
   if (s == next_ && from != self_)
-    wait(patience_, 3 * patience_, o);  // it is being seen to
+    wait(patience, 3 * patience, o);
 }
 
 void member::on(node_id from, const with_payload<Promise>& msg, out& o) {
