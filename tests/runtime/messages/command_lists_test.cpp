@@ -29,6 +29,9 @@ void draw(prng& random, command& c) {
        payload{some_text(random)},
        some_text(random),
        {some_text(random), random.next(), random.next(), random.below(2) == 0}};
+  // These 16 values are not kinds: they announce a time.
+  if (static_cast<unsigned>(c.kind) >> 4 == 0xa)
+    c.kind = command_kind::machine;
 }
 
 void draw(prng& random, outcome& o) {

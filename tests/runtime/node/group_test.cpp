@@ -155,9 +155,8 @@ TEST_CASE(
   const protocol own{};
   const auto mine = node_of_spec(p.spec, p.spec.nodes[1], disk_id{22}, boot_id{3}, s.make_machine, &own);
   CHECK(mine.ordering == &own);
-  const invariant_trap trap;
   CHECK_THROWS_AS(static_cast<void>(node_of_spec(p.spec, p.spec.nodes[1], disk_id{22}, boot_id{3})),
-                  invariant_broken);
+                  std::invalid_argument);
 }
 
 }  // namespace quorate::testing::group_test

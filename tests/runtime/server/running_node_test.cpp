@@ -3,6 +3,7 @@
 #include "actors/service.hpp"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/services.hpp"
+#include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
@@ -116,6 +117,8 @@ TEST_CASE("a running node keeps its data across objects, and restores its own ba
   CHECK(second.start().value_or(failure{}).code == errc::in_use);
 
   testing::http_client http{one.http_port()};
+  // A node takes writes before it has passed the read barrier that readiness needs.
+  REQUIRE(testing::eventually([&] { return one.node->parts().monitor->has_been_ready(); }));
   CHECK(http.get("/readyz").value_or(testing::http_reply{}).status == 200);
   one.node->announce_stop();
   CHECK(http.get("/readyz").value_or(testing::http_reply{}).status == 503);
