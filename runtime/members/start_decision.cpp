@@ -96,6 +96,7 @@ public:
     auto decision = by_other_histories().value_or(by_own_history());
     if (decision.reason.empty() && !obstacle.empty())
       decision.reason = "--force-new-epoch-once: ignored: " + obstacle;
+    decision.spends_flags = decision.what == action::run && can_serve();
     return decision;
   }
 

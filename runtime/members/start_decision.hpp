@@ -38,7 +38,7 @@ struct start_state {
   wire::Epoch record = {};  ///< the newest that it has
   fence_kind fence = fence_kind::none;
   bool has_peers = false;  ///< see wire::History
-  /// The node has served with the flag's present value, so the flag was left on and is no new request.
+  /// The node has had a majority with the flag's present value, so the flag was left on and is no new request.
   bool join_is_spent = false;
   bool force_is_spent = false;
   bool serves = false;  ///< it runs already, and has a majority
@@ -84,6 +84,7 @@ struct start_decision {
   std::vector<std::string> peers = {};  ///< addresses; with `run`, of nodes that know this one
   bool is_final = false;                ///< with `run`: the running node need not go on asking
   std::uint64_t history = 0;            ///< with `adopt_history`: its key
+  bool spends_flags = false;            ///< with `run`: its history has a majority once it starts
 
   /// Whether a node that is running already has to start again to carry this out.
   [[nodiscard]] bool needs_restart() const {

@@ -193,6 +193,10 @@ private:
 
   [[nodiscard]] status prepare_run(const start_decision& decision) {
     is_done_ = true;
+    // The node may serve, and die, before the start_watch notices its majority.
+    if (decision.spends_flags && !outcome_.rows_when_serving.empty())
+      if (auto failed = storage_.journal->commit(std::exchange(outcome_.rows_when_serving, {}), true))
+        return failed;
     if (!decision.is_final) {
       auto flags = flags_;
       flags.forces_here = false;

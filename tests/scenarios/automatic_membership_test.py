@@ -227,10 +227,10 @@ class AutomaticMembership(unittest.TestCase):
             nodes = cluster.start()
             put(nodes[0], "/kv/a")
             named = nodes[1].stop().start("--force-new-epoch-once=q-1:0")
-            get(named, "/kv/a")
-            self.assertIn("nothing to recover", named.log())
-            for node in reversed(nodes):
-                node.stop()
+            wait_until("its boot", lambda: "node boot 2" in named.log())
+            self.assertIn("nothing to recover", named.kill().log())
+            for node in nodes:
+                node.kill()
             named.start("--force-new-epoch-once=q-1:0")
             wait_until("its start", lambda: state(named)["founded"])
             self.assertEqual(len(state(named)["members"]), 3)

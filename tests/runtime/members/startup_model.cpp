@@ -27,6 +27,7 @@ struct volume {
   start_state state;
   std::size_t count = 0;        ///< the highest that it has run with, until the surplus nodes are gone
   std::uint64_t fenced_by = 0;  ///< the key of a history
+  bool force_was_needless = false;
 };
 
 struct host {
@@ -186,6 +187,7 @@ private:
       } else if (what == 7 && node.flags.force_once != force_once) {
         node.flags.force_once = force_once;
         node.mounted.state.force_is_spent = node.unmounted.state.force_is_spent = false;
+        node.mounted.force_was_needless = node.unmounted.force_was_needless = false;
       } else if (what == 8 && &node != &chosen && node.flags.join.empty()) {
         node.flags.join = chosen.self().name;
         node.flags.restore = restore_mode::none;
@@ -378,6 +380,7 @@ private:
       return launch(node, false);
     case action::force:
       require(!node.self().force_is_spent, "1: a forgotten flag forces a recovery");
+      require(!node.mounted.force_was_needless, "1: a flag that was found needless forces a recovery");
       check_nobody_serves(node);
       return recover(node, node.self(), node.flags.force_once);
     case action::set_aside:
@@ -397,8 +400,17 @@ private:
     case action::adopt_history:
       return join(node, decision.peers.empty() ? node.flags.join : decision.peers.front());
     case action::run:
+      if (decision.reason.ends_with("nothing to recover"))
+        node.mounted.force_was_needless = true;
+      if (decision.spends_flags && fault_ != mutant::flags_are_spent_late)
+        spend_flags(node);
       return launch(node, !decision.is_final);
     }
+  }
+
+  static void spend_flags(host& node) {
+    node.mounted.state.join_is_spent = !node.flags.join.empty();
+    node.mounted.state.force_is_spent = !node.flags.force_once.empty();
   }
 
   static void launch(host& node, bool watches) {
@@ -426,8 +438,7 @@ private:
           peer.side == node.side)
         receive_hello(node, peer);
     if (serves(node)) {
-      node.mounted.state.join_is_spent = !node.flags.join.empty();
-      node.mounted.state.force_is_spent = !node.flags.force_once.empty();
+      spend_flags(node);
       scale_down(node);
     }
     if (node.at != host::stage::running || !node.watches)

@@ -16,6 +16,7 @@ enum class mutant : std::uint8_t {
   restore_checks_only_before_download,
   force_asks_nobody,
   flags_are_never_spent,
+  flags_are_spent_late,
   later_history_never_stops,
   fences_stay,
   unknown_peers_are_refused,

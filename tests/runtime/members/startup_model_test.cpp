@@ -29,6 +29,7 @@ TEST_CASE("startup model: each faulty decision breaks its rule") {
       {mutant::discovery_adopts_later_history, "1: data is given up unasked"},
       {mutant::flags_are_never_spent, "1: data is given up unasked"},
       {mutant::flags_are_never_spent, "1: a forgotten flag forces a recovery"},
+      {mutant::flags_are_spent_late, "1: a flag that was found needless forces a recovery"},
       {mutant::restore_checks_only_before_download, "1: a history is begun beside a serving majority"},
       {mutant::force_asks_nobody, "1: a history is begun beside a serving majority"},
       {mutant::later_history_never_stops, "1: a needless recovery goes on serving"},
