@@ -5,6 +5,7 @@ import json
 import re
 import unittest
 
+from cli_support import quorate
 from cluster import BUILD, Cluster, wait_until
 from openapi_contract import DOCUMENT, check_schemas, jsonschema, read_checked, route_of, validate
 
@@ -16,6 +17,22 @@ WITHOUT_SCHEMA = re.compile(r"/($|access|console|cuts|healthz|livez|readyz|log_l
 class SchemaTest(unittest.TestCase):
     def test_the_schemas_are_valid(self):
         check_schemas()
+
+    def test_the_version_server_and_authentication_are_described(self):
+        self.assertEqual(DOCUMENT["info"]["version"], quorate("version").stdout.decode().split()[1])
+        self.assertEqual(DOCUMENT["servers"][0]["url"], "/")
+        schemes = DOCUMENT["components"]["securitySchemes"]
+        self.assertEqual([[schemes[name]["scheme"] for name in one] for one in DOCUMENT["security"]],
+                         [["bearer"], ["basic"], []])
+
+    def test_each_operation_is_named_uniquely_after_its_path_and_method(self):
+        names = []
+        for route, methods in DOCUMENT["paths"].items():
+            first, *rest = re.findall("[a-z0-9]+", route) or ["root"]
+            for method, operation in methods.items():
+                names.append(first + "".join(word.title() for word in [*rest, method]))
+                self.assertEqual(operation.get("operationId"), names[-1])
+        self.assertCountEqual(names, set(names))
 
     def test_a_missing_mistyped_or_undescribed_field_is_found(self):
         schema = {"$ref": "#/components/schemas/LeaseList"}
