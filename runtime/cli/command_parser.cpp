@@ -123,13 +123,37 @@ std::string unknown_subcommand_text(const command& parent, const std::string& wo
   return "unknown subcommand \"" + word + "\"" + (guess.empty() ? "" : "; did you mean " + guess + "?");
 }
 
-std::string explain(const CLI::ParseError& error, const CLI::App& root_app, const command& root) {
+std::string unknown_option_remedy(const command& root, const command& chosen, const std::string& option) {
+  if (chosen.is_data_command && chosen.name == "get")
+    for (const auto* of_range : {"--prefix", "--from-key", "--from", "--to", "--limit", "--keys-only"})
+      if (option == of_range)
+        return "get reads one key: list several with quorate scan PREFIX";
+  std::vector<std::string> options;
+  for (const auto* owner : {&chosen, &root})
+    for (const auto& p : owner->accepts) {
+      if (p.is_option())
+        options.push_back(p.long_name());
+      else if (option == "--" + p.long_name())
+        return std::string{chosen.name} + " takes the " + p.long_name() + " as a plain argument";
+    }
+  const auto guess = nearest(option, options);
+  return guess.empty() || guess == option ? "put -- before a value that starts with a dash"
+                                          : "did you mean " + guess + "?";
+}
+
+std::pair<const CLI::App*, const command*> last_chosen(const CLI::App& root_app, const command& root) {
   std::pair at{&root_app, &root};
   for (auto below = at; below.first != nullptr; below = chosen_below(*at.first, *at.second))
     at = below;
+  return at;
+}
+
+std::string explain(const CLI::ParseError& error, const CLI::App& root_app, const command& root) {
+  const auto at = last_chosen(root_app, root);
   const auto rest = root_app.remaining(true);
   if (!rest.empty() && rest.front().starts_with('-') && rest.front() != "--")
-    return "unknown option " + rest.front() + "; put -- before a value that starts with a dash";
+    return "unknown option " + rest.front() + "; " +
+           unknown_option_remedy(root, *at.second, rest.front().substr(0, rest.front().find('=')));
   if (at.second->run != nullptr)
     return error.what();
   if (rest.empty())
@@ -159,6 +183,11 @@ std::optional<invocation> parse_command_line(const command& root, const std::str
   try {
     app.parse(protected_words(words));
   } catch (const CLI::Success& request) {
+    const auto& parent = *last_chosen(app, root).second;
+    if (const auto rest = app.remaining(true);
+        parent.run == nullptr && !rest.empty() && !rest.front().starts_with('-'))
+      throw std::invalid_argument{unknown_subcommand_text(parent, unprotected(rest.front())) +
+                                  " (see --help)"};
     app.exit(request);
     return std::nullopt;
   } catch (const CLI::ParseError& error) {

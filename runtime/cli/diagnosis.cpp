@@ -331,6 +331,11 @@ const node_report* reference_report(const std::vector<node_report>& reports) {
   return best;
 }
 
+bool is_etcd_mode(const json& view) {
+  return text_of(view, "name") == "etcd" &&
+         std::ranges::any_of(list_of(view, "members"), [](const json& one) { return one.contains("etcd"); });
+}
+
 std::vector<finding> diagnose(const std::vector<node_report>& reports, const diagnosis_limits& limits) {
   return examination{reports, limits}.run();
 }

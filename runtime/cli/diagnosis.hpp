@@ -25,6 +25,9 @@ struct diagnosis_limits {
 /// Returns the report with the most current view, or null if no node has joined a cluster.
 [[nodiscard]] const node_report* reference_report(const std::vector<node_report>& reports);
 
+/// Whether a response to GET /cluster has the ports and the default cluster name of etcd mode.
+[[nodiscard]] bool is_etcd_mode(const nlohmann::json& view);
+
 /// Returns the problems that the reports show. Outside keyspaces, there is at most one per check and node.
 [[nodiscard]] std::vector<finding> diagnose(const std::vector<node_report>& reports,
                                             const diagnosis_limits& limits);

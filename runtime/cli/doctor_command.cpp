@@ -7,6 +7,7 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 
+#include <cstring>
 #include <ctime>
 #include <thread>
 
@@ -73,6 +74,28 @@ void check_own_certificates(const credentials& who, const diagnosis_limits& limi
   if (const auto expiry = earliest_expiry(who.ca); expiry && *expiry < limits.certificates_valid_until)
     findings.push_back({"certificate", "", "a CA in " + who.ca + " " + expiry_text(*expiry),
                         "If it is still in use, rotate it with quorate cert authority.", true});
+}
+
+/// Rewrites a remedy that names flags or commands which etcd mode lacks.
+void adapt_to_etcd_mode(finding& found) {
+  auto& remedy = found.remedy;
+  if (found.check == "certificate")
+    remedy = "Renew it with the tool that issued it, such as kubeadm certs renew.";
+  else if (found.check == "access" && found.message.starts_with("access is open"))
+    remedy = "Use --client-cert-auth, run etcdctl user add root, and then etcdctl auth enable.";
+  else if (remedy.find("--join=") != std::string::npos ||
+           remedy.find("old data directories with --join") != std::string::npos)
+    remedy += " Etcd mode has no --join: see \"In etcd mode\" in docs/recovery.md.";
+  else if (const auto at = remedy.find("--join"); at != std::string::npos)
+    remedy.replace(at, std::strlen("--join"), "an empty directory after etcdctl member add");
+  for (const auto& [native, etcd] :
+       {std::pair{"node_runtime --force-new-epoch", "etcd --force-new-cluster"},
+        {"start it on an empty directory and ", ""},
+        {"start it on a new one and run", "and run"},
+        {"quorate member replace",
+         "etcdctl member remove, then (with an empty directory) etcdctl member add"}})
+    if (const auto at = remedy.find(native); at != std::string::npos)
+      remedy.replace(at, std::strlen(native), etcd);
 }
 
 /// Watches the changes in progress, and returns those that make no progress within `patience`.
@@ -222,6 +245,8 @@ int run_doctor(const invocation& args) {
       backup.value("age_s", std::uint64_t{0}) >= args.number("--backup-age-max") / 1'000)
     findings.push_back(
         {"backup", "", last_backup_text(backup), "Run quorate backup create, and check its schedule.", true});
+  if (node != reports.end() && is_etcd_mode(node->view))
+    std::ranges::for_each(findings, adapt_to_etcd_mode);
   progress.clear();
 
   const auto healthy = std::ranges::all_of(findings, &finding::is_warning);

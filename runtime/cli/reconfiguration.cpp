@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/reconfiguration.hpp"
 
+#include "runtime/cli/diagnosis.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 
@@ -19,6 +20,7 @@ using std::chrono::steady_clock;
 
 constexpr milliseconds change_wait_default{600'000};
 constexpr milliseconds change_poll_interval{200};
+constexpr milliseconds majority_check_interval{5'000};
 
 /// Returns the node's report on an accepted change, or nothing if it has restarted or does not respond.
 std::optional<json> report_on_change(endpoints& node, const std::string& id) {
@@ -59,6 +61,33 @@ std::string drain_step_text(endpoints& cluster, const json& report, const std::s
   }
 }
 
+/// Returns the cause and the remedy if the node in use reports that it has no majority.
+std::optional<std::string> missing_majority(endpoints& cluster) {
+  try {
+    const auto view =
+        parse_object(cluster.ask({"GET", "/cluster", {}, {}, false, repetition::no_retry}).body);
+    if (view.value("majority", true))
+      return std::nullopt;
+    return text_of(view, "node") +
+           " reaches no majority, which every change needs: start the missing members "
+           "on their old data directories, or, if these are lost, recover with " +
+           (is_etcd_mode(view) ? "etcd --force-new-cluster" : "node_runtime --force-new-epoch") +
+           " (see quorate doctor)";
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
+}
+
+/// Returns when to check again, which is never after a warning.
+steady_clock::time_point warn_without_majority(endpoints& cluster, progress_line& progress) {
+  const auto cause = missing_majority(cluster);
+  if (!cause)
+    return steady_clock::now() + majority_check_interval;
+  progress.clear();
+  print_note("still waiting: " + *cause);
+  return steady_clock::time_point::max();
+}
+
 }  // namespace
 
 request resumable_change(const invocation& args, request change) {
@@ -87,6 +116,7 @@ std::string reconfigure(const invocation& args, request change) {
   progress_line progress;
   std::string step;
   std::string id;
+  auto majority_check_at = began + majority_check_interval;
   auto resuming = false;
   std::optional<endpoints> coordinator;
   for (;; std::this_thread::sleep_for(change_poll_interval)) {
@@ -133,7 +163,10 @@ std::string reconfigure(const invocation& args, request change) {
     }
     const auto elapsed = steady_clock::now() - began;
     if (elapsed >= wait)
-      throw unanswered{"the change continues (" + step + "); repeat the command to wait for it"};
+      throw unanswered{"the change continues (" + step + "); " +
+                       missing_majority(cluster).value_or("repeat the command to wait for it")};
+    if (steady_clock::now() >= majority_check_at)
+      majority_check_at = warn_without_majority(cluster, progress);
     progress.show(step + " (" + std::to_string(elapsed / std::chrono::seconds{1}) + " s)");
   }
 }
