@@ -76,15 +76,16 @@ void exchange::on(node_id, const catch_up& msg, out& o) {
   rate_.set(msg.bytes_per_second);
   alive_ = msg.alive;
   alive_at_ = o.now();
-  if (getting_ && msg.whole && !getting_->whole)
-    end_transfer(o);  // what it brings would go into a state that is wrong
-  if (getting_)
-    again_ = msg;
-  else
-    begin(msg, o);
+  begin(msg, o);
 }
 
 void exchange::begin(const catch_up& msg, out& o) {
+  if (getting_ && msg.whole && !getting_->whole)
+    end_transfer(o);  // what it brings would go into a state that is wrong
+  if (getting_) {
+    again_ = msg;
+    return;
+  }
   transfer t;
   t.peers = sources(msg);
   const auto is_paused = !msg.whole && setup_.disk().snapshot_bytes_max;

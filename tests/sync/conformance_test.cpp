@@ -3,6 +3,7 @@
 #include "actors/role_host.hpp"
 #include "sync/push_pull.hpp"
 #include "sync/registry.hpp"
+#include "tests/harness/core/lone_role.hpp"
 #include "tests/harness/suites/sync_conformance.hpp"
 #include "tests/tier.hpp"
 
@@ -84,6 +85,28 @@ TEST_CASE("the built-in strategies conform") {
   for (const auto& strategy : sync::all_strategies())
     for (const auto& line : conformance(strategy, {.seeds = seeds_for_tier(60, 15)}))
       FAIL_CHECK(strategy.name << ": " << line);
+}
+
+TEST_CASE("a strategy that calls begin during a transfer restarts it only for a repair") {
+  struct impatient : sync::push_pull {
+    using push_pull::push_pull;
+    void on(node_id, const catch_up& msg, out& o) { begin(msg, o); }
+  };
+  const node_id self{1};
+  const node_id peer{2};
+  lone_role<impatient> behind{sync::sync_setup{{{self, "n1", disk_id{1}}, {peer, "n2", disk_id{2}}},
+                                               self,
+                                               boot_id{1},
+                                               std::chrono::milliseconds{300}}};
+  behind.start();
+  catch_up request{log_index{1}, {peer}, log_index{9}};
+  behind.on(self, request);
+  CHECK(behind.sent<sync::wire::Pull>().size() == 1);
+  behind.on(self, request);
+  CHECK(behind.sent<sync::wire::Pull>().empty());
+  request.whole = true;
+  behind.on(self, request);
+  CHECK(behind.sent<sync::wire::Pull>().at(0).state());
 }
 
 TEST_CASE("a strategy that does not conform is reported with the rule, its page and the seed") {
