@@ -450,6 +450,9 @@ void sim_node::follow_group_0(const box& sent) {
 void sim_node::send(sim_role& by, send_effect&& effect) {
   if (dying_)
     return;
+  if (const auto* stopped = effect.message.get<stepped_aside>();
+      stopped != nullptr && stopped->id != operators_token)
+    broken("stopping", text(by.where()) + " sends stepped_aside with a token that no request had");
   const auto& identity = by.identity();
   if (identity.at.group == group_id{0})
     follow_group_0(effect.message);
