@@ -5,6 +5,7 @@
 
 #include "actors/shell/spawn_role.hpp"
 #include "protocols/roles_of.hpp"
+#include "protocols/saved.hpp"
 #include "tests/harness/suites/conformance.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -94,6 +95,16 @@ mistake saves_lazily_on() {
   }};
 }
 
+/// Takes each vote for one in the ballot of the member's latest Accept.
+mistake counts_stale_votes() {
+  return {.before = [own = ballot{}](step& now) mutable {
+    if (const auto* call = now.message.get<with_payload<Accept>>();
+        call != nullptr && now.senders.front() == now.context.self)
+      own = from_wire(call->head.ballot());
+    on_receipt<Accepted>([&](Accepted& m, step&) { to_wire(own, m.mutable_ballot()); }).before(now);
+  }};
+}
+
 bool is_replay() {
   return std::getenv("QUORATE_STAGE") != nullptr;
 }
@@ -101,7 +112,7 @@ bool is_replay() {
 }  // namespace
 
 TEST_CASE("mistakes in durability are caught" * doctest::skip(is_replay())) {
-  expect_caught("recovers nothing", "barrier", {.recovers = [](const journal_row&) { return false; }});
+  expect_caught("recovers nothing", "delivery", {.recovers = [](const journal_row&) { return false; }});
   expect_caught("recovers votes but not promises", "delivery",
                 {.recovers = [](const journal_row& row) { return row.batch || row.key == "f"; }});
   expect_caught("does not recover its floor", "delivery",
@@ -110,6 +121,13 @@ TEST_CASE("mistakes in durability are caught" * doctest::skip(is_replay())) {
   expect_caught("promises before the sync", "delivery", sends<promise>(true));
   expect_caught("saves votes lazily", "durability", saves_lazily_on<with_payload<Accept>>());
   expect_caught("saves promises lazily", "delivery", saves_lazily_on<Prepare>());
+  expect_caught("does not save promises", "delivery", {.after = [](step& now) {
+                  if (now.message.get<Prepare>() != nullptr)
+                    std::erase_if(now.out.list(),
+                                  [](const effect& one) { return std::holds_alternative<save_effect>(one); });
+                }});
+  expect_caught("lowers its saved floor", "delivery",
+                on_receipt<forget>([](forget& m, step& now) { now.out.save("f", number_row(m.at.value)); }));
   expect_caught("never erases", "truncation", ignores<forget>(), "contract", 1);
   expect_caught("forgets one slot too many", "proposal",
                 on_receipt<forget>([](forget& m, step&) { ++m.at.value; }));
@@ -122,7 +140,7 @@ TEST_CASE("mistakes in using the context are caught" * doctest::skip(is_replay()
   expect_caught("ignores the boot", "batch ids",
                 {.context = [](protocol_context& c) { c.boot = boot_id{1}; }});
   expect_caught("delivers from the beginning after a restart", "delivery",
-                {.context = [](protocol_context& c) { c.start = {}; }});
+                {.context = [](protocol_context& c) { c.start = {}; }}, "simulator");
   expect_caught("numbers members from one", "members", {.context = [](protocol_context& c) {
                   for (std::uint32_t n = 0; auto& one : c.members)
                     one.id = node_id{++n};
@@ -153,6 +171,7 @@ TEST_CASE("mistakes in voting are caught" * doctest::skip(is_replay())) {
   expect_caught(
       "counts a duplicate vote", "durability",
       on_receipt<Accepted>([count = 0U](Accepted&, step& now) mutable { now.senders = {node_id{++count}}; }));
+  expect_caught("counts a vote for an earlier ballot", "durability", counts_stale_votes());
   expect_caught("waits for every member", "proposal",
                 on_receipt<Accepted>([votes = std::map<slot, vote_count>{}](Accepted& m, step& now) mutable {
                   auto& heard = votes[m.slot()];
@@ -212,6 +231,8 @@ TEST_CASE("mistakes in handling commands are caught" * doctest::skip(is_replay()
                     one.time_ms = 0;
                 }));
   expect_caught("does not step aside", "stopping", ignores<step_aside>());
+  expect_caught("steps aside with another token", "stopping",
+                on_send<stepped_aside>([](stepped_aside& m, send_effect&) { m.id = {}; }), "simulator");
 }
 
 }  // namespace afternoon

@@ -14,16 +14,10 @@ using namespace std::chrono_literals;
 constexpr duration contract_deadline = 120s;
 /// A waiting replica repeats its barrier and uses sync this often.
 constexpr duration replica_patience = 500ms;
-constexpr std::uint64_t contract_steps_max = 5'000'000;
 /// Ends the faults early for a protocol whose timers are much faster than the seed's pace.
 constexpr std::uint64_t fault_steps_max = 20'000;
 /// A protocol may keep this many forgotten batches, for example to erase them in bulk.
 constexpr std::size_t forgotten_batches_max = 4'096;
-
-template <class T>
-T draw_from(prng& random, std::initializer_list<T> choices) {
-  return std::data(choices)[random.below(choices.size())];
-}
 
 }  // namespace
 
@@ -46,6 +40,8 @@ void contract_epoch::transmit(const origin& from, node_id to, const box& message
   if (receiver == members_.end())
     return world_.result.fail("members", text(from.node) + " sends " + message.type().name + " to " +
                                              text(to) + ", which is not a member");
+  if (is_contested_)
+    return contest_.transmit(from, *receiver, message);
   if (to == recorded_receiver_)
     recorded_.emplace_back(from, message);
   const auto& now = world_.conditions;
@@ -58,14 +54,7 @@ void contract_epoch::transmit(const origin& from, node_id to, const box& message
 }
 
 void contract_epoch::run_for(duration span) {
-  auto& events = world_.events;
-  const auto until = events.now() + span;
-  events.at(until, [] {});
-  while (!world_.result.failed() && !events.empty() && events.next() <= until) {
-    events.step();
-    if (events.steps() > contract_steps_max)
-      world_.result.fail("progress", "more than " + std::to_string(contract_steps_max) + " steps");
-  }
+  world_.run_for(span, [] { return false; });
 }
 
 std::size_t contract_epoch::furthest_position() {
@@ -130,23 +119,22 @@ void contract_epoch::check_service(const std::string& when) {
 }
 
 void contract_epoch::draw_conditions(duration pace) {
-  auto& random = world_.random;
-  world_.conditions = {.network_max = draw_from<duration>(random, {300us, 3ms, 10ms}),
-                       .sync_max = draw_from<duration>(random, {100us, 1ms, 10ms}),
-                       .local_max = draw_from<duration>(random, {20us, 20us, 2ms}),
-                       .late_max = draw_from<duration>(random, {20ms, 100ms, 30 * pace}),
-                       .late = draw_from<double>(random, {0, 10, 30}),
-                       .loss = draw_from<double>(random, {0, 5, 25}),
-                       .duplication = draw_from<double>(random, {0, 30}),
-                       .reboots = draw_from<double>(random, {0, 0, 5, 25})};
+  world_.conditions = {.network_max = world_.one_of<duration>({300us, 3ms, 10ms}),
+                       .sync_max = world_.one_of<duration>({100us, 1ms, 10ms}),
+                       .local_max = world_.one_of<duration>({20us, 20us, 2ms}),
+                       .late_max = world_.one_of<duration>({20ms, 100ms, 30 * pace}),
+                       .late = world_.one_of<double>({0, 10, 30}),
+                       .loss = world_.one_of<double>({0, 5, 25}),
+                       .duplication = world_.one_of<double>({0, 30}),
+                       .reboots = world_.one_of<double>({0, 0, 5, 25})};
 }
 
 void contract_epoch::run_faults() {
   auto& random = world_.random;
   // The protocol's timeouts are unknown, so the seeds cover several time scales.
-  const auto pace = draw_from<duration>(random, {2ms, 6ms, 6ms, 20ms, 20ms, 100ms});
-  const auto faults = draw_from<double>(random, {0, 5, 20});
-  const auto maintenance = draw_from<double>(random, {0, 10, 50});
+  const auto pace = world_.one_of<duration>({2ms, 6ms, 6ms, 20ms, 20ms, 100ms});
+  const auto faults = world_.one_of<double>({0, 5, 20});
+  const auto maintenance = world_.one_of<double>({0, 10, 50});
   draw_conditions(pace);
   const auto steps_end = world_.events.steps() + fault_steps_max;
   for (auto left = 200; left > 0 && world_.events.steps() < steps_end && !world_.result.failed(); --left) {
@@ -166,10 +154,12 @@ void contract_epoch::run_faults() {
 
 void contract_epoch::run_duel() {
   auto& random = world_.random;
-  const auto pace = draw_from<duration>(random, {10ms, 30ms, 100ms});
+  const auto pace = world_.one_of<duration>({10ms, 30ms, 100ms});
   const auto hub = any_member().id();
-  world_.conditions = {
-      .network_max = draw_from<duration>(random, {pace / 4, pace}), .reboots = 60, .only_rebooting = hub};
+  world_.conditions = {.network_max = world_.one_of<duration>({pace / 4, pace}),
+                       .reboots = 60,
+                       .idle_reboots = world_.one_of<double>({0, 30, 60}),
+                       .only_rebooting = hub};
   std::array<std::vector<node_id>, 2> sides;
   for (const auto& one : members_)
     if (one.id() != hub)
@@ -194,6 +184,41 @@ void contract_epoch::run_duel() {
   }
   world_.conditions = {};
   cut_links_.clear();
+}
+
+void contract_epoch::run_contest(std::uint64_t steps) {
+  is_contested_ = true;
+  contest_.run(steps);
+  is_contested_ = false;
+}
+
+void contract_epoch::check_floor() {
+  auto& random = world_.random;
+  auto& late = any_member();
+  late.flush_replica();
+  late.crash();
+  check_service("while one member is down");
+  if (world_.result.failed())
+    return;
+  const auto floor = random.between(late.flushed(), log_.size());
+  const auto lower = random.chance(50) ? late.flushed() : 0;
+  const auto on_others = [&](const auto& action) {
+    for (auto& one : members_)
+      if (&one != &late)
+        action(one);
+    run_for(5ms);
+  };
+  on_others([](contract_member& one) { one.flush_replica(); });
+  on_others([&](contract_member& one) { one.replica().forget_up_to(floor); });
+  for (auto restarts = random.below(3); restarts > 0; --restarts)
+    on_others([&](contract_member& one) {
+      one.crash();
+      one.start();
+      one.replica().forget_up_to(lower);
+    });
+  late.start();
+  propose_new(late, 1);
+  settle("after log truncation");
 }
 
 void contract_epoch::check_stale_responses() {

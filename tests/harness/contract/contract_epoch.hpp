@@ -3,7 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "tests/harness/contract/contract_member.hpp"
+#include "tests/harness/contract/contract_contest.hpp"
 
 namespace quorate::testing {
 
@@ -23,10 +23,15 @@ public:
   /// Lets two sides compete that reach each other only through one member, which keeps losing power. Agreement then rests
   /// on that member's journal alone.
   void run_duel();
+  /// Hands the timers and the network to a `contract_contest` for about `steps` events.
+  void run_contest(std::uint64_t steps);
   /// Checks the service while the largest minority is down, and after its return.
   void check_majority();
   /// A restarted member that has missed writes receives only the responses to a barrier of its previous boot.
   void check_stale_responses();
+  /// A member returns without sync to positions that the others have forgotten. They may have restarted since, and have
+  /// been told to forget less.
+  void check_floor();
   void check_delivery_after_sync();
   void check_repeated_proposal();
   /// Proposes `count` commands of `bytes` at once.
@@ -53,6 +58,8 @@ private:
   contract_world& world_;
   contract_log log_;
   std::deque<contract_member> members_;
+  contract_contest contest_{world_, log_, members_};
+  bool is_contested_ = false;
   std::set<std::pair<node_id, node_id>> cut_links_;
   node_id recorded_receiver_;
   std::vector<std::pair<origin, box>> recorded_;

@@ -8,6 +8,17 @@
 
 namespace quorate::testing {
 
+void contract_world::run_for(duration span, const std::function<bool()>& is_done) {
+  constexpr std::uint64_t steps_max = 5'000'000;
+  const auto until = events.now() + span;
+  events.at(until, [] {});
+  while (!result.failed() && !events.empty() && events.next() <= until && !is_done()) {
+    events.step();
+    if (events.steps() > steps_max)
+      result.fail("progress", "more than " + std::to_string(steps_max) + " steps");
+  }
+}
+
 template <class Action>
 void contract_member::later(duration wait, Action action) {
   world_.events.after(wait, [this, boot = context_.boot, action = std::move(action)] {
@@ -63,6 +74,7 @@ void contract_member::crash() {
   disk_.crash(0);
   unsynced_.clear();
   flushed_ = random.chance(50) ? replica_->position() : random.between(flushed_, replica_->position());
+  held_timers_.clear();
   roles_.clear();
   replica_.reset();
   log_.crashed(id());
@@ -78,11 +90,19 @@ void contract_member::stop_clock(duration lasts) {
   clock_offset_ -= clock() - shown;
 }
 
+void contract_member::release_timers() {
+  holds_timers_ = false;
+  for (auto& fire : std::exchange(held_timers_, {}))
+    later({}, std::move(fire));
+}
+
 void contract_member::set_timer(sim_role& by, timer_tag tag, duration after, std::uint64_t generation) {
   const auto stands_for = std::max(clock_stands_until_ - world_.events.now(), duration{});
   later(stands_for + after, [this, &by, tag, generation, due = clock() + after] {
     if (clock() < due)
       set_timer(by, tag, due - clock(), generation);
+    else if (holds_timers_)
+      held_timers_.emplace_back([&by, tag, generation] { by.fire(tag, generation); });
     else
       by.fire(tag, generation);
   });
@@ -136,13 +156,16 @@ void contract_member::send(sim_role& by, send_effect&& effect) {
     if (!lives_in_epoch(effect.message.to()))
       return broken("roles", text(id()) + " sends " + effect.message.type().name + " to another node");
     transmit_(by.identity().self, to, effect.message);
-    if (std::exchange(has_just_written_, false) && world_.conditions.only_rebooting.value_or(id()) == id() &&
-        world_.random.chance(world_.conditions.reboots))
-      later({}, [this] {
-        crash();
-        start();
-      });
   }
+  if (std::ranges::all_of(effect.to, [this](node_id to) { return to == id(); }))
+    return;
+  const auto& now = world_.conditions;
+  const auto reboots = std::exchange(has_just_written_, false) ? now.reboots : now.idle_reboots;
+  if (now.only_rebooting.value_or(id()) == id() && world_.random.chance(reboots))
+    later({}, [this] {
+      crash();
+      start();
+    });
 }
 
 void contract_member::send_locally(const origin& from, const box& message) {

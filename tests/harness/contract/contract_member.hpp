@@ -22,7 +22,8 @@ struct contract_conditions {
   double late = 0;  ///< of the messages, which take up to `late_max`
   double loss = 0;
   double duplication = 0;
-  double reboots = 0;  ///< of the messages after a write, right after which the sender loses power
+  double reboots = 0;       ///< of the messages after a write, right after which the sender loses power
+  double idle_reboots = 0;  ///< the same for the other messages, which may lack a write by mistake
   std::optional<node_id> only_rebooting = std::nullopt;
 };
 
@@ -40,6 +41,12 @@ struct contract_world {
   [[nodiscard]] duration up_to(duration most) {
     return duration{random.below(static_cast<std::uint64_t>(most.count()) + 1)};
   }
+  template <class T>
+  [[nodiscard]] T one_of(std::initializer_list<T> choices) {
+    return std::data(choices)[random.below(choices.size())];
+  }
+  /// Runs the events of `span`. Ends early on a failure, or when `is_done` holds.
+  void run_for(duration span, const std::function<bool()>& is_done);
 };
 
 class contract_member final : private role_home {
@@ -55,6 +62,9 @@ public:
   void crash();
   /// Stops the clock and the timers, as in a sleeping shard.
   void stop_clock(duration lasts);
+  /// Timers that become due wait for `release_timers`, also in later boots. The clock keeps running.
+  void hold_timers() { holds_timers_ = true; }
+  void release_timers();
   void receive(const origin& from, const box& message);
   /// \pre is_up()
   void flush_replica() { flushed_ = replica_->position(); }
@@ -64,6 +74,7 @@ public:
   /// \pre is_up()
   [[nodiscard]] contract_replica& replica() { return *replica_; }
   [[nodiscard]] std::size_t flushed() const { return flushed_; }
+  [[nodiscard]] std::uint64_t writes() const { return writes_; }
   [[nodiscard]] const journal& disk() const { return disk_; }
 
 private:
@@ -104,6 +115,8 @@ private:
   std::size_t flushed_ = 0;
   duration clock_offset_{};
   time_point clock_stands_until_{};
+  bool holds_timers_ = false;
+  std::vector<std::function<void()>> held_timers_;
   prng role_random_;
   std::map<role_kind, running_role> roles_;
   std::map<std::pair<role_kind, role_kind>, time_point> last_arrival_;

@@ -23,6 +23,11 @@ protocol_context draw_context(const scenario& plan, prng& random) {
   return context;
 }
 
+/// Contests grow with the seed, so that a run of few seeds is quick and a common mistake has a short trace.
+std::uint64_t contest_steps(const scenario& plan) {
+  return std::clamp<std::uint64_t>(6 * plan.members * plan.members * plan.seed, 3'000, 30'000);
+}
+
 /// Returns the number of batches. The costly checks take turns, and the first few seeds cover them all.
 std::size_t play_contract(contract_world& world, const scenario& plan) {
   auto context = draw_context(plan, world.random);
@@ -45,7 +50,9 @@ std::size_t play_contract(contract_world& world, const scenario& plan) {
     epoch.check_burst(1, limits::command_bytes_max - limits::key_bytes_max);
     return epoch.batches();
   }
-  if (plan.seed % 3 == 0 && plan.members > 2)
+  if (plan.seed % 3 == 2 && plan.members > 2)
+    epoch.run_contest(contest_steps(plan));
+  else if (plan.seed % 6 == 3 && plan.members > 2)
     epoch.run_duel();
   else
     epoch.run_faults();
@@ -53,6 +60,8 @@ std::size_t play_contract(contract_world& world, const scenario& plan) {
   epoch.check_delivery_after_sync();
   if (plan.seed % 8 == 5 && plan.members > 2)
     epoch.check_stale_responses();
+  if (plan.seed % 8 == 7 && plan.members > 2)
+    epoch.check_floor();
   return epoch.batches();
 }
 
