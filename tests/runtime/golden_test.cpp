@@ -58,7 +58,8 @@ void fill(Message& m, int depth = 0) {
         fill(many ? *values->AddMessage(&m, f) : *values->MutableMessage(&m, f), depth + 1);
       break;
     case FieldDescriptor::CPPTYPE_STRING:
-      many ? values->AddString(&m, f, f->name()) : values->SetString(&m, f, f->name());
+      many ? values->AddString(&m, f, std::string{f->name()})
+           : values->SetString(&m, f, std::string{f->name()});
       break;
     case FieldDescriptor::CPPTYPE_BOOL:
       many ? values->AddBool(&m, f, true) : values->SetBool(&m, f, true);
