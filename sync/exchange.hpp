@@ -153,7 +153,7 @@ protected:
 
   /// Whether this node follows the log without a vote.
   [[nodiscard]] bool has_no_vote() const;
-  /// \pre there is no transfer
+  /// Starts a transfer. During another one, the request waits for its end; only a repair interrupts it.
   void begin(const catch_up& msg, out& o);
   /// Sends a node what it lacks, one chunk, without being asked.
   void offer(node_id to, log_index next, out& o);
