@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "actors/protobuf_versions.hpp"
 #include "runtime/placement/planner.hpp"
 
 #include "actors/bytes.hpp"
@@ -188,7 +189,7 @@ TEST_CASE("creating a keyspace fills in the defaults, is idempotent, and leaves 
   const auto settings = c.map->find("users")->settings;
   CHECK(settings.shards() == 12);
   CHECK(settings.machine() == "key_value");
-  CHECK(settings.options(0).ShortDebugString() == R"(name: "window" value: "2")");
+  CHECK(fields_text(settings.options(0)) == R"(name: "window" value: "2")");
   CHECK(c.targets_on(6) == 6);
   CHECK(c.put("users", 12, 3, "Key-Value", "Mencius").code == errc::ok);
   c.pass(10s);

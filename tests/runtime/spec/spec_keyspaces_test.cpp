@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "actors/protobuf_versions.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 #include "tests/runtime/spec/spec_fixture.hpp"
@@ -23,7 +24,7 @@ TEST_CASE("a spec's keyspaces have defaults, and accept other spellings") {
   CHECK((spec.keyspaces == std::vector<keyspace_spec>{{"users", 12, 3, "key_value", ""},
                                                       {"log", 4, 1, "append_log", "paxos"}}));
   const auto shards = node_of_spec(spec, spec.nodes[0], disk_id{1}, boot_id{1}).shards;
-  CHECK(shards.keyspaces.at(1).ShortDebugString() ==
+  CHECK(fields_text(shards.keyspaces.at(1)) ==
         R"(name: "log" shards: 4 replicas: 1 machine: "append_log" protocol: "paxos")");
   CHECK(shards.move_bytes == 2 << 20);
   CHECK(shards.rules_valid_for == std::chrono::minutes{1});
