@@ -57,6 +57,8 @@ public:
   [[nodiscard]] buffer_account& request_account() { return request_account_; }
   /// Empty unless a user has authenticated.
   [[nodiscard]] const std::string& user() const { return user_; }
+  /// Whether its memory counts against `anonymous_bytes_max`. Once false, it stays false.
+  [[nodiscard]] bool is_anonymous() const { return anonymous_; }
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   /// Whose turn it is when the connections take turns: its user's, its own, or that of all anonymous ones.
   [[nodiscard]] std::string client_name() const;

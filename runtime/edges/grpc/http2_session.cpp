@@ -49,8 +49,9 @@ public:
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks.get(), on_stream_closed);
 
     nghttp2_session* created = nullptr;
-    auto allocator = counting_http2_allocator(library_bytes_);
-    if (nghttp2_session_server_new3(&created, callbacks.get(), this, options.get(), &allocator) != 0)
+    auto counting = counting_http2_allocator(library_bytes_);
+    auto* const allocator = connection.is_anonymous() ? &counting : nullptr;
+    if (nghttp2_session_server_new3(&created, callbacks.get(), this, options.get(), allocator) != 0)
       throw std::bad_alloc{};
     session_.reset(created);
     const std::array<nghttp2_settings_entry, 3> settings = {{
@@ -375,7 +376,7 @@ private:
   }
 
   grpc_connection& connection_;
-  std::size_t library_bytes_ = 0;
+  std::size_t library_bytes_ = 0;  ///< counted only if the connection began as an anonymous one
   http2_session_ptr session_;
   http2_request_check fields_;
   std::int32_t header_stream_ = 0;              ///< whose header block is arriving
