@@ -44,6 +44,8 @@ bool http2_request_check::accept(std::string_view name, std::string_view value) 
   seen_ |= seen_regular_field;
   if (name == "te")
     return equals_ignoring_case(value, "trailers");
+  if (name == "content-type")
+    return value == "application/grpc" || is_http2_value(value);
   if (name == "content-length")
     return mark(seen_length) && is_http2_value(value) && parse_content_length(value).has_value();
   return nghttp2_check_header_name(http2_bytes(name), name.size()) != 0 && is_http2_value(value) &&

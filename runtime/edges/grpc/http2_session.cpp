@@ -153,11 +153,12 @@ private:
       // No other frame can come between the parts of a header.
       self.header_stream_ = frame->hd.stream_id;
       self.connection_.close_after(self.connection_.loop().options().header_timeout);
+      self.header_call_ = begins_request(*frame) ? &self.connection_.add_call(grpc_exchange::carrier::http2)
+                                                 : self.call_of(frame->hd.stream_id);
       if (!begins_request(*frame))
         return;
-      auto& call = self.connection_.add_call(grpc_exchange::carrier::http2);
-      call.transport.stream = frame->hd.stream_id;
-      nghttp2_session_set_stream_user_data(session, frame->hd.stream_id, &call);
+      self.header_call_->transport.stream = frame->hd.stream_id;
+      nghttp2_session_set_stream_user_data(session, frame->hd.stream_id, self.header_call_);
     });
   }
 
@@ -165,7 +166,7 @@ private:
                        std::size_t name_size, const std::uint8_t* value, std::size_t value_size, std::uint8_t,
                        void* user) {
     return guarded(user, [&](http2_session& self) {
-      auto* const call = self.call_of(frame->hd.stream_id);
+      auto* const call = self.header_call_;
       // One byte can repeat a field of 4 KiB, so a block that is too large is not looked at further.
       if (call == nullptr || call->has_too_many_headers())
         return;
@@ -205,6 +206,7 @@ private:
 
   void end_header_block() {
     header_stream_ = 0;
+    header_call_ = nullptr;
     connection_.keep_open();
   }
 
@@ -365,9 +367,10 @@ private:
   /// Sends the trailers, which are the whole response if it has no message.
   void submit_grpc_status(const grpc_exchange& call) {
     const auto code = std::to_string(static_cast<unsigned>(call.code()));
-    const std::array all{constant_http2_field(":status", "200"),
-                         constant_http2_field("content-type", "application/grpc"),
-                         http2_field("grpc-status", code), http2_field("grpc-message", call.error())};
+    const std::array all{
+        constant_http2_field(":status", "200"), constant_http2_field("content-type", "application/grpc"),
+        code == "0" ? constant_http2_field("grpc-status", "0") : http2_field("grpc-status", code),
+        http2_field("grpc-message", call.error())};
     const auto fields = std::span{all}.first(call.error().empty() ? 3 : 4);
     if (!call.transport.head_sent)
       return submit_head(call, fields);
@@ -380,6 +383,7 @@ private:
   http2_session_ptr session_;
   http2_request_check fields_;
   std::int32_t header_stream_ = 0;              ///< whose header block is arriving
+  grpc_exchange* header_call_ = nullptr;        ///< of that stream
   std::uint32_t window_ = stream_window_bytes;  ///< in the last SETTINGS
   std::uint32_t acknowledged_window_ = NGHTTP2_INITIAL_WINDOW_SIZE;
   bool changing_window_ = true;  ///< the last SETTINGS is not acknowledged
