@@ -85,7 +85,7 @@ public:
   [[nodiscard]] std::optional<std::uint64_t> content_length() const { return content_length_; }
   void end_headers();
   void receive(std::string_view bytes);
-  void end_request();
+  void end_request(std::string_view last_bytes = {});
   /// Whether the client should be allowed to send more.
   [[nodiscard]] bool accepts_input() const {
     return ended_ || (admitted_ && !paused_ && !resumed_ && !request_job_ && request_ticket_ == 0);

@@ -24,9 +24,9 @@ void grpc_exchange::receive(std::string_view bytes) {
     deliver(bytes);
 }
 
-void grpc_exchange::end_request() {
+void grpc_exchange::end_request(std::string_view last_bytes) {
   request_ended_ = true;
-  receive({});
+  receive(last_bytes);
 }
 
 void grpc_exchange::pause_input() {

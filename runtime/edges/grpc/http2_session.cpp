@@ -67,6 +67,10 @@ public:
   void receive(std::string_view bytes) override {
     if (!broken_)
       check(nghttp2_session_mem_recv(session_.get(), http2_bytes(bytes), bytes.size()));
+    // The rest of its frame has not arrived.
+    if (const auto [stream, data] = std::exchange(last_data_, {}); !data.empty() && !broken_)
+      if (auto* const call = call_of(stream))
+        call->receive(data);
   }
 
   [[nodiscard]] bool wants_input() const override {
@@ -178,8 +182,8 @@ private:
     });
   }
 
-  static int on_data(nghttp2_session* session, std::uint8_t, std::int32_t stream, const std::uint8_t* data,
-                     std::size_t size, void* user) {
+  static int on_data(nghttp2_session* session, std::uint8_t flags, std::int32_t stream,
+                     const std::uint8_t* data, std::size_t size, void* user) {
     return guarded(user, [&](http2_session& self) {
       self.check(nghttp2_session_consume_connection(session, size));
       auto* const call = self.call_of(stream);
@@ -188,7 +192,10 @@ private:
       call->transport.body_bytes += size;
       if (call->transport.body_bytes > call->content_length().value_or(UINT64_MAX))
         return reject(*call);
-      call->receive(http2_text(data, size));
+      if ((flags & NGHTTP2_FLAG_END_STREAM) != 0 && call->is_grpc() && !call->content_length())
+        self.last_data_ = {stream, http2_text(data, size)};
+      else
+        call->receive(http2_text(data, size));
     });
   }
 
@@ -221,7 +228,7 @@ private:
     if (begins_request(frame))
       call.end_headers();
     if (ends_stream(frame))
-      call.end_request();
+      call.end_request(last_data_.first == frame.hd.stream_id ? std::exchange(last_data_, {}).second : "");
     else
       credit(call);
   }
@@ -387,6 +394,9 @@ private:
   std::uint32_t window_ = stream_window_bytes;  ///< in the last SETTINGS
   std::uint32_t acknowledged_window_ = NGHTTP2_INITIAL_WINDOW_SIZE;
   bool changing_window_ = true;  ///< the last SETTINGS is not acknowledged
+  /// A stream, and the part of its last frame that is in the argument of `receive`. nghttp2 reports that part in one
+  /// piece. It is passed on with the end of the request, so that the call need not copy it.
+  std::pair<std::int32_t, std::string_view> last_data_;
   std::vector<std::int32_t> changed_;
   std::exception_ptr thrown_;
   bool broken_ = false;
