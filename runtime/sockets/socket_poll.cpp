@@ -26,6 +26,11 @@ bool socket_poll::add(int socket, void* whose) {
   return ::epoll_ctl(descriptor_, EPOLL_CTL_ADD, socket, &nothing) == 0;
 }
 
+bool socket_poll::add_wakeup(int counter, void* whose) {
+  epoll_event written{EPOLLIN | EPOLLET, {whose}};
+  return ::epoll_ctl(descriptor_, EPOLL_CTL_ADD, counter, &written) == 0;
+}
+
 void socket_poll::change(int socket, void* whose, bool reads, bool writes) {
   epoll_event wanted{};
   wanted.events = (reads ? EPOLLIN : 0U) | (writes ? EPOLLOUT : 0U);

@@ -32,6 +32,8 @@ public:
 
   /// Only its loss is told of yet. False where the system has no room for one more.
   [[nodiscard]] bool add(int socket, void* whose);
+  /// Adds an eventfd, which is reported once after it has been written, and need not be read.
+  [[nodiscard]] bool add_wakeup(int counter, void* whose);
   /// What is waited for from now on; `whose` comes back with each event. \pre added
   void change(int socket, void* whose, bool reads, bool writes);
   /// Before it is closed. \pre added

@@ -75,11 +75,10 @@ status grpc_loop::listen_on(grpc_listener listener) {
   const auto is_first = listeners_.empty();
   const auto socket = listener.socket.release();
   listeners_.push_back({socket, std::move(listener.streams), listener.serves_methods});
-  if (!sockets_.add(socket, &listeners_) || (is_first && !sockets_.add(wakeup_, &wakeup_)))
+  if (!sockets_.add(socket, &listeners_) || (is_first && !sockets_.add_wakeup(wakeup_, &wakeup_)))
     return failure{errc::io_failed,
                    "cannot wait for gRPC connections: " + std::generic_category().message(errno)};
   watch_listeners(true);
-  sockets_.change(wakeup_, &wakeup_, true, false);
   if (is_first)
     port_ = bound_port_of(socket);
   return std::nullopt;
@@ -194,10 +193,7 @@ bool grpc_loop::serve_sockets(milliseconds timeout) {
     if (event.whose == &listeners_) {
       accept_due_ = true;
       watch_listeners(false);
-    } else if (event.whose == &wakeup_) {
-      eventfd_t ignored = 0;
-      ::eventfd_read(wakeup_, &ignored);
-    } else {
+    } else if (event.whose != &wakeup_) {
       static_cast<grpc_connection*>(event.whose)->on_ready(event);
       busy = busy || event.readable;
     }

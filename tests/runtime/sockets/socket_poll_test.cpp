@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -110,6 +111,18 @@ TEST_CASE("a lost connection is told of whatever is waited for, until it is remo
   }
   poll.remove(s.ends[0]);
   CHECK(ready(poll).empty());
+}
+
+TEST_CASE("a wakeup is reported once after each write, without being read") {
+  auto counter = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  socket_poll poll;
+  REQUIRE(poll.add_wakeup(counter, &counter));
+  for (int i = 0; i < 3; ++i) {
+    CHECK(ready(poll).empty());
+    ::eventfd_write(counter, 1);
+    CHECK(ready(poll).contains(&counter));
+  }
+  ::close(counter);
 }
 
 TEST_CASE("more sockets than one answer holds all have their turn") {
