@@ -48,7 +48,8 @@ struct request_channel::entry {
   std::unique_ptr<request_origin> origin;
   submit_options how;
   time_point deadline{};
-  time_point handed{};  ///< to the node, for the first time
+  time_point handed{};                           ///< to the node, for the first time
+  std::optional<duration> attempt_timeout = {};  ///< set while the entry is in `unsent_`
   fair_share::ticket bytes = {};
   fair_share::ticket waiting_bytes = {};
   fair_share::ticket slot = {};
@@ -61,6 +62,19 @@ struct request_channel::entry {
 
   [[nodiscard]] bool is_rebuilding() const { return !result_query.empty(); }
   [[nodiscard]] bool reads() const { return !is_command(request) || is_rebuilding(); }
+
+  void append_attempt(std::vector<client_request>& batch) {
+    if (is_rebuilding())
+      batch.push_back({.id = request.id,
+                       .kind = request_kind::read,
+                       .key = request.shards.keyspace.empty() ? "" : request.key,
+                       .body = result_query,
+                       .who = request.who,
+                       .shards = request.shards});
+    else
+      batch.push_back(request);
+    batch.back().timeout = std::exchange(attempt_timeout, std::nullopt).value_or(request.timeout);
+  }
 };
 
 request_channel::request_channel(channel_settings settings, channel_backend backend, port_thread thread)
@@ -163,30 +177,25 @@ void request_channel::start_waiting() {
 void request_channel::send(entry_ptr next) {
   const auto now = thread_.now();
   next->waiting_bytes = {};
-  auto request = next->request;
-  if (next->is_rebuilding())
-    request = {.id = {},
-               .kind = request_kind::read,
-               .key = request.shards.keyspace.empty() ? "" : request.key,
-               .body = next->result_query,
-               .timeout = request.timeout,
-               .who = request.who,
-               .shards = request.shards};
+  next->attempt_timeout = next->request.timeout;
   // A request that is sent at once keeps its timeout to the nanosecond.
-  if (const auto left = next->deadline - now; left + std::chrono::milliseconds{1} < request.timeout)
-    request.timeout = std::max<duration>(left, std::chrono::milliseconds{1});
+  if (const auto left = next->deadline - now; left + std::chrono::milliseconds{1} < next->request.timeout)
+    next->attempt_timeout = std::max<duration>(left, std::chrono::milliseconds{1});
   if (next->handed == time_point{}) {
     next->handed = now;
     if (next->how.is_metered)
       writes_->begin(now);
   }
-  const auto send_directly = std::exchange(next->how.send, nullptr);
-  const auto verdict = send_directly ? in_flight_.admit_unbatched(request, std::move(next))
-                                     : in_flight_.admit(std::move(request), std::move(next));
+  auto& sent = *next;
+  const auto verdict = in_flight_.admit_unbatched(sent.request, std::move(next));
   ENSURE(verdict == admission_verdict::admitted, "a request with a slot was refused");
-  if (send_directly)
-    send_directly(request);  // NOLINT(bugprone-use-after-move)
-  else if (thread_.request_flush)
+  if (const auto send_directly = std::exchange(sent.how.send, nullptr)) {
+    std::vector<client_request> alone;
+    sent.append_attempt(alone);
+    return send_directly(alone.front());
+  }
+  unsent_.push_back(&sent);
+  if (thread_.request_flush)
     thread_.request_flush();
 }
 
@@ -197,8 +206,13 @@ void request_channel::flush() {
     query->deadline = thread_.now() + query->request.timeout;
     send(std::move(query));
   }
-  if (!in_flight_.batch_empty())
-    backend_.submit(in_flight_.take_batch());
+  std::vector<client_request> batch;
+  batch.reserve(unsent_.size());
+  for (auto* const next : unsent_)
+    next->append_attempt(batch);
+  unsent_.clear();
+  if (!batch.empty())
+    backend_.submit(std::move(batch));
 }
 
 void request_channel::refuse(entry_ptr refused, errc code, std::string why) {
@@ -218,6 +232,7 @@ void request_channel::deliver(std::vector<client_reply> replies) {
     if (!found)
       continue;
     auto& answered = *found;
+    ENSURE(!answered->attempt_timeout, "the node has answered a request that it has not received");
     answered->slot = {};
     if (lacks_room(*answered, reply) && may_wait(*answered)) {
       park(std::move(answered), 0, std::move(reply.body));

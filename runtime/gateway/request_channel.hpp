@@ -146,7 +146,8 @@ private:
   /// Reads have slots of their own, so that clients who do not fetch their answers cannot stop writes.
   fair_queue<entry_ptr> read_slots_;
   fair_queue<entry_ptr> write_slots_;
-  request_admission<entry_ptr> in_flight_;  ///< names and batches them; the limits are those above
+  request_admission<entry_ptr> in_flight_;  ///< names them; the limits are those above
+  std::vector<entry*> unsent_;              ///< those of them that wait for `flush`
 
   std::map<std::uint64_t, entry_ptr> parked_;  ///< requests that wait for memory, by arrival
   std::deque<std::uint64_t> starved_;          ///< those of them that wait for the node's budget
