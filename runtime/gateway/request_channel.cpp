@@ -258,7 +258,7 @@ void request_channel::end_metering(entry& ended, errc code) {
     writes_->end(code, thread_.now() - ended.handed);
 }
 
-void request_channel::on_reply(entry_ptr answered, client_reply reply) {
+void request_channel::on_reply(entry_ptr answered, client_reply&& reply) {
   auto& origin = *answered->origin;
   if (origin.is_gone())
     return finish(std::move(answered), std::move(reply));
@@ -287,7 +287,7 @@ void request_channel::check_again(entry_ptr forbidden, client_reply reply) {
         const auto rules = backend_.access->rules();
         if (!rules || !rules->judged() || again->origin->is_gone() ||
             (!again->how.is_unchecked && rules->still(again->request.who)))
-          return finish(std::move(again), reply);
+          return finish(std::move(again), client_reply{reply});
         if (again->how.audited)
           record(*again, reply);
         again->request.timeout = std::clamp<duration>(again->deadline - thread_.now(),
@@ -296,7 +296,7 @@ void request_channel::check_again(entry_ptr forbidden, client_reply reply) {
       });
 }
 
-void request_channel::finish(entry_ptr answered, client_reply reply) {
+void request_channel::finish(entry_ptr answered, client_reply&& reply) {
   if (reply.code == errc::ok && !reply.shown.empty())
     reply.body = std::exchange(reply.shown, {});
   if (answered->is_rebuilding() && reply.code != errc::ok && reply.code != errc::unknown_outcome)
@@ -309,7 +309,7 @@ void request_channel::finish(entry_ptr answered, client_reply reply) {
                 [this, job] { respond(std::move(job->first), std::move(job->second)); });
 }
 
-void request_channel::respond(entry_ptr answered, client_reply reply) {
+void request_channel::respond(entry_ptr answered, client_reply&& reply) {
   if (answered->origin->is_gone())
     return record(*answered, reply);
   const auto now = thread_.now();

@@ -122,10 +122,10 @@ private:
   void start_waiting();
   void send(entry_ptr next);
   void refuse(entry_ptr refused, errc code, std::string why);
-  void on_reply(entry_ptr answered, client_reply reply);
+  void on_reply(entry_ptr answered, client_reply&& reply);
   void check_again(entry_ptr forbidden, client_reply reply);
-  void finish(entry_ptr answered, client_reply reply);
-  void respond(entry_ptr answered, client_reply reply);
+  void finish(entry_ptr answered, client_reply&& reply);
+  void respond(entry_ptr answered, client_reply&& reply);
   void record(const entry& ended, const client_reply& reply, std::string_view outcome = {}) const;
   void park(entry_ptr read, std::size_t missing_room, payload why);
   void repeat(std::uint64_t number);

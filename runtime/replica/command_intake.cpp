@@ -49,10 +49,11 @@ outcome refusal_without_service(const command& c, const replica_view& group) {
 
 }  // namespace
 
-command command_intake::as_ordered(command given, const replica_view& group) {
+command command_intake::as_ordered(const command& given, const replica_view& group) {
+  auto ordered = given;
   if (group.state.record().level() < 2)
-    given.who = {};
-  return given;
+    ordered.who = {};
+  return ordered;
 }
 
 command command_intake::own_command(command_kind kind, payload body, const replica_view& group) {

@@ -20,7 +20,7 @@ public:
   [[nodiscard]] propose take(node_id from, const client_submission& msg, const replica_view& group,
                              replica_out& o);
   /// Removes what the members' feature level cannot read.
-  [[nodiscard]] static command as_ordered(command given, const replica_view& group);
+  [[nodiscard]] static command as_ordered(const command& given, const replica_view& group);
   /// Makes a command of the replica itself, with a fresh ID.
   [[nodiscard]] command own_command(command_kind kind, payload body, const replica_view& group);
 

@@ -21,11 +21,10 @@ std::int64_t revision_of_command(std::string_view answer) {
 }
 
 void execute_body(const rpc& in, request_kind kind, std::string body, responder respond) {
-  client_request request;
-  request.kind = kind;
-  request.is_large = in.node.has_large_limits();
-  request.body = payload{std::move(body)};
-  in.node.execute(in.call, std::move(request), respond);
+  const auto is_large = in.node.has_large_limits();
+  in.node.execute(in.call,
+                  {.id = {}, .kind = kind, .key = {}, .body = payload{std::move(body)}, .is_large = is_large},
+                  respond);
 }
 
 request_kind read_kind_of(const request_summary& summary) {
