@@ -141,6 +141,7 @@ void edge::on(node_id, const admission& msg, out&) {
 void edge::on(node_id, const client_requests& msg, out& o) {
   client_replies refused;
   queries reads;
+  std::vector<command> batch;
   for (const auto& r : msg.list) {
     ++unanswered_;
     // First: a removed node hears no majority, which says nothing about the cluster.
@@ -164,13 +165,14 @@ void edge::on(node_id, const client_requests& msg, out& o) {
       w.what.who = r.who;
       w.what.kind = command_kind_of(r);
       w.line = r.line;
-      writes_.queue(std::move(w));
+      batch.reserve(msg.list.size());
+      writes_.add(std::move(w), o.now(), batch);
     } else {
       reads.list.push_back(reads_.add(r.id, {token{}, r.kind == request_kind::read, r.body, deadline, r.who,
                                              r.about_users, r.about_keyspaces}));
     }
   }
-  submit(o);
+  send(writes_.submit(o.now(), std::move(batch)), {}, o);
   if (!reads.list.empty())
     o.send_now(self_, std::move(reads));
   flush(refused, self_, o);

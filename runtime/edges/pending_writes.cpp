@@ -18,6 +18,15 @@ void pending_writes::queue(pending_write w) {
   queue_.push_back(std::move(w));
 }
 
+void pending_writes::add(pending_write&& w, time_point now, std::vector<command>& batch) {
+  if (!queue_.empty() || w.line != 0 || !numbered_.is_open() || !numbered_.has_room())
+    return queue(std::move(w));
+  bytes_ += w.what.body.size();
+  auto& added = numbered_.add(std::move(w));
+  batch.push_back(added.what);
+  leave(added, now);
+}
+
 void pending_writes::queue_again(const pending_write& w) {
   pending_write again;
   again.id = w.id;
@@ -31,8 +40,7 @@ void pending_writes::queue_again(const pending_write& w) {
   queue_.insert(behind, std::move(again));
 }
 
-std::vector<command> pending_writes::submit(time_point now) {
-  std::vector<command> batch;
+std::vector<command> pending_writes::submit(time_point now, std::vector<command> batch) {
   if (!numbered_.is_open() || queue_.empty())
     return batch;
   // Writes that wait for their lines may be many, and stay.

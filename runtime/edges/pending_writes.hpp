@@ -58,10 +58,12 @@ public:
 
   /// Without a number yet.
   void queue(pending_write w);
+  /// Numbers the write and appends it to `batch` if nothing can delay it; otherwise queues it. Pass `batch` to `submit`.
+  void add(pending_write&& w, time_point now, std::vector<command>& batch);
   /// The same command, as if it had just come. \pre no copy of it is anywhere.
   void queue_again(const pending_write& w);
   /// Numbers what the session has room for, and whose turn it is. \returns the commands, which leave now
-  [[nodiscard]] std::vector<command> submit(time_point now);
+  [[nodiscard]] std::vector<command> submit(time_point now, std::vector<command> batch = {});
   /// All that nobody has now, by the nodes that have had them before; they leave now.
   [[nodiscard]] std::map<std::vector<node_id>, std::vector<command>> resubmit(time_point now);
 
