@@ -172,29 +172,38 @@ std::optional<std::string> generation_reader::get(std::string_view key) const {
 }
 
 std::vector<std::optional<std::string>> generation_reader::get_many(std::span<const std::string> keys) const {
+  std::vector<std::size_t> all(keys.size());
+  std::iota(all.begin(), all.end(), 0);
+  std::vector<std::optional<std::string>> values(keys.size());
+  get_some(keys, all, values);
+  return values;
+}
+
+void generation_reader::get_some(std::span<const std::string> keys, std::span<std::size_t> positions,
+                                 std::span<std::optional<std::string>> values) const {
   // RocksDB would sort them too, at several times the cost.
-  std::vector<std::size_t> order(keys.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::ranges::sort(order, key_less{}, [&](std::size_t i) { return std::string_view{keys[i]}; });
+  std::ranges::sort(positions, key_less{}, [&](std::size_t i) { return std::string_view{keys[i]}; });
+  std::size_t bytes = 0;
+  for (const auto i : positions)
+    bytes += 1 + keys[i].size();
   std::string whole;
-  for (const auto i : order)
+  whole.reserve(bytes);
+  for (const auto i : positions)
     (whole += generation_) += keys[i];
   std::vector<rocksdb::Slice> slices;
-  slices.reserve(keys.size());
-  for (const auto* at = whole.data(); const auto i : order)
+  slices.reserve(positions.size());
+  for (const auto* at = whole.data(); const auto i : positions)
     at += slices.emplace_back(at, 1 + keys[i].size()).size();
-  std::vector<rocksdb::PinnableSlice> found(keys.size());
-  std::vector<rocksdb::Status> states(keys.size());
-  database_.db().MultiGet(options_, database_.family(0), keys.size(), slices.data(), found.data(),
+  std::vector<rocksdb::PinnableSlice> found(positions.size());
+  std::vector<rocksdb::Status> states(positions.size());
+  database_.db().MultiGet(options_, database_.family(0), positions.size(), slices.data(), found.data(),
                           states.data(), true);
-  std::vector<std::optional<std::string>> values(keys.size());
-  for (std::size_t i = 0; i < keys.size(); ++i) {
+  for (std::size_t i = 0; i < positions.size(); ++i) {
     if (states[i].IsNotFound())
       continue;
     must_be_read(states[i]);
-    values[order[i]] = found[i].IsPinned() ? found[i].ToString() : std::move(*found[i].GetSelf());
+    values[positions[i]] = found[i].IsPinned() ? found[i].ToString() : std::move(*found[i].GetSelf());
   }
-  return values;
 }
 
 void generation_reader::scan(std::string_view from, std::string_view to,

@@ -30,6 +30,9 @@ public:
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   [[nodiscard]] std::vector<std::optional<std::string>> get_many(std::span<const std::string> keys) const;
+  /// Reads the keys at `positions` into the same positions of `values`, which must be unset. Reorders `positions`.
+  void get_some(std::span<const std::string> keys, std::span<std::size_t> positions,
+                std::span<std::optional<std::string>> values) const;
   void scan(std::string_view from, std::string_view to,
             const std::function<bool(std::string_view, std::string_view)>& pair) const;
   /// Like `scan`, but returns a failed read. The rows before it have been delivered, and are correct.

@@ -226,16 +226,13 @@ std::vector<std::optional<std::string>> rocks_store::get_many(std::span<const st
     });
   if (places.empty())
     return values;
-  std::vector<std::string> missed;
+  std::vector<std::string_view> missed;
   missed.reserve(places.size());
   for (const auto i : places)
-    missed.push_back(keys[i]);
-  memtable_->prefetch(std::vector<std::string_view>(missed.begin(), missed.end()));
-  auto stored = generation_reader{*database_, generation_, nullptr}.get_many(missed);
-  for (std::size_t i = 0; i < missed.size(); ++i) {
-    rows_->offer(missed[i], stamp, stored[i]);
-    values[places[i]] = std::move(stored[i]);
-  }
+    missed.emplace_back(keys[i]);
+  memtable_->prefetch(missed);
+  generation_reader{*database_, generation_, nullptr}.get_some(keys, places, values);
+  rows_->offer_many(keys, places, stamp, values);
   return values;
 }
 

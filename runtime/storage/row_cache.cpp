@@ -4,6 +4,8 @@
 #include "actors/ensure.hpp"
 #include "actors/hash.hpp"
 
+#include <bit>
+
 namespace quorate {
 
 namespace {
@@ -66,26 +68,39 @@ void row_cache_budget::evict_excess() {
   }
 }
 
-/// Locks a stripe, and accounts for the change of its size.
+/// Locks stripes in ascending order, and accounts for the change of their size.
 class row_cache::change_lock {
 public:
-  change_lock(row_cache& cache, stripe& part)
-      : cache_(cache), part_(part), lock_(part.mutex), before_(part.rows.bytes()) {}
-  ~change_lock() {
-    // A negative difference wraps around, and so does the sum.
-    if (const auto difference = part_.rows.bytes() - before_; difference != 0) {
-      cache_.bytes_ += difference;
-      cache_.budget_->bytes_ += difference;
+  change_lock(row_cache& cache, stripe_set parts) : cache_(cache), parts_(parts) {
+    for (auto rest = parts_; rest != 0; rest &= rest - 1) {
+      first_of(rest).mutex.lock();
+      before_ += first_of(rest).rows.bytes();
     }
+  }
+  change_lock(row_cache& cache, const stripe& part) : change_lock(cache, cache.set_of(part)) {}
+  ~change_lock() {
+    std::size_t after = 0;
+    for (auto rest = parts_; rest != 0; rest &= rest - 1)
+      after += first_of(rest).rows.bytes();
+    // A negative difference wraps around, and so does the sum.
+    if (after != before_) {
+      cache_.bytes_ += after - before_;
+      cache_.budget_->bytes_ += after - before_;
+    }
+    for (auto rest = parts_; rest != 0; rest &= rest - 1)
+      first_of(rest).mutex.unlock();
   }
   change_lock(const change_lock&) = delete;
   change_lock& operator=(const change_lock&) = delete;
 
 private:
+  [[nodiscard]] stripe& first_of(stripe_set parts) const {
+    return cache_.stripes_[static_cast<std::size_t>(std::countr_zero(parts))];
+  }
+
   row_cache& cache_;
-  stripe& part_;
-  std::lock_guard<std::mutex> lock_;
-  std::size_t before_;
+  stripe_set parts_;
+  std::size_t before_ = 0;
 };
 
 row_cache::row_cache(std::shared_ptr<row_cache_budget> budget)
@@ -101,10 +116,37 @@ row_cache::~row_cache() {
   budget_->bytes_ -= bytes_;
 }
 
-row_cache::place row_cache::place_of(std::string_view key) {
-  const auto hash = hash_bytes(hash_bytes(seed_, key), {});
+std::uint64_t row_cache::hash_of(std::string_view key) const {
+  return hash_bytes(hash_bytes(seed_, key), {});
+}
+
+row_cache::place row_cache::place_of(std::uint64_t hash) {
   auto& part = stripes_[(hash >> 32) % stripe_count];
   return {part, part.written[(hash >> 48) % stamps_per_stripe], static_cast<std::uint32_t>(hash)};
+}
+
+template <class KeyAt, class Visit>
+void row_cache::visit_locked(std::size_t count, KeyAt key_at, Visit visit) {
+  std::array<std::uint64_t, keys_per_lock_max> buffer;
+  for (std::size_t first = 0; first < count; first += buffer.size()) {
+    const auto hashes = std::span{buffer}.first(std::min(buffer.size(), count - first));
+    stripe_set parts = 0;
+    for (std::size_t i = 0; i < hashes.size(); ++i) {
+      hashes[i] = hash_of(key_at(first + i));
+      const auto& part = place_of(hashes[i]).part;
+      __builtin_prefetch(&part, 1);
+      __builtin_prefetch(&part.absent, 1);
+      parts |= set_of(part);
+    }
+    // Locking between two keys would wait for the first one's memory.
+    const change_lock lock{*this, parts};
+    for (const auto hash : hashes)
+      place_of(hash).part.rows.prefetch_slot(place_of(hash).hash);
+    for (const auto hash : hashes)
+      place_of(hash).part.rows.prefetch_row(place_of(hash).hash);
+    for (std::size_t i = 0; i < hashes.size(); ++i)
+      visit(first + i, place_of(hashes[i]));
+  }
 }
 
 std::vector<std::size_t> row_cache::find_many(std::span<const std::string> keys, write_stamp reader,
@@ -112,32 +154,16 @@ std::vector<std::size_t> row_cache::find_many(std::span<const std::string> keys,
   ENSURE(keys.size() == values.size(), "the row cache needs room for one value per key");
   std::vector<std::size_t> missed;
   missed.reserve(keys.size());
-  std::vector<place> places;
-  places.reserve(keys.size());
-  for (const auto& key : keys)
-    places.push_back(place_of(key));
-  for (std::size_t first = 0; first < keys.size(); first += keys_per_lock_max) {
-    const auto some = std::span{places}.subspan(first, std::min(keys_per_lock_max, keys.size() - first));
-    // Locking between two keys would wait for the first one's memory. Stripes are locked in ascending order.
-    std::array<std::unique_lock<std::mutex>, stripe_count> locks;
-    for (const auto& at : some)
-      locks[static_cast<std::size_t>(&at.part - stripes_.data())] = {at.part.mutex, std::defer_lock};
-    for (auto& lock : locks)
-      if (lock.mutex() != nullptr)
-        lock.lock();
-    for (const auto& at : some)
-      at.part.rows.prefetch_slot(at.hash);
-    for (const auto& at : some)
-      at.part.rows.prefetch_row(at.hash);
-    for (auto i = first; i < first + some.size(); ++i)
-      if (!find_at(places[i], keys[i], reader, values[i]))
-        missed.push_back(i);
-  }
+  const auto key_at = [&](std::size_t i) { return std::string_view{keys[i]}; };
+  visit_locked(keys.size(), key_at, [&](std::size_t i, const place& at) {
+    if (!find_at(at, keys[i], reader, values[i]))
+      missed.push_back(i);
+  });
   return missed;
 }
 
 bool row_cache::find(std::string_view key, write_stamp reader, std::optional<std::string>& value) {
-  const auto at = place_of(key);
+  const auto at = place_of(hash_of(key));
   const std::lock_guard lock{at.part.mutex};
   return find_at(at, key, reader, value);
 }
@@ -156,18 +182,32 @@ bool row_cache::find_at(const place& at, std::string_view key, write_stamp reade
 }
 
 void row_cache::offer(std::string_view key, write_stamp reader, const std::optional<std::string>& value) {
-  if (value ? key.size() + value->size() > row_table::row_bytes_max : key.size() > absent_key_bytes_max)
-    return;
-  const auto at = place_of(key);
   {
+    const auto at = place_of(hash_of(key));
     const change_lock lock{*this, at.part};
-    if (at.written > reader || erased_.covers(key, reader))
-      return;
-    if (!value)
-      make_room_for_absent(at);
-    at.part.rows.put(key, at.hash, value ? &*value : nullptr, reader);
+    offer_at(at, key, reader, value);
   }
   budget_->evict_excess();
+}
+
+void row_cache::offer_many(std::span<const std::string> keys, std::span<const std::size_t> positions,
+                           write_stamp reader, std::span<const std::optional<std::string>> values) {
+  const auto key_at = [&](std::size_t i) { return std::string_view{keys[positions[i]]}; };
+  visit_locked(positions.size(), key_at, [&](std::size_t i, const place& at) {
+    offer_at(at, key_at(i), reader, values[positions[i]]);
+  });
+  budget_->evict_excess();
+}
+
+void row_cache::offer_at(const place& at, std::string_view key, write_stamp reader,
+                         const std::optional<std::string>& value) {
+  if (value ? key.size() + value->size() > row_table::row_bytes_max : key.size() > absent_key_bytes_max)
+    return;
+  if (at.written > reader || erased_.covers(key, reader))
+    return;
+  if (!value)
+    make_room_for_absent(at);
+  at.part.rows.put(at.part.rows.find(key, at.hash), key, at.hash, value ? &*value : nullptr, reader);
 }
 
 void row_cache::make_room_for_absent(const place& at) {
@@ -184,26 +224,26 @@ void row_cache::make_room_for_absent(const place& at) {
 write_stamp row_cache::write(const store_batch& changes) {
   using kind = store_batch::op::kind;
   ++stamp_;
-  for (const auto& op : changes.ops()) {
+  const auto key_at = [&](std::size_t i) { return std::string_view{changes.ops()[i].key}; };
+  visit_locked(changes.ops().size(), key_at, [&](std::size_t i, const place& at) {
+    const auto& op = changes.ops()[i];
     if (op.what == kind::erase_range) {
       // With a new stamp, it also covers the earlier puts of this write.
       if (op.key < op.value)
         erased_.erase(op.key, op.value, ++stamp_);
       unswept_stripes_ = stripe_count + 1;
-      continue;
+      return;
     }
-    const auto at = place_of(op.key);
-    const change_lock lock{*this, at.part};
     at.written = stamp_;
     auto* row = at.part.rows.find(op.key, at.hash);
     if (row != nullptr && !row->exists)
       if (const auto listed = std::ranges::find(at.part.absent, at.hash); listed != at.part.absent.end())
         at.part.absent.erase(listed);
     if (row != nullptr && op.what == kind::put && op.key.size() + op.value.size() <= row_table::row_bytes_max)
-      at.part.rows.put(op.key, at.hash, &op.value, stamp_);
+      at.part.rows.put(row, op.key, at.hash, &op.value, stamp_);
     else if (row != nullptr)
       at.part.rows.erase(*row);
-  }
+  });
   sweep(slots_swept_per_row * changes.ops().size());
   budget_->evict_excess();
   return stamp_;

@@ -54,6 +54,9 @@ public:
                                                    std::span<std::optional<std::string>> values);
   /// Caches what the reader has found in the database, unless it is too large or may have changed.
   void offer(std::string_view key, write_stamp reader, const std::optional<std::string>& value);
+  /// The same for the keys and values at `positions`.
+  void offer_many(std::span<const std::string> keys, std::span<const std::size_t> positions,
+                  write_stamp reader, std::span<const std::optional<std::string>> values);
   /// Updates the cached rows, and returns the write's stamp. Other rows are not added, since most are never read.
   [[nodiscard]] write_stamp write(const store_batch& changes);
   /// The same for a write that replaces all rows.
@@ -73,15 +76,16 @@ public:
 
 private:
   friend class row_cache_budget;
-  static constexpr std::size_t stripe_count = 32;
+  using stripe_set = std::uint32_t;  ///< a bit for each stripe
+  static constexpr std::size_t stripe_count = 8 * sizeof(stripe_set);
   static constexpr std::size_t stamps_per_stripe = 32;
 
   struct stripe {
     std::mutex mutex;
     row_table rows;
-    std::array<write_stamp, stamps_per_stripe>
-        written{};                      ///< the last write to any key with that part of the hash
     std::vector<std::uint32_t> absent;  ///< the hashes of the keys that are cached as missing, oldest first
+    std::array<write_stamp, stamps_per_stripe>
+        written{};  ///< the last write to any key with that part of the hash
   };
   struct place {
     stripe& part;
@@ -90,7 +94,15 @@ private:
   };
   class change_lock;
 
-  [[nodiscard]] place place_of(std::string_view key);
+  [[nodiscard]] std::uint64_t hash_of(std::string_view key) const;
+  [[nodiscard]] place place_of(std::uint64_t hash);
+  [[nodiscard]] stripe_set set_of(const stripe& part) const { return 1U << (&part - stripes_.data()); }
+  /// Calls `visit(i, place)` for each `i` below `count` in order, with the stripe of `key_at(i)` locked.
+  template <class KeyAt, class Visit>
+  void visit_locked(std::size_t count, KeyAt key_at, Visit visit);
+  /// \pre the stripe has a change_lock
+  void offer_at(const place& at, std::string_view key, write_stamp reader,
+                const std::optional<std::string>& value);
   /// \pre the stripe is locked
   [[nodiscard]] bool find_at(const place& at, std::string_view key, write_stamp reader,
                              std::optional<std::string>& value) const;

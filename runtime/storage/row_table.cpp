@@ -29,10 +29,10 @@ write_stamp row_table::row::since() const {
   return stamp;
 }
 
-void row_table::put(std::string_view key, std::uint32_t hash, const std::string* value, write_stamp since) {
+void row_table::put(row* place, std::string_view key, std::uint32_t hash, const std::string* value,
+                    write_stamp since) {
   const auto value_size = value != nullptr ? value->size() : 0;
   ENSURE(key.size() + value_size <= row_bytes_max, "a row is too large for the row cache");
-  auto* place = find(key, hash);
   const auto had = place != nullptr ? allocated_bytes(key.size(), place->value_size) : 0;
   if (const auto needs = allocated_bytes(key.size(), value_size); place == nullptr || needs != had) {
     auto bytes = std::make_unique_for_overwrite<char[]>(needs);

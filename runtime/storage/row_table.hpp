@@ -60,7 +60,8 @@ public:
         __builtin_prefetch(one->bytes.get() + at);
   }
   /// Adds or replaces a row. A null `value` records that there is none. \pre the size is at most `row_bytes_max`
-  void put(std::string_view key, std::uint32_t hash, const std::string* value, write_stamp since);
+  /// \pre `place` is what `find` returns for the key
+  void put(row* place, std::string_view key, std::uint32_t hash, const std::string* value, write_stamp since);
   void erase(row& gone);
   /// Erases the rows that `is_unwanted` selects among `slots` slots from `first` on, and returns their number.
   template <class Selects>

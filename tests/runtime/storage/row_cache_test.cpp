@@ -137,6 +137,25 @@ TEST_CASE("a pinned view hides later writes from all who take a view") {
   CHECK(state->view()->get("k") == "new");
 }
 
+TEST_CASE("a write of hundreds of rows updates those that were offered together, in its order") {
+  row_cache cache{std::make_shared<row_cache_budget>(1 << 20)};
+  std::vector<std::string> keys;
+  std::vector<std::size_t> offered;
+  store_batch changes;
+  for (std::size_t i = 0; i < 600; ++i) {
+    changes.put(keys.emplace_back(key_of(i)), std::to_string(i));
+    if (i % 2 == 1)
+      offered.push_back(i);
+    if (i == 199)
+      changes.erase_range("k", "l");
+  }
+  std::vector<std::optional<std::string>> values(keys.size());
+  cache.offer_many(keys, offered, 0, values);
+  CHECK(cache.find_many(keys, cache.write(changes), values).size() == 400);
+  for (std::size_t i = 201; i < keys.size(); i += 2)
+    REQUIRE(values[i] == std::to_string(i));
+}
+
 TEST_CASE("an idle row cache gives its memory to a busy one") {
   const auto budget = std::make_shared<row_cache_budget>(1 << 20);
   {
