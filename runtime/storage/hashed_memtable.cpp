@@ -48,6 +48,8 @@ public:
     entry_ = entry_->older;
     if (entry_ == nullptr)
       next_key();
+    if (entry_ != nullptr && entry_->older != nullptr)
+      entry_->older->prefetch_key();
   }
   void Prev() override {
     entry_ = entry_->newer.load(std::memory_order_acquire);
@@ -104,11 +106,11 @@ private:
   }
   void next_key() {
     if (const auto ahead = ++passed_[current_] + prefetch_distance; ahead < runs_[current_].size()) {
-      __builtin_prefetch(runs_[current_][ahead]);
-      __builtin_prefetch(runs_[current_][ahead]->encoded() + sizeof(memtable_entry));
+      runs_[current_][ahead]->prefetch_key();
       // That oldest entry has arrived by now.
       const auto* newest =
           runs_[current_][ahead - prefetch_distance / 2]->newest.load(std::memory_order_relaxed);
+      __builtin_prefetch(newest);
       for (std::size_t at = 0; at < prefetched_entry_bytes; at += cache_line_bytes)
         __builtin_prefetch(newest->encoded() + at);
     }
@@ -166,10 +168,8 @@ public:
     for (const auto hash : hashes)
       __builtin_prefetch(&slots[hash & (slots.size() - 1)]);
     for (const auto hash : hashes)
-      if (const auto* oldest = probe(hash, [](const memtable_entry&) { return true; }).second) {
-        __builtin_prefetch(oldest);
-        __builtin_prefetch(oldest->encoded() + sizeof(memtable_entry));
-      }
+      if (const auto* oldest = probe(hash, [](const memtable_entry&) { return true; }).second)
+        oldest->prefetch_key();
   }
 
   rocksdb::KeyHandle Allocate(std::size_t bytes, char** encoded) override {

@@ -51,26 +51,27 @@ void sort_from(std::span<sort_item> items, std::size_t depth) {
   }
 }
 
+[[gnu::always_inline]] inline void prefetch_key_at(const memtable_keys::run& keys, std::size_t at) {
+  if (at < keys.size())
+    keys[at]->prefetch_key();
+}
+
 /// For each key of `shorter`, the number of smaller keys in `longer`. It skips ahead by the mean distance, and then bisects for
 /// all keys together, so that their cache misses overlap.
 std::vector<std::size_t> ranks_in(const memtable_keys::run& longer, const memtable_keys::run& shorter) {
   constexpr std::size_t ahead = 12;
-  const auto prefetch = [](const memtable_keys::run& keys, std::size_t at) {
-    if (at < keys.size())
-      __builtin_prefetch(keys[at]->encoded());
-  };
   const auto is_below = [&](std::size_t at, std::size_t i) {
     return at < longer.size() && key_less{}(longer[at]->key(), shorter[i]->key());
   };
   const auto stride = std::bit_ceil(longer.size() / (shorter.size() + 1));
   std::vector<std::size_t> ranks(shorter.size());
   for (std::size_t i = 0, rank = 0; i < shorter.size(); ranks[i++] = rank)
-    for (prefetch(shorter, i + ahead); is_below(rank + stride - 1, i); rank += stride)
-      prefetch(longer, rank + ahead * stride - 1);
+    for (prefetch_key_at(shorter, i + ahead); is_below(rank + stride - 1, i); rank += stride)
+      prefetch_key_at(longer, rank + ahead * stride - 1);
   for (auto step = stride / 2; step > 0; step /= 2)
     for (std::size_t i = 0; i < ranks.size(); ++i) {
       if (i + ahead < ranks.size())
-        prefetch(longer, ranks[i + ahead] + step - 1);
+        prefetch_key_at(longer, ranks[i + ahead] + step - 1);
       ranks[i] += is_below(ranks[i] + step - 1, i) ? step : 0;
     }
   return ranks;

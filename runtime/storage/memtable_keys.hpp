@@ -37,6 +37,11 @@ struct memtable_entry {
   [[nodiscard]] const char* encoded() const { return reinterpret_cast<const char*>(this + 1); }
   [[nodiscard]] tagged_key decode() const { return decode(encoded()); }
   [[nodiscard]] std::string_view key() const { return decode().key; }
+  /// Prefetches this header and a key of the usual length. GCC would drop a call that only prefetches.
+  [[gnu::always_inline]] void prefetch_key() const {
+    __builtin_prefetch(this);
+    __builtin_prefetch(encoded() + sizeof(memtable_entry));
+  }
 
   /// `encoded` begins with the length of the internal key as a varint.
   [[nodiscard]] static tagged_key decode(const char* encoded) {
