@@ -2,7 +2,6 @@
 #include "runtime/storage/empty_ranges.hpp"
 
 #include "actors/joined_key.hpp"
-#include "actors/key_less.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -29,8 +28,11 @@ void empty_ranges::begin_write(char generation, std::span<const std::string_view
     const joined_key whole{{&generation, 1}, key};
     if (!key_less{}(key, gap_from) && (next == ranges_.end() || key_less{}(whole.view(), next->first)))
       continue;
-    cut_out(whole.view());
     next = ranges_.upper_bound(whole.view());
+    if (next != ranges_.begin() && key_less{}(whole.view(), std::prev(next)->second.to)) {
+      cut_out(std::prev(next), whole.view());
+      next = ranges_.upper_bound(whole.view());
+    }
     gap_from = key;
   }
   evict();
@@ -95,10 +97,7 @@ void empty_ranges::split_at(const std::string& key) {
   }
 }
 
-void empty_ranges::cut_out(std::string_view key) {
-  const auto at = around(key);
-  if (at == ranges_.end())
-    return;
+void empty_ranges::cut_out(range_map::iterator at, std::string_view key) {
   // An old view also skips the rows that are newer than itself, and so reports ranges that are being filled.
   if (!at->second.confirmed && at->second.after_put && at->second.before_put) {
     ranges_.erase(at);

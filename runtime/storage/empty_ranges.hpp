@@ -3,6 +3,8 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "actors/key_less.hpp"
+
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -63,11 +65,11 @@ private:
 
     [[nodiscard]] bool holds_for(moment reader) const { return confirmed && since <= reader.low; }
   };
-  using range_map = std::map<std::string, range, std::less<>>;
+  using range_map = std::map<std::string, range, key_less>;
 
   [[nodiscard]] range_map::iterator around(std::string_view key);
   void split_at(const std::string& key);
-  void cut_out(std::string_view key);
+  void cut_out(range_map::iterator at, std::string_view key);
   void join_settled(const std::string& from, const std::string& to);
   void evict();
 
