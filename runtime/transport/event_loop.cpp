@@ -7,6 +7,8 @@
 #include <caf/actor_system.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/timerfd.h>
 
 #include <algorithm>
@@ -73,7 +75,7 @@ void event_loop::ring(time_point now) {
 // --- what is ready -------------------------------------------------------------------------------
 
 event_loop::event_loop(caf::actor_system* system)
-    : default_multiplexer(system), timer_(*this), waker_(new waker{*this}, false) {}
+    : default_multiplexer(system), timer_(*this), waker_(*this) {}
 
 event_loop::~event_loop() {
   take_posted();
@@ -82,9 +84,12 @@ event_loop::~event_loop() {
       caf::scheduler::abstract_coordinator::cleanup_and_release(what);
 }
 
-caf::resumable::resume_result event_loop::waker::resume(caf::execution_unit*, std::size_t) {
-  loop_.take_posted();
-  return done;
+event_loop::waker::waker(event_loop& loop) : event_handler(loop, ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
+  // CAF queues the handler's mask plus EPOLLIN, and then adds the descriptor to epoll if the handler's mask is 0.
+  eventbf(static_cast<int>(EPOLLET));
+  activate();
+  eventbf(0);
+  loop.handle_internal_events();
 }
 
 bool event_loop::is_own_thread() const {
@@ -101,21 +106,26 @@ void event_loop::exec_later(caf::resumable* what) {
     (kind == caf::resumable::function_object ? posted_here_ : ready_).push_back(what);
     return;
   }
-  auto first = false;
+  auto wakes = false;
   {
     const std::lock_guard lock{mutex_};
-    first = posted_.empty();
+    wakes = std::exchange(needs_waking_, false);
     posted_.push_back(what);
   }
-  if (!first)
-    return;
-  caf::intrusive_ptr_add_ref(static_cast<caf::resumable*>(waker_.get()));
-  default_multiplexer::exec_later(waker_.get());
+  if (wakes)
+    ::eventfd_write(waker_.fd(), 1);
+}
+
+bool event_loop::announce_sleep() {
+  const std::lock_guard lock{mutex_};
+  needs_waking_ = posted_.empty();
+  return needs_waking_;
 }
 
 void event_loop::take_posted() {
   {
     const std::lock_guard lock{mutex_};
+    needs_waking_ = false;
     taken_.swap(posted_);
   }
   ready_.insert(ready_.end(), taken_.begin(), taken_.end());
@@ -153,12 +163,13 @@ void event_loop::run_ready() {
 }
 
 void event_loop::turn(bool may_wait) {
-  const auto waits = may_wait && idle();
+  const auto waits = may_wait && idle() && announce_sleep();
   if (waits) {
     timer_.set(alarms_.empty() ? std::nullopt : std::optional{alarms_.begin()->first});
     handle_internal_events();
   }
   poll_once(waits);
+  take_posted();
   ++turns_;
   run_ready();
 }
@@ -174,8 +185,8 @@ void event_loop::run_once() {
 }
 
 void event_loop::run() {
-  // Until CAF has closed its own, and all sockets with it.
-  while (num_socket_handlers() > (timer_.is_heard() ? 1U : 0U))
+  // Until CAF has closed its own, and all sockets with it. The waker and the timer stay.
+  while (num_socket_handlers() > (timer_.is_heard() ? 2U : 1U))
     turn(true);
 }
 

@@ -43,14 +43,13 @@ public:
   [[nodiscard]] std::uint64_t turns() const { return turns_; }
 
 private:
-  /// What other threads send through CAF's pipe: one for all that they have posted until it is heard.
-  class waker final : public runnable {
+  /// Lets another thread end the loop's sleep. It is an edge-triggered eventfd, which is never read.
+  class waker final : public caf::io::network::event_handler {
   public:
-    explicit waker(event_loop& loop) : loop_(loop) {}
-    resume_result resume(caf::execution_unit*, std::size_t) override;
-
-  private:
-    event_loop& loop_;
+    explicit waker(event_loop& loop);
+    void handle_event(caf::io::network::operation) override {}
+    void removed_from_loop(caf::io::network::operation) override {}
+    void graceful_shutdown() override {}
   };
   /// Ends the loop's sleep when the next actor is due.
   class timer final : public caf::io::network::event_handler {
@@ -73,6 +72,8 @@ private:
   void turn(bool may_wait);
   void run_ready();
   void run_one(caf::resumable* what);
+  /// Returns false if other threads have posted work. Otherwise the next post wakes the loop.
+  [[nodiscard]] bool announce_sleep();
   void take_posted();
   void ring(time_point now);
   void add_alarm(caf::strong_actor_ptr who, time_point at);
@@ -89,7 +90,8 @@ private:
   std::mutex mutex_;
   std::vector<caf::resumable*> posted_;  ///< by other threads
   std::vector<caf::resumable*> taken_;   ///< of them, by the loop
-  caf::intrusive_ptr<waker> waker_;
+  bool needs_waking_ = false;            ///< guarded by `mutex_`, like `posted_`
+  waker waker_;
 };
 
 }  // namespace quorate

@@ -148,13 +148,22 @@ TEST_CASE("what actors on the loop say to each other costs no look at the socket
   CHECK(after - before < messages / 4);
 }
 
+TEST_CASE("each post wakes an idle loop, which then sleeps again") {
+  loop_system s;
+  const auto turns = [&] { return s.on_loop([loop = s.loop] { return loop->turns(); }); };
+  auto before = turns();
+  for (int i = 0; i < 200; ++i)
+    before = turns();
+  std::this_thread::sleep_for(20ms);
+  CHECK(turns() - before < 50);
+}
+
 TEST_CASE("a loop whose actors never fall silent hears others") {
   std::atomic<std::uint64_t> heard{0};
   loop_system s;
   const auto [one, two] = two_passers(s, heard);
   caf::anon_send(one, std::uint64_t{1} << 62);
   until([&] { return heard > 1'000; });
-  // These come through a pipe, which is one of the sockets.
   for (int i = 0; i < 20; ++i)
     CHECK(s.on_loop([] { return true; }));
   sleeper::notes notes;
