@@ -9,10 +9,13 @@
 namespace quorate {
 
 worker_pool::worker_pool(caf::actor_system& system, const char* name, std::size_t threads_max)
-    : caf::execution_unit(&system), name_(name), threads_max_(threads_max) {}
+    : caf::execution_unit(&system), name_(name), threads_max_(threads_max) {
+  ::sem_init(&ready_, 0, 0);
+}
 
 worker_pool::~worker_pool() {
   stop();
+  ::sem_destroy(&ready_);
 }
 
 void worker_pool::exec_later(caf::resumable* actor) {
@@ -37,7 +40,7 @@ void worker_pool::post(std::function<void()> work) {
     if (queue_.size() > idle_ && threads_.size() < threads_max_)
       threads_.push_back(system().launch_thread(name_, [this] { run(); }));
   }
-  ready_.notify_one();
+  ::sem_post(&ready_);
 }
 
 void worker_pool::stop() {
@@ -49,7 +52,8 @@ void worker_pool::stop() {
     dropped.swap(queue_);
     threads.swap(threads_);
   }
-  ready_.notify_all();
+  for (auto left = threads.size(); left > 0; --left)
+    ::sem_post(&ready_);
   for (auto& thread : threads)
     thread.join();
 }
@@ -60,7 +64,10 @@ void worker_pool::run() {
     {
       std::unique_lock lock{mutex_};
       ++idle_;
-      ready_.wait(lock, [&] { return stopping_ || !queue_.empty(); });
+      lock.unlock();
+      while (::sem_wait(&ready_) != 0)
+        ;  // interrupted by a signal
+      lock.lock();
       --idle_;
       if (stopping_)
         return;

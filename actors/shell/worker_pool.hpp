@@ -4,7 +4,8 @@
 
 #include <caf/execution_unit.hpp>
 
-#include <condition_variable>
+#include <semaphore.h>
+
 #include <deque>
 #include <functional>
 #include <mutex>
@@ -36,7 +37,8 @@ private:
   const char* name_;
   const std::size_t threads_max_;
   std::mutex mutex_;
-  std::condition_variable ready_;
+  /// Counts the queued work. A condition variable would cost each woken thread another system call.
+  sem_t ready_{};
   std::deque<std::function<void()>> queue_;
   std::size_t idle_ = 0;
   bool stopping_ = false;
