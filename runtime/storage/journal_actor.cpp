@@ -2,6 +2,7 @@
 #include "runtime/storage/journal_actor.hpp"
 
 #include "actors/shell/actor_exceptions.hpp"
+#include "actors/shell/io_bound.hpp"
 
 namespace quorate {
 
@@ -18,10 +19,13 @@ struct writer {
   journal_actor::behavior_type make_behavior() {
     end_with_exceptions(self_, setup_.fatal, name);
     return {[this](journal_write& msg) {
-      std::move(msg.ops.begin(), msg.ops.end(), std::back_inserter(ops_));
+      if (ops_.empty())
+        ops_ = std::move(msg.ops);
+      else
+        std::move(msg.ops.begin(), msg.ops.end(), std::back_inserter(ops_));
       sync_ = sync_ || msg.sync;
       if (msg.sync && msg.role)
-        waiting_.emplace_back(msg.role, msg.ticket);
+        waiting_.emplace_back(std::move(msg.role), msg.ticket);
       // Whatever waits in the mailbox shares the sync: that is the group commit.
       if (self_->mailbox().empty() || ops_.size() >= ops_per_commit)
         commit();
@@ -92,6 +96,9 @@ private:
 template <class Actor, class State, class Setup>
 Actor spawn_with(caf::actor_system& system, Setup setup) {
   using impl = typename Actor::template stateful_impl<State>;
+  // Without `lazy_init`, the first messages could block a thread of CAF's scheduler.
+  if (auto* unit = setup.unit)
+    return system.spawn<io_bound<impl>, caf::lazy_init>(unit, std::move(setup));
   return setup.detached ? system.spawn<impl, caf::detached>(std::move(setup))
                         : system.spawn<impl>(std::move(setup));
 }

@@ -16,6 +16,8 @@ struct journal_actor_setup {
       true;  ///< on a thread of its own, since commits block; false under a deterministic scheduler
   /// Called before and after each commit. `is_last`: no other save is waiting.
   std::function<void(bool has_ended, bool is_last)> committing = [](bool, bool) {};
+  /// If set, the actor runs there instead of being `detached`. It must outlive the actor.
+  caf::execution_unit* unit = nullptr;
 };
 
 /// Turns all waiting saves into one commit with one sync, then tells the roles.

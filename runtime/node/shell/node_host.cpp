@@ -124,6 +124,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
       spread_work(setup.node);
   }
   journal_actor_setup writer{setup.target, setup.fatal, setup.threads};
+  writer.unit = journal_pool_.get();
   intake_ = limit_intake(*environment_, setup, writer);
   environment_->journal = spawn_journal(system, std::move(writer));
   environment_->rows = spawn_row_reader(system, {setup.target, setup.fatal, setup.threads});
@@ -199,6 +200,8 @@ node_host::~node_host() {
 }
 
 void node_host::create_pools() {
+  journal_pool_ = std::make_unique<worker_pool>(system_, "journal", 1);
+  journal_pool_->post([] {});  // starts its thread
   const auto query_threads = std::clamp(own_limits().cpus / 2, 2U, 16U);
   query_pool_ = std::make_unique<worker_pool>(system_, "shard.query", query_threads);
   disk_pool_ = std::make_unique<worker_pool>(system_, "shard.disk", 2);
@@ -291,6 +294,7 @@ void node_host::stop() {
     execution_pool_->stop();
   query_pool_->stop();
   disk_pool_->stop();
+  journal_pool_->stop();
   long_query_pool_->stop();
   user_query_pool_->stop();
 }

@@ -133,6 +133,7 @@ private:
   std::unique_ptr<worker_pool> query_pool_;
   std::unique_ptr<worker_pool> disk_pool_;
   std::unique_ptr<worker_pool> long_query_pool_;  ///< for all groups
+  std::unique_ptr<worker_pool> journal_pool_;     ///< one thread, cheaper to wake than a detached actor's
   std::unique_ptr<user_query_pool> user_query_pool_;
   std::unique_ptr<user_query_pool> execution_pool_;  ///< null without an event loop
   std::shared_ptr<peer_intake> intake_;              ///< null without a disk
