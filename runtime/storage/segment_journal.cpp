@@ -45,9 +45,7 @@ std::string_view take_text(byte_reader& in) {
 void put_id(std::string& out, const group_batch_id& id) {
   if (id.group != group_id{0})
     put_little(out, id.group.value);
-  put_little(out, id.batch.node.value);
-  put_little(out, id.batch.boot.value);
-  put_little(out, id.batch.number);
+  put_little(out, id.batch.node.value, id.batch.boot.value, id.batch.number);
 }
 
 group_batch_id take_id(byte_reader& in, bool has_group) {
@@ -175,14 +173,14 @@ bool segment_journal::apply(const file& from, std::size_t at, std::string_view b
     switch (const auto kind = in.little<std::uint8_t>()) {
     case row_op: {
       std::string key{take_text(in)};
-      put(key, {std::string{take_text(in)}, std::nullopt, from.get()});
+      put(std::move(key), {std::string{take_text(in)}, std::nullopt, from.get()});
       break;
     }
     case batch_row_op:
     case shard_batch_row_op: {
       std::string key{take_text(in)};
       std::string value{take_text(in)};
-      put(key, {std::move(value), take_id(in, kind == shard_batch_row_op), from.get()});
+      put(std::move(key), {std::move(value), take_id(in, kind == shard_batch_row_op), from.get()});
       break;
     }
     case bytes_op:
@@ -227,15 +225,17 @@ status segment_journal::check_replayed() const {
 
 // --- what is in memory ---------------------------------------------------------------------------
 
-void segment_journal::put(const std::string& key, stored_row row) {
+void segment_journal::put(std::string key, stored_row row) {
   if (row.batch)
     ++batches_[*row.batch].rows;
   if (!replaying_)
     row.home->live_bytes += row_bytes(key, row.value);
-  const auto [known, fresh] = rows_.try_emplace(key);
-  if (!fresh) {
+  const auto kind = std::string_view{key}.substr(0, key_prefix_bytes + 1);
+  auto& known = hints_[std::hash<std::string_view>{}(kind) % hints_.size()];
+  known = rows_.try_emplace(known, std::move(key));
+  if (known->second.home != nullptr) {
     if (!replaying_)
-      known->second.home->live_bytes -= row_bytes(key, known->second.value);
+      known->second.home->live_bytes -= row_bytes(known->first, known->second.value);
     release(known->second);
   }
   known->second = std::move(row);
@@ -244,6 +244,7 @@ void segment_journal::put(const std::string& key, stored_row row) {
 void segment_journal::erase(const std::string& from, const std::string& to) {
   if (from >= to)
     return;
+  std::ranges::fill(hints_, rows_.end());
   auto it = rows_.lower_bound(from);
   while (it != rows_.end() && it->first < to) {
     if (!replaying_)
@@ -323,7 +324,7 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
         }
       }
       put_row(buffer_, op.key, op.value, batch);
-      put(op.key, {std::move(op.value), batch, head_.get()});
+      put(std::move(op.key), {std::move(op.value), batch, head_.get()});
     }
     failed_ = write(buffer_, false);
   }

@@ -85,7 +85,7 @@ private:
   [[nodiscard]] status check_replayed() const;
   [[nodiscard]] status go_on_behind(const segment_file::replayed& found);
 
-  void put(const std::string& key, stored_row row);
+  void put(std::string key, stored_row row);
   void erase(const std::string& from, const std::string& to);
   void release(const stored_row& row);
   /// Appends a batch's bytes to `buffer_`, and records where they will be in the newest file.
@@ -110,6 +110,8 @@ private:
   std::unordered_map<group_batch_id, stored_batch, group_batch_id::hash> batches_;
 
   // The writer's.
+  /// The row put last, by a hash of its key's beginning: a role mostly overwrites that row or appends to it.
+  std::vector<decltype(rows_)::iterator> hints_{64, rows_.end()};
   segment_directory directory_;
   file head_;
   std::uint64_t next_seq_ = 1;
