@@ -92,6 +92,9 @@ void shell_core::come_back() {
 
 bool shell_core::accepts(const origin& from, std::size_t wire_size) {
   start();
+  // Otherwise CAF would prepare an empty response, only to drop it.
+  if (auto* current = self_->current_mailbox_element(); current != nullptr && current->mid.is_async())
+    current->mid.mark_as_answered();
   if (wire_size > 0)
     environment_->links->received(from.node, wire_size);
   const auto verdict = filter_.check(from);
@@ -168,15 +171,14 @@ void shell_core::send(send_effect&& effect) {
   const auto address = address_of(effect.message.to(), identity_.at, effect.at);
   const auto size =
       effect.to.size() == 1 && effect.to.front() == identity_.self.node ? 0 : effect.message.wire_size();
-  const auto content = to_message(effect.message);
-  const auto tell = [&](node_id n) {
+  auto content = to_message(effect.message);
+  const auto tell = [&](node_id n, caf::message stamped) {
     auto* link = environment_->links->find(n);
     if (!link)
       return;
     const auto handle = link->find(address);
     if (!handle && address.epoch == epoch_id{0} && !link->on_demand())
       return;
-    auto stamped = content;
     if (address.group != group_id{0} && n != identity_.self.node) {
       const auto from = relayed_origin(stamp(), address);
       if (!from)
@@ -199,9 +201,9 @@ void shell_core::send(send_effect&& effect) {
     if (n == identity_.self.node)
       own = true;
     else
-      tell(n);
+      tell(n, content);
   if (own)
-    tell(identity_.self.node);
+    tell(identity_.self.node, std::move(content));
 }
 
 void shell_core::set_timer(const timer_effect& effect) {

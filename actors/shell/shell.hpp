@@ -16,6 +16,8 @@
 #include <caf/typed_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <deque>
 #include <optional>
@@ -219,11 +221,7 @@ public:
     return behavior(static_cast<typename R::handles*>(nullptr));
   }
 
-  caf::message to_message(box& message) override {
-    caf::message result;
-    convert(message, result, static_cast<typename R::out::sends*>(nullptr));
-    return result;
-  }
+  caf::message to_message(box& message) override { return convert(message, typename R::out::sends{}); }
 
 private:
   template <class... Ms>
@@ -298,16 +296,17 @@ private:
   }
 
   template <class... Ms>
-  void convert(box& message, caf::message& result, messages<Ms...>*) {
-    const auto done = (convert_one<Ms>(message, result) || ...);
-    QUORATE_ENSURE(done, "a role sends a message that it does not name");
+  caf::message convert(box& message, messages<Ms...> sent) {
+    using converter = caf::message (*)(const origin&, box&);
+    static constexpr std::array<converter, sizeof...(Ms)> converters{&convert_one<Ms>...};
+    const auto types = types_of(sent);
+    const auto found = std::ranges::find(types, &message.type());
+    QUORATE_ENSURE(found != types.end(), "a role sends a message that it does not name");
+    return converters.at(static_cast<std::size_t>(found - types.begin()))(stamp(), message);
   }
   template <class M>
-  bool convert_one(box& message, caf::message& result) {
-    if (!message.get<M>())
-      return false;
-    result = caf::make_message(stamp(), message.take<M>());
-    return true;
+  static caf::message convert_one(const origin& from, box& message) {
+    return caf::make_message(from, message.take<M>());
   }
 
   using joined = typename detail::joined_of<typename R::handles>::type;
