@@ -9,16 +9,27 @@
 
 namespace quorate {
 
+namespace {
+
+/// Returns the place of an address in a sorted list, and whether it is there.
+template <class Entries>
+auto locate_role(Entries& entries, const role_address& role) {
+  const auto first = std::ranges::partition_point(entries, [&](const auto& one) { return one.first < role; });
+  return std::pair{first, first != entries.end() && first->first == role};
+}
+
+}  // namespace
+
 caf::strong_actor_ptr link::find(const role_address& role) const {
   std::lock_guard lock{mutex_};
   return handle_of(role);
 }
 
 caf::strong_actor_ptr link::handle_of(const role_address& role) const {
-  auto found = handles_.find(role);
-  if (found == handles_.end() && role.group != group_id{0})
-    found = handles_.find(relay_address(role.role));
-  return found == handles_.end() ? nullptr : found->second;
+  auto place = locate_role(handles_, role);
+  if (!place.second && role.group != group_id{0})
+    place = locate_role(handles_, relay_address(role.role));
+  return place.second ? place.first->second : nullptr;
 }
 
 void link::add(const role_address& role, caf::strong_actor_ptr handle) {
@@ -28,7 +39,10 @@ void link::add(const role_address& role, caf::strong_actor_ptr handle) {
   std::vector<held> waited;
   {
     std::lock_guard lock{mutex_};
-    handles_[role] = handle;
+    if (const auto [place, exists] = locate_role(handles_, role); exists)
+      place->second = handle;
+    else
+      handles_.emplace(place, role, handle);
     for (auto& one : held_)
       if (is_for_it(one))
         waited.push_back(std::move(one));
@@ -75,7 +89,7 @@ void link::expire_held(time_point now) {
 void link::remove(const role_address& role) {
   caf::strong_actor_ptr old;
   std::lock_guard lock{mutex_};
-  if (const auto found = handles_.find(role); found != handles_.end()) {
+  if (const auto [found, exists] = locate_role(handles_, role); exists) {
     old = std::move(found->second);
     handles_.erase(found);
   }
@@ -83,7 +97,7 @@ void link::remove(const role_address& role) {
 
 void link::reset() {
   // Destroyed outside of the lock: dropping a proxy may run code of CAF's.
-  handle_map old;
+  std::vector<entry> old;
   std::vector<held> waited;
   {
     std::lock_guard lock{mutex_};
@@ -97,13 +111,13 @@ void link::reset() {
 
 link::handle_map link::handles() const {
   std::lock_guard lock{mutex_};
-  return handles_;
+  return {handles_.begin(), handles_.end()};
 }
 
 link::handle_map link::handles(group_id group) const {
   std::lock_guard lock{mutex_};
   handle_map out;
-  for (auto it = handles_.lower_bound({group, epoch_id{0}, role_kind{}});
+  for (auto it = locate_role(handles_, {group, epoch_id{0}, role_kind{}}).first;
        it != handles_.end() && it->first.group == group; ++it)
     out.insert(*it);
   return out;

@@ -80,7 +80,8 @@ private:
 
   const std::size_t bytes_max_;
   mutable std::mutex mutex_;
-  handle_map handles_;
+  using entry = std::pair<role_address, caf::strong_actor_ptr>;
+  std::vector<entry> handles_;  ///< sorted by address
   std::vector<held> held_;
   std::atomic<bool> on_demand_{false};
   std::atomic<std::size_t> in_flight_{0};
