@@ -4,8 +4,9 @@
 
 #include "actors/ids.hpp"
 
-#include <map>
+#include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace quorate {
@@ -14,33 +15,32 @@ namespace quorate {
 /// keeps that away from the runtime's own timers, of which one per role suffices.
 class timers {
 public:
-  void set(timer_tag tag, time_point at) { due_[tag] = at; }
-  void cancel(timer_tag tag) { due_.erase(tag); }
+  void set(timer_tag tag, time_point at) {
+    cancel(tag);
+    const entry added{at, tag};
+    due_.insert(std::ranges::lower_bound(due_, added), added);
+  }
+  void cancel(timer_tag tag) {
+    std::erase_if(due_, [tag](const entry& one) { return one.second == tag; });
+  }
 
   /// When the next one is due.
   [[nodiscard]] std::optional<time_point> next() const {
-    std::optional<time_point> result;
-    for (const auto& [tag, at] : due_)
-      if (!result || at < *result)
-        result = at;
-    return result;
+    return due_.empty() ? std::nullopt : std::optional{due_.front().first};
   }
 
   /// Removes and returns a timer that is due at `now`, the earliest first.
   [[nodiscard]] std::optional<timer_tag> pop(time_point now) {
-    auto first = due_.end();
-    for (auto i = due_.begin(); i != due_.end(); ++i)
-      if (i->second <= now && (first == due_.end() || i->second < first->second))
-        first = i;
-    if (first == due_.end())
+    if (due_.empty() || due_.front().first > now)
       return std::nullopt;
-    const auto tag = first->first;
-    due_.erase(first);
+    const auto tag = due_.front().second;
+    due_.erase(due_.begin());
     return tag;
   }
 
 private:
-  std::map<timer_tag, time_point> due_;
+  using entry = std::pair<time_point, timer_tag>;
+  std::vector<entry> due_;  ///< sorted
 };
 
 }  // namespace quorate
