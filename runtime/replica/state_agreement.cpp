@@ -19,7 +19,12 @@ state_agreement::state_agreement(node_id self, const std::vector<node_id>& membe
     : self_(self), members_(members), own_kept_(memory.of("replica.hashes_max", own_kept)) {}
 
 void state_agreement::own(log_index at, std::uint64_t hash) {
-  own_.insert_or_assign(own_.end(), at, hash);
+  if (own_.empty() || own_.back().first < at)
+    own_.emplace_back(at, hash);
+  else if (const auto place = std::ranges::lower_bound(own_, at, {}, &own_hash::first); place->first == at)
+    place->second = hash;
+  else
+    own_.emplace(place, at, hash);
   // One hash decides nothing among several members. A later report of this index is news by itself.
   if (members_.size() == 1 || std::ranges::any_of(told_, [at](const auto& told) {
         return !told.second.empty() && told.second.rbegin()->first >= at;
@@ -30,12 +35,12 @@ void state_agreement::own(log_index at, std::uint64_t hash) {
     all_again_ = true;
   }
   if (own_.size() > own_kept_)
-    own_.erase(own_.begin());
+    own_.pop_front();
 }
 
 std::optional<std::uint64_t> state_agreement::own_at(log_index at) const {
-  const auto found = own_.find(at);
-  return found == own_.end() ? std::nullopt : std::optional{found->second};
+  const auto found = std::ranges::lower_bound(own_, at, {}, &own_hash::first);
+  return found == own_.end() || found->first != at ? std::nullopt : std::optional{found->second};
 }
 
 std::vector<std::pair<log_index, std::uint64_t>> state_agreement::newest(std::size_t most) const {

@@ -5,6 +5,7 @@
 #include "actors/ids.hpp"
 #include "actors/role_limits.hpp"
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -67,7 +68,8 @@ private:
   node_id self_;
   std::vector<node_id> members_;
   std::size_t own_kept_;
-  std::map<log_index, std::uint64_t> own_;                      ///< the newest
+  using own_hash = std::pair<log_index, std::uint64_t>;
+  std::deque<own_hash> own_;                                    ///< the newest, sorted
   std::map<node_id, std::map<log_index, std::uint64_t>> told_;  ///< by others, the newest of each
   /// Since the last verdict. Where all say the same, what was said before says nothing new: members tell of their states many times a second.
   std::set<log_index> news_;
