@@ -181,8 +181,8 @@ void replica::serve_desk(out& o) {
   for (const auto& line : steps.warnings)
     o.note(severity::warning, line);
   propose fresh;
-  for (auto& planned : steps.commands) {
-    auto c = command_intake::as_ordered(std::move(planned), group());
+  for (const auto& planned : steps.commands) {
+    auto c = command_intake::as_ordered(planned, group());
     // An observer describes itself through a member, and sees the result in the record.
     if (!is_member()) {
       o.send_now(reads_.next_member(group()), handover{{std::move(c)}});
