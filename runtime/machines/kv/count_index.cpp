@@ -33,7 +33,9 @@ bool has_rows(const store_view& rows, std::string_view from, std::string_view to
 class count_tree_writer {
 public:
   count_tree_writer(machine_state& rows, count_root& root, const count_index_shape& shape)
-      : rows_(rows), root_(root), shape_(shape) {}
+      : rows_(rows), root_(root), shape_(shape),
+        split_rows_(rows.level() >= pending_notes_level ? shape.split_rows : shape.range_rows_max),
+        part_rows_(rows.level() >= pending_notes_level ? shape.part_rows : shape.range_rows_max / 2) {}
 
   /// Returns the tally of the whole tree. \pre `changes` is sorted by key
   key_tally apply(tally_changes changes) {
@@ -55,7 +57,7 @@ private:
     for (const auto& change : changes)
       child.tally += change.second;
     // Deleted keys count half: the next compaction removes them, and the parts would be joined again.
-    if (child.tally.rows + child.tally.live > 2 * shape_.range_rows_max)
+    if (child.tally.rows + child.tally.live > 2 * split_rows_)
       split_range(child, out);
     if (child.tally.rows != 0)
       out.push_back(child);
@@ -90,18 +92,18 @@ private:
     if (children.size() < 2 || children.back().node != 0)
       return;
     const auto both = tally_of(std::span{children}.last(2));
-    if (both.rows > shape_.range_rows_max / 2)
+    if (both.rows > part_rows_)
       return;
     children.pop_back();
     children.back().tally = both;
   }
 
-  /// Moves half-full ranges from the front of `rest` to `out`, until `rest` is small enough.
+  /// Moves ranges of `part_rows_` from the front of `rest` to `out`, until `rest` is small enough.
   void split_range(count_child& rest, count_children& out) {
     key_tally passed;
     std::string previous;
     scan_tallies(rows_, rest.first, {}, [&](std::string_view key, key_tally row) {
-      if (passed.rows == shape_.range_rows_max / 2) {
+      if (passed.rows == part_rows_) {
         out.push_back({rest.first, 0, passed});
         rest.tally += {-passed.rows, -passed.live};
         passed = {};
@@ -109,8 +111,9 @@ private:
         rest.first = texts_.emplace_back(key.begin(), std::ranges::mismatch(key, previous).in1 + 1);
       }
       passed += row;
-      previous = key;
-      return rest.tally.rows > shape_.range_rows_max;
+      if (passed.rows == part_rows_)
+        previous = key;
+      return rest.tally.rows > 2 * part_rows_;
     });
   }
 
@@ -132,6 +135,8 @@ private:
   machine_state& rows_;
   count_root& root_;
   const count_index_shape& shape_;
+  std::int64_t split_rows_;
+  std::int64_t part_rows_;
   std::deque<std::string> texts_;
 };
 
@@ -206,11 +211,12 @@ void count_index::extend(const store_view& rows, count_root& root) {
 }
 
 void count_index::save(machine_state& rows, std::uint64_t keys) {
-  const auto is_building = is_due(rows, keys, rows.level());
-  const auto before = is_building || !notes_.empty() ? read_count_root(rows) : std::nullopt;
-  if (!before && !is_building)
-    return notes_.clear();
+  const auto is_wanted = rows.level() >= count_index_level && keys >= shape_.keys_min;
+  const auto before = is_wanted || !notes_.empty() ? read_count_root(rows) : std::nullopt;
   auto root = before.value_or(count_root{});
+  const auto is_building = is_wanted && root.unindexed_from;
+  if (!is_building && (!before || notes_.empty()))
+    return notes_.clear();
   if (root.unindexed_from) {
     extend(rows, root);
   } else if (rows.level() >= pending_notes_level && keys >= shape_.keys_min &&

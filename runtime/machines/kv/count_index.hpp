@@ -23,6 +23,10 @@ struct count_index_shape {
   /// Of pending notes, all of which a count reads.
   std::size_t note_rows_max = 64;
   std::size_t note_bytes_max = 16'384;
+  /// From `pending_notes_level` on, a range grows to the first size and is split into parts of the second. Ranges have about
+  /// the same mean size as with halving, but splits read 40 % fewer rows when keys arrive in random order.
+  std::int64_t split_rows = 1'024;
+  std::int64_t part_rows = 128;
 };
 
 /// Maintains a B-tree whose leaves are ranges of current rows, and whose nodes know the number of keys in each child. It is

@@ -72,7 +72,9 @@ TEST_CASE("a tiny count index agrees with a scan while it is built, grows and sh
                        .keys_min = 40,
                        .rows_per_step = 3,
                        .note_rows_max = 3,
-                       .note_bytes_max = 100}};
+                       .note_bytes_max = 100,
+                       .split_rows = 4,
+                       .part_rows = seed % 2 == 0 ? 2 : 1}};
     head h;
     auto was_complete = false;
     for (int round = 0; round < 150; ++round) {
@@ -156,6 +158,26 @@ TEST_CASE("the count index is built in steps from level 6 on, and goes with the 
     store.execute_batch({});
   CHECK(!has_index_rows(store));
   CHECK(count_of(store, {}) == 1);
+}
+
+TEST_CASE("from level 7 on, a growing store reads fewer rows to split its ranges") {
+  const auto rows_read = [](std::uint32_t level) {
+    applied_store store;
+    store.level = level;
+    std::size_t rows = 0;
+    std::vector<std::string> puts;
+    for (std::uint64_t i = 0; i < 20'000; ++i) {
+      puts.push_back(put(key_of(i * 7'919 % 20'000), "v"));
+      if (puts.size() == 200) {
+        store.execute_batch(std::exchange(puts, {}));
+        rows += store.scanned;
+      }
+    }
+    CHECK(count_of(store, {key_of(123), key_of(19'000)}) == 18'877);
+    CHECK(store.scanned < 2'100);
+    return rows;
+  };
+  CHECK(rows_read(7) < rows_read(6));
 }
 
 TEST_CASE("from level 7 on, the tree changes once for many batches of new keys, and counts stay exact") {
