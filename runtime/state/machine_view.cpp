@@ -94,6 +94,11 @@ std::optional<std::size_t> batch_state::fetched_slot(std::string_view key) const
   return std::nullopt;
 }
 
+std::uint32_t batch_state::fetched_position(std::string_view key) const {
+  const auto slot = fetched_slot(key);
+  return slot && fetched_slots_[*slot] < fetched_.size() ? fetched_slots_[*slot] : free_slot;
+}
+
 std::optional<std::string> batch_state::get(std::string_view key) const {
   const auto own = changes_.lower_bound(key);
   if (remembers_vacant_)
@@ -102,14 +107,42 @@ std::optional<std::string> batch_state::get(std::string_view key) const {
     return own->second;
   if (!erased_.empty() && erased_.around(key) != nullptr)
     return std::nullopt;
-  if (const auto slot = fetched_slot(key); slot && fetched_slots_[*slot] < fetched_.size())
-    return fetched_[fetched_slots_[*slot]];
+  if (const auto at = fetched_position(key); at != free_slot)
+    return fetched_[at];
   return below_.get(key);
 }
 
-void batch_state::prefetch(std::vector<std::string> keys) {
-  fetched_.clear();
+void batch_state::change(std::string&& key, std::optional<std::string>&& value) {
+  if (!vacant_.empty())
+    update_vacant(key, value.has_value());
+  if (const auto at = writes_in_place_ ? fetched_position(key) : free_slot; at != free_slot) {
+    overwritten_.push_back(at);
+    fetched_[at] = std::move(value);
+  } else {
+    changes_.insert_or_assign(last_read_, std::move(key), std::move(value));
+  }
+}
+
+void batch_state::order_changes() const {
+  if (!writes_in_place_)
+    return;
+  for (const auto at : overwritten_)
+    changes_.try_emplace(fetched_keys_[at], std::move(fetched_[at]));
+  overwritten_.clear();
+  writes_in_place_ = false;
+}
+
+void batch_state::forget_fetched() {
+  fetched_slots_.clear();
   fetched_keys_.clear();
+  fetched_.clear();
+  overwritten_.clear();
+  writes_in_place_ = false;
+}
+
+void batch_state::prefetch(std::vector<std::string> keys) {
+  order_changes();
+  forget_fetched();
   fetched_keys_.reserve(keys.size());
   fetched_slots_.assign(std::bit_ceil(4 * keys.size()), free_slot);
   for (auto& key : keys)
@@ -118,6 +151,8 @@ void batch_state::prefetch(std::vector<std::string> keys) {
       fetched_keys_.push_back(std::move(key));
     }
   fetched_ = below_.get_many(fetched_keys_);
+  overwritten_.reserve(keys.size());
+  writes_in_place_ = remembers_vacant_ && changes_.empty() && erased_.empty();
 }
 
 void batch_state::update_vacant(const std::string& key, bool has_row) {
@@ -130,6 +165,7 @@ void batch_state::update_vacant(const std::string& key, bool has_row) {
 void batch_state::erase_range(std::string from, std::string to) {
   if (!to.empty() && to <= from)
     return;
+  order_changes();
   changes_.erase(changes_.lower_bound(from), to.empty() ? changes_.end() : changes_.lower_bound(to));
   last_read_ = changes_.end();
   erased_.add(std::move(from), std::move(to));
@@ -137,6 +173,7 @@ void batch_state::erase_range(std::string from, std::string to) {
 
 void batch_state::scan(std::string_view from, std::string_view to,
                        const std::function<bool(std::string_view, std::string_view)>& pair) const {
+  order_changes();
   std::string after_vacant;
   if (const auto* vacant = vacant_.around(from)) {
     if (vacant->second.empty())
@@ -196,6 +233,7 @@ void batch_state::scan(std::string_view from, std::string_view to,
 
 std::optional<std::pair<std::string, std::string>> batch_state::last(std::string_view from,
                                                                      std::string_view upto) const {
+  order_changes();
   std::string start_of_vacant;
   if (const auto* vacant = vacant_.around(upto)) {
     if (vacant->first <= from)
@@ -252,17 +290,28 @@ void batch_state::keep(store_batch& to, std::string_view prefix) {
                    end.empty() ? store_keys::end_of(prefix) : std::string{prefix} + end);
   }
   erased_.clear();
-  for (auto& [key, value] : changes_) {
-    auto whole = prefixed(prefix, key);
+  const auto add = [&to](std::string&& whole, std::optional<std::string>& value) {
     if (value)
       to.put(std::move(whole), std::move(*value));
     else
       to.erase(std::move(whole));
+  };
+  std::ranges::sort(overwritten_, key_less{},
+                    [this](auto at) { return std::string_view{fetched_keys_[at]}; });
+  overwritten_.erase(std::unique(overwritten_.begin(), overwritten_.end()), overwritten_.end());
+  auto other = changes_.begin();
+  for (const auto at : overwritten_) {
+    for (; other != changes_.end() && key_less{}(other->first, fetched_keys_[at]); ++other)
+      add(prefixed(prefix, other->first), other->second);
+    add(std::move(fetched_keys_[at].insert(0, prefix)), fetched_[at]);
   }
+  for (; other != changes_.end(); ++other)
+    add(prefixed(prefix, other->first), other->second);
   undo();
 }
 
 void batch_state::keep(batch_state& to) {
+  order_changes();
   for (const auto& [from, end] : erased_.list())
     to.erase_range(from, end);
   erased_.clear();

@@ -62,35 +62,44 @@ public:
     last_read_ = changes_.end();
     erased_.clear();
     vacant_.clear();
+    forget_fetched();
   }
-  void allow_concurrent_reads() { remembers_vacant_ = false; }
+  void allow_concurrent_reads() {
+    order_changes();
+    remembers_vacant_ = false;
+  }
 
 private:
-  void change(std::string&& key, std::optional<std::string>&& value) {
-    if (!vacant_.empty())
-      update_vacant(key, value.has_value());
-    changes_.insert_or_assign(last_read_, std::move(key), std::move(value));
-  }
+  void change(std::string&& key, std::optional<std::string>&& value);
+  /// Moves the rows of `overwritten_` to `changes_`, where later writes go too.
+  void order_changes() const;
+  void forget_fetched();
   void update_vacant(const std::string& key, bool has_row);
   /// The last pair of the view below with a key in [from, before).
   [[nodiscard]] std::optional<std::pair<std::string, std::string>> last_below(std::string_view from,
                                                                               std::string_view before) const;
   /// The slot that has the key, or the free one where it belongs.
   [[nodiscard]] std::optional<std::size_t> fetched_slot(std::string_view key) const;
+  /// The key's position in `fetched_`, or `free_slot`.
+  [[nodiscard]] std::uint32_t fetched_position(std::string_view key) const;
 
   static constexpr std::uint32_t free_slot = UINT32_MAX;
 
   const store_view& below_;
   std::uint32_t level_;
   key_ranges erased_;  ///< of the view below; what was put there since is in `changes_`
-  std::map<std::string, std::optional<std::string>, key_less> changes_;
+  mutable std::map<std::string, std::optional<std::string>, key_less> changes_;
   /// Where the last `get` has ended in `changes_`. Most writes are to the row that was just read.
   mutable decltype(changes_)::const_iterator last_read_ = changes_.end();
   mutable key_ranges vacant_;  ///< a cache: with the changes applied, these ranges have no rows
   bool remembers_vacant_ = true;
   std::vector<std::uint32_t> fetched_slots_;  ///< a hash table of positions in the next two
   std::vector<std::string> fetched_keys_;
-  std::vector<std::optional<std::string>> fetched_;
+  mutable std::vector<std::optional<std::string>> fetched_;
+  /// Until an operation needs the order of keys, prefetched rows are changed in `fetched_`, which saves a tree node for each.
+  /// Invariant: while this is set, `erased_` is empty and `changes_` has no prefetched key.
+  mutable bool writes_in_place_ = false;
+  mutable std::vector<std::uint32_t> overwritten_;  ///< positions in `fetched_`, once for each write
 };
 
 /// The machine's part of a replica's store.

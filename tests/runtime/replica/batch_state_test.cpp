@@ -112,6 +112,45 @@ TEST_CASE("a batch sees its own writes, single ones and ranges, and leaves behin
   }
 }
 
+TEST_CASE("prefetching changes neither what a batch reads nor the sequence of its writes") {
+  const auto transcript = [](std::uint64_t seed, bool prefetches) {
+    prng random{seed};
+    memory_store below;
+    const machine_view part{below};
+    pairs model;
+    std::vector<std::optional<std::string>> seen;
+    for (std::uint64_t batch = 0; batch < 6; ++batch) {
+      batch_state state{&part};
+      const auto before = model;
+      for (int step = 0; step < 8; ++step) {
+        std::vector<std::string> keys(step == 0 || random.chance(5) ? 20 : 0);
+        for (auto& key : keys)
+          key = draw_key(random);
+        if (prefetches && !keys.empty())
+          state.prefetch(keys);
+        change(random, state, model);
+        seen.push_back(state.get(draw_key(random)));
+        if (random.chance(5))
+          compare(random, state, model);
+        if (random.chance(5)) {
+          state.undo();
+          model = before;
+        }
+      }
+      store_batch changes;
+      state.keep(changes, "m");
+      for (const auto& op : changes.ops())
+        seen.insert(seen.end(), {std::to_string(static_cast<int>(op.what)), op.key, op.value});
+      REQUIRE(!below.write(changes, log_index{batch}));
+    }
+    return seen;
+  };
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(2'000, 10); ++seed) {
+    CAPTURE(seed);
+    REQUIRE(transcript(seed, true) == transcript(seed, false));
+  }
+}
+
 TEST_CASE("a batch that takes many rows from either end reads each of them a few times") {
   struct counting_store : memory_store {
     void scan(std::string_view from, std::string_view to,
