@@ -13,6 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr std::uint8_t shown_flag = 0x80;  // beside a code
+constexpr std::size_t usual_record_bytes = 1'000;
 
 }  // namespace
 
@@ -103,7 +104,7 @@ void sessions::release(session& s, const slot& place) {
   if (place.what != slot::state::done)
     return;
   count(s, -static_cast<std::ptrdiff_t>(place.result.body.size()));
-  recorded_and_dropped_ = recorded_and_dropped_ || place.record == recording_;
+  recorded_and_dropped_ = recorded_and_dropped_ || (!recorded_.empty() && place.record == recording_);
   if (const auto live = live_.find(place.record); live != live_.end() && --live->second == 0) {
     emptied_.push_back(place.record);
     live_.erase(live);
@@ -180,6 +181,8 @@ void sessions::record(const command_id& id, log_index index, stored_outcome resu
   ENSURE(place.what == slot::state::running, "outcome of " + text(id) + " recorded twice");
   finish(found->second, place, index, std::move(result));
   recording_ = index;
+  if (recorded_.empty())
+    recorded_rows_.reserve(usual_record_bytes);
   recorded_.push_back(id);
   put_row(recorded_rows_, id, place.result);
 }
