@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/kv/batch.hpp"
 
+#include "actors/joined_key.hpp"
 #include "actors/limits.hpp"
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
@@ -46,10 +47,19 @@ batch::batch(machine_state& rows, const history_limits& history) : rows_(rows), 
     head_.layout = head_.keys == 0 ? row_layout::value_rows : row_layout::converting;
 }
 
+void batch::expect(std::span<const command_view> commands) {
+  // A change holds the new entry and the old one.
+  constexpr std::size_t metadata_bytes = 72;
+  std::size_t bytes = 0;
+  for (const auto& c : commands)
+    bytes += std::min(metadata_bytes + 2 * c.body.size(), 2 * inline_value_bytes_max);
+  changes_.reserve(std::min(bytes, change_row_bytes));
+}
+
 // --- changes of one key --------------------------------------------------------------------------
 
 batch::pair batch::find(std::string_view key) const {
-  pair out{rows_.get(row_key_.assign(current_prefix).append(key)), std::nullopt};
+  pair out{rows_.get(joined_key{current_prefix, key}.view()), std::nullopt};
   if (!out.row)
     return out;
   if (const auto e = stored_entry(*out.row); !e.deleted)

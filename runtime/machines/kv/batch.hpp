@@ -39,10 +39,8 @@ public:
   /// Does what `execute` does for a put with only a key and a value, without Protobuf objects.
   /// \pre the key and the value are within their limits
   [[nodiscard]] machine_answer put_plain(std::string_view key, std::string_view value);
-  /// Reserves memory for the history of this many commands.
-  void expect(std::size_t commands) {
-    changes_.reserve(std::min(commands * 2 * inline_value_bytes_max, change_row_bytes));
-  }
+  /// Reserves memory for the history of these commands.
+  void expect(std::span<const command_view> commands);
   /// Writes what the batch has in common, and erases some of what is forgotten.
   void finish();
 
@@ -181,7 +179,6 @@ private:
   std::size_t replaced_ = 0;      ///< bytes of the long values that this batch has replaced or deleted
   std::size_t changed_ = 0;       ///< changes in this batch
   std::string unconverted_from_;  ///< while converting: the first key whose row may be in the old layout
-  mutable std::string row_key_;   ///< a buffer for lookups
   answer_room room_;              ///< of the command that is executed
   std::size_t shown_ = 0;         ///< bytes of entries that the batch's answers have
   std::vector<bool> path_;        ///< which branch each transaction takes, in the order in which they are met

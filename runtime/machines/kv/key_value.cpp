@@ -95,13 +95,13 @@ bool uses_leases(const msg::Command& command) {
 void key_value::apply(log_index /*index*/, std::span<const command_view> commands, machine_state& state,
                       std::vector<machine_answer>& answers) {
   kvs::batch all{state, history_};
-  all.expect(commands.size());
+  all.expect(commands);
   answers.reserve(answers.size() + commands.size());
   struct parsed {
     std::optional<plain_put> put;
     msg::Command* command = nullptr;  ///< in the arena; null if `put` is set or the bytes are no command
   };
-  google::protobuf::Arena arena;
+  std::optional<google::protobuf::Arena> arena;
   std::vector<parsed> read;
   const auto read_ahead =
       all.state().layout == row_layout::value_rows ? short_rows_read_ahead : commands_read_ahead;
@@ -118,7 +118,7 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
         keys.push_back(current_key(put->key));
         continue;
       }
-      auto* command = create_in<msg::Command>(arena);
+      auto* command = create_in<msg::Command>(arena ? *arena : arena.emplace());
       if (parse(*command, some[i].body)) {
         if (in_shard_ || state.level() < large_requests_level)
           ignore_large(*command);

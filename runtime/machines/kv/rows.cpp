@@ -224,8 +224,9 @@ std::optional<lease_row> decode_lease(std::string_view bytes) {
 std::string current_key(std::string_view key) {
   std::string out;
   // The spare bytes let the layers below add their prefixes in place.
-  out.reserve(key.size() + 4);
-  out.append(current_prefix).append(key);
+  out.reserve(key.size() + 3);
+  out.push_back(current_prefix.front());
+  out.append(key);
   return out;
 }
 
