@@ -28,6 +28,7 @@ namespace {
 const std::string system_key{"\0state", 6};
 constexpr std::uint8_t system_version = 1;
 constexpr std::size_t own_row_cache_bytes = 16u << 20;
+constexpr std::size_t reused_write_batch_bytes_max = 512u << 10;
 
 char other(char generation) {
   return generation == 1 ? char{2} : char{1};
@@ -48,6 +49,16 @@ std::size_t encoded_size(const store_batch& changes) {
   for (const auto& op : changes.ops())
     bytes += op.key.size() + op.value.size() + per_row;
   return bytes;
+}
+
+/// This thread's write batch, cleared and with room for `bytes`. A new one would be in cold or unmapped memory, and one
+/// for each store would add up with many shards.
+rocksdb::WriteBatch& empty_write_batch(std::size_t bytes) {
+  static thread_local rocksdb::WriteBatch reused;
+  if (reused.Data().capacity() < bytes)
+    reused = rocksdb::WriteBatch{bytes};
+  reused.Clear();
+  return reused;
 }
 
 /// While a view at sequence number 0 is held, RocksDB's compactions drop the rows that have this number, as those of a
@@ -390,7 +401,7 @@ status rocks_store::write(const store_batch& changes, log_index index) {
     if (op.what == store_batch::op::kind::put)
       put_keys.push_back(op.key);
   memtable_->prefetch(put_keys);
-  rocksdb::WriteBatch out{encoded_size(changes)};
+  auto& out = empty_write_batch(encoded_size(changes));
   if (auto failed = writer_->put(generation_, changes, out))
     return failed;
   if (const auto s = out.Put(system_key, system_row(generation_, index)); !s.ok())
@@ -399,6 +410,8 @@ status rocks_store::write(const store_batch& changes, log_index index) {
     reclaimer_->make_room_for(out.GetDataSize());
   if (auto failed = apply(out, put_keys, index))
     return failed;
+  if (out.Data().capacity() > reused_write_batch_bytes_max)
+    out = rocksdb::WriteBatch{};
   newest_ = index;
   committed_stamp_ = written_stamp_ = stamp;
   for (const auto& op : changes.ops())
