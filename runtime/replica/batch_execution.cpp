@@ -17,6 +17,8 @@ namespace {
 constexpr std::size_t quick_commands_max = 32;
 constexpr std::size_t quick_bytes_max = std::size_t{32} << 10;
 constexpr std::size_t quick_batches_max = 16;
+/// Without a spare core, handing a batch over only adds work. Fewer of these larger batches fit into one step.
+constexpr std::size_t crowded_commands_max = 128;
 
 /// The results of a batch that took this long wait for members that have readers, at most as long again.
 constexpr duration hidden_batch_time_min = std::chrono::milliseconds{50};
@@ -42,8 +44,11 @@ executor& batch_execution::idle() const {
   return *executor_;
 }
 
-bool batch_execution::is_quick(const batch& value) const {
-  if (value.body.size() > quick_bytes_max || count_commands(value.body.view()) > quick_commands_max)
+bool batch_execution::is_quick(const batch& value, std::size_t earlier) const {
+  const auto commands_max = threads_->has_spare_cores() ? quick_commands_max : crowded_commands_max;
+  const auto count = count_commands(value.body.view());
+  if (value.body.size() > quick_bytes_max || count > commands_max ||
+      (earlier + 1) * std::max(count, quick_commands_max) > quick_batches_max * quick_commands_max)
     return false;
   const auto commands = decode_commands(value.body.view());
   return commands && (disk_ == nullptr || !disk_->may_stall()) &&
@@ -59,7 +64,7 @@ std::optional<std::vector<outcome>> batch_execution::try_here(const placed_batch
   const auto work = [&] { results = idle().apply(entry.value.body.view(), entry.epoch, entry.at, awaited); };
   if (!threads_)
     work();
-  else if (earlier >= quick_batches_max || !is_quick(entry.value) || !threads_->try_here(std::ref(work)))
+  else if (!is_quick(entry.value, earlier) || !threads_->try_here(std::ref(work)))
     return std::nullopt;
   return results;
 }

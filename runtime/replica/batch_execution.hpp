@@ -76,7 +76,7 @@ private:
     duration warned_at{};
   };
 
-  [[nodiscard]] bool is_quick(const batch& value) const;
+  [[nodiscard]] bool is_quick(const batch& value, std::size_t earlier) const;
 
   std::shared_ptr<state_machine> machine_;
   store* store_;

@@ -14,6 +14,8 @@ class execution_threads {
 public:
   virtual ~execution_threads() = default;
 
+  /// Whether a batch on another thread is likely to find a free core.
+  [[nodiscard]] virtual bool has_spare_cores() const { return true; }
   /// Runs quick work on the caller's thread. Returns false without running it if such work has recently been slow.
   [[nodiscard]] virtual bool try_here(const std::function<void()>& work) = 0;
   /// Runs `work` on another thread, keeps the group's store alive meanwhile, and then sends `batch_executed` to the

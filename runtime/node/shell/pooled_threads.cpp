@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/shell/worker_pool.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
+#include "runtime/storage/process_limits.hpp"
 
 #include <atomic>
 
@@ -26,6 +27,8 @@ public:
                  std::function<void(log_index)> notify)
       : pool_(pool), lane_(std::to_string(group.value)), store_(std::move(store)),
         notify_(std::move(notify)) {}
+
+  [[nodiscard]] bool has_spare_cores() const override { return has_spare_cores_; }
 
   bool try_here(const std::function<void()>& work) override {
     if (clock::now() < avoid_loop_until_.load())
@@ -64,6 +67,8 @@ private:
   std::string lane_;
   std::weak_ptr<const void> store_;
   std::function<void(log_index)> notify_;
+  /// The event loop, a port, the journal and RocksDB keep two cores busy.
+  const bool has_spare_cores_ = own_limits().cpus > 2;
   std::atomic<clock::time_point> avoid_loop_until_{};
 };
 

@@ -9,7 +9,11 @@
 namespace quorate::testing {
 
 struct held_threads final : execution_threads {
-  bool try_here(const std::function<void()>& /*work*/) override { return false; }
+  [[nodiscard]] bool has_spare_cores() const override { return !is_crowded; }
+  bool try_here(const std::function<void()>& /*work*/) override {
+    ++offered;
+    return false;
+  }
   void run_elsewhere(log_index at, std::function<void()> given) override {
     index = at;
     work = std::move(given);
@@ -20,6 +24,8 @@ struct held_threads final : execution_threads {
     return index;
   }
 
+  bool is_crowded = false;
+  int offered = 0;  ///< calls of `try_here`
   log_index index;
   std::function<void()> work;
 };

@@ -63,6 +63,22 @@ TEST_CASE_FIXTURE(surroundings, "batch_execution hides a batch until it is finis
   CHECK(state.point().next == log_index{1});
 }
 
+TEST_CASE_FIXTURE(surroundings, "without spare cores, the loop executes larger batches but fewer of them") {
+  const auto batches_per_step = [&](std::size_t commands) {
+    opening.value.body = encode_commands(std::vector(commands, open_command(1)));
+    for (std::size_t earlier = 0; earlier < 100; ++earlier)
+      static_cast<void>(state.try_here(opening, true, earlier));
+    return std::exchange(threads->offered, 0);
+  };
+  CHECK(batches_per_step(1) == 16);
+  CHECK(batches_per_step(32) == 16);
+  CHECK(batches_per_step(33) == 0);
+  threads->is_crowded = true;
+  CHECK(batches_per_step(1) == 16);
+  CHECK(batches_per_step(128) == 4);
+  CHECK(batches_per_step(129) == 0);
+}
+
 TEST_CASE_FIXTURE(surroundings, "command_intake reports no withdrawal of a command that it proposed twice") {
   for (const auto twice : {false, true}) {
     command_intake intake;
