@@ -179,6 +179,8 @@ await_health() {
     running "${pid[$node]}" || die "$node has stopped: $(tail -n 1 "$data/$node.log")"
     answer=$(request "$node" /healthz) || true
     [[ "$answer" != *'"status":"ok"'* ]] || return 0
+    [[ "$answer" != *'"error":"disk_full"'* ]] ||
+      die "$node rejects writes, because its disk is nearly full. Free some space, or lower cluster.limits.disk-reserve in $spec."
     sleep 0.1
   done
   die "$node was not healthy within a minute: ${answer:-no response}"

@@ -156,12 +156,14 @@ known=(fuzzing)
 suites=()
 targets=()
 tools=
+starts_nodes=
 while read -r suite suite_tier traits needs; do
   [[ -v rank[$suite_tier] ]] || refuse "tests/suites: $suite has the unknown tier $suite_tier"
   known+=("$suite")
   is_selected "$suite" "$suite_tier" "$traits" || continue
   suites+=("$suite")
   targets+=($needs)
+  [[ ! $traits =~ nodes|many|alone ]] || starts_nodes=1
   if [[ $traits == *lint* ]]; then
     tools+=" lint"
   elif [[ $needs != "${suite/_[a-z]*_/_}" && $needs != "${suite%_smoke}" ]]; then
@@ -179,6 +181,8 @@ if [[ -n $list ]]; then
 fi
 [[ $tier != full || -n $stage$only$single_program ]] || exec tests/full.sh
 
+check_disk() { [[ -z $starts_nodes || -n $single_program ]] || tests/check_disk.sh "${TMPDIR:-/tmp}" "$PWD"; }
+check_disk
 QUORATE_TEST_TOOLS=$tools . cmake/setup.sh || exit 1
 
 if [[ $preset == asan ]]; then
@@ -244,6 +248,8 @@ if [[ " ${suites[*]} " == *" package_test "* ]]; then
   tests/package/run.sh "$build" Release --build || failed=1
 fi
 built=$SECONDS
+# The build has used space.
+check_disk
 
 # Real nodes mostly wait, so a core has room for two clusters. One more suite can use the processor time that they leave.
 jobs=$(($(nproc) * 2 + 1))

@@ -87,6 +87,24 @@ class Tiers(unittest.TestCase):
             selected("--only", "*_test")
         self.assertIn("unknown suite *_test; the suites are: actors_test", refusal.exception.stderr)
 
+    def test_a_disk_below_the_reserve_is_refused_before_the_set_up(self):
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        # Without the check, the run ends at CMake.
+        for name, body in {"df": 'printf "1M-blocks Avail\\n%s\\n" "$SIZES"', "cmake": "exit 9"}.items():
+            (programs / name).write_text(f"#!/bin/sh\n{body}\n")
+            (programs / name).chmod(0o755)
+
+        def run(total, free, script, *arguments):
+            changed = {"PATH": f"{programs}:{os.environ['PATH']}", "SIZES": f"{total} {free}"}
+            return subprocess.run([ROOT / script, *arguments], capture_output=True, text=True,
+                                  env=os.environ | changed)
+
+        for total, reserve in (250_000, 5000), (20_000, 1024), (800, 100):
+            refused = run(total, reserve - 1, "tests/run.sh", "--only=smoke_test")
+            self.assertIn(f"reject writes below {reserve} MiB", refused.stderr)
+            self.assertEqual(refused.returncode, 1)
+            self.assertEqual(run(total, reserve, "tests/check_disk.sh", ".").returncode, 0)
+
 
 if __name__ == "__main__":
     if len(sys.argv) < 2:
