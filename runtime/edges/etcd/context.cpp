@@ -16,7 +16,6 @@ namespace {
 
 constexpr std::chrono::milliseconds cluster_age_max{100};
 constexpr std::chrono::milliseconds leader_check_interval{250};
-constexpr std::size_t response_buffer_bytes_max = 8U << 20;
 
 bool hosts_key_value_store(const data_backend& data) {
   const auto* machine = data.hosted_machine();
@@ -189,12 +188,6 @@ std::int64_t context::local_revision() {
 
 void context::reply(grpc_call& call, std::int64_t revision, std::string_view fields) {
   reply_with(call, revision, [fields](std::string& out) { out += fields; });
-}
-
-void context::send_response(grpc_call& call) {
-  call.reply(response_);
-  if (response_.capacity() > response_buffer_bytes_max)
-    std::string{}.swap(response_);
 }
 
 // --- event streams -------------------------------------------------------------------------------

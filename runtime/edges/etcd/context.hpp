@@ -111,10 +111,12 @@ public:
   /// The same with the fields that `write(std::string&)` appends.
   template <class Write>
   void reply_with(grpc_call& call, std::int64_t revision, Write write) {
-    response_.clear();
-    append_header(response_, revision);
-    write(response_);
-    send_response(call);
+    const auto write_all = [&](std::string& out) {
+      append_header(out, revision);
+      write(out);
+    };
+    call.send_written(std::ref(write_all));
+    call.finish();
   }
 
   // --- access control ---
@@ -175,7 +177,6 @@ private:
 
   [[nodiscard]] port_thread thread_of_channel();
   void tick();
-  void send_response(grpc_call& call);
   void report(const grpc_call& call, const request_result& result);
   [[nodiscard]] time_point now() const { return server_.now().time_since_epoch(); }
 
@@ -198,7 +199,6 @@ private:
   grpc_timer ticker_;
   std::string header_ids_;  ///< the serialized fields before the revision
   std::int64_t answered_revision_ = 0;
-  std::string response_;  ///< a buffer for `reply`
 
   grpc_timer channel_timer_;
   /// The audit entries that await the end of their calls.

@@ -81,6 +81,12 @@ public:
 
   /// Queues a response message, whatever `writable` says.
   virtual void send(std::string_view message) = 0;
+  /// Like `send`, for the message that `write` appends to a string. This saves a copy.
+  virtual void send_written(const std::function<void(std::string&)>& write) {
+    std::string message;
+    write(message);
+    send(message);
+  }
   /// Begins a response message of exactly `size` bytes, which `send_piece` supplies. Until it is complete,
   /// only `finish` with an error is allowed besides, which resets the stream if a part has been written. The JSON gateway collects the pieces, and cancels the
   /// call if `size` exceeds `grpc_options::json_response_bytes_max`.

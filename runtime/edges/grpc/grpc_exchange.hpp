@@ -62,6 +62,7 @@ public:
   void pause_input() override;
   void resume_input() override;
   void send(std::string_view message) override;
+  void send_written(const std::function<void(std::string&)>& write) override;
   void begin_message(std::size_t size) override;
   void send_piece(std::string_view bytes) override;
   void finish(grpc_code code, std::string_view message) override;

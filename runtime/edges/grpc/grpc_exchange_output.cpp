@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t grpc_error_bytes_max = 2048;
 constexpr std::size_t grpc_response_bytes_max = INT32_MAX;
 constexpr std::size_t small_response_bytes = 16 * 1024;
+/// Enough for the response to a write.
+constexpr std::size_t usual_response_bytes = 63;
 /// An idle stream keeps no larger buffer.
 constexpr std::size_t kept_output_bytes = 1024;
 /// A larger response is converted to JSON on another thread.
@@ -51,6 +53,26 @@ void grpc_exchange::send(std::string_view message) {
   } else {
     send_json(std::string{message});
   }
+  output_changed();
+}
+
+void grpc_exchange::send_written(const std::function<void(std::string&)>& write) {
+  if (!is_grpc_ || !output_.empty())
+    return grpc_call::send_written(write);
+  std::string framed;
+  framed.reserve(usual_response_bytes);
+  framed.resize(grpc_prefix_bytes);
+  write(framed);
+  ENSURE(framed.size() >= grpc_prefix_bytes && output_.empty(), "a response's writer may only append to it");
+  const auto size = framed.size() - grpc_prefix_bytes;
+  if (!check_response_size(size))
+    return;
+  std::string prefix;
+  append_grpc_prefix(prefix, static_cast<std::uint32_t>(size));
+  prefix.copy(framed.data(), grpc_prefix_bytes);
+  output_ = std::move(framed);
+  responded_ = true;
+  reserved_bytes_ = 0;
   output_changed();
 }
 
@@ -202,7 +224,8 @@ void grpc_exchange::take_output(std::size_t bytes) {
   if (output_taken_ == output_.size() && output_.capacity() > kept_output_bytes) {
     std::string{}.swap(output_);
     output_taken_ = 0;
-  } else if (output_taken_ >= output().size()) {
+  } else if (!ended_ && output_taken_ >= output().size()) {
+    // Makes room for further messages.
     output_.erase(0, std::exchange(output_taken_, 0));
   }
   count_output();
