@@ -27,7 +27,7 @@ std::uint64_t encoded_bytes(std::string_view key, const entry& e, bool key_only)
               text(key_only ? 0 : e.value_bytes()) + number(e.lease));
 }
 
-/// Reads one range. Values are loaded last, and only for the entries of the answer.
+/// Reads one range. Values are loaded in groups, and only for the entries of the answer.
 class range_reader {
 public:
   range_reader(moment& at, const msg::Range& asked, const head& h, answer_room& room,
@@ -89,6 +89,9 @@ private:
     added = pair_of(key, e, head_.clock_ms, asked_.keys_only());
     if (e.referenced_bytes != 0 && !asked_.keys_only())
       values_.add(e, added.mutable_value());
+    // A query that proves long starts again on another thread, so its cost should show early.
+    if (options_.is_query && taken_ % value_loader::values_per_lookup == 0)
+      values_.load();
   }
 
   void read_by_key() {

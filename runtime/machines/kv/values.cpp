@@ -9,8 +9,6 @@ namespace quorate::kvs {
 
 namespace {
 
-constexpr std::size_t values_per_lookup = 64;
-
 std::string checked_value(std::optional<std::string>&& row, std::uint32_t bytes) {
   if (!row || row->size() != bytes)
     throw damaged{"a value of the key-value store is missing or damaged"};

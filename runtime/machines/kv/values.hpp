@@ -23,6 +23,8 @@ namespace quorate::kvs {
 /// Loads many values with few lookups.
 class value_loader {
 public:
+  static constexpr std::size_t values_per_lookup = 128;
+
   /// The store's keys begin with `base` in `rows`. Both outlive this object.
   explicit value_loader(const store_view& rows, std::string_view base = {}) : rows_(rows), base_(base) {}
 
