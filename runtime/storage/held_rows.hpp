@@ -14,7 +14,7 @@ namespace quorate {
 /// Invariant: at most `rows_max` rows, of at most `bytes_max` bytes.
 class held_rows {
 public:
-  static constexpr std::size_t rows_max = 64;
+  static constexpr std::size_t rows_max = 128;
   /// In a larger write, the rows that repeat are too few to pay for copying the others.
   static constexpr std::size_t write_rows_max = 16;
   static constexpr std::size_t bytes_max = 64 * 1024;

@@ -316,11 +316,14 @@ rocksdb::Status rocks_store::release_held(bool may_wait) const {
   rocksdb::Status s;
   std::vector<std::string_view> put_keys;
   put_keys.reserve(held_.rows().size());
+  std::string whole_key{generation_};
   for (const auto& [key, value] : held_.rows()) {
     if (value)
       put_keys.push_back(key);
+    whole_key.resize(1);
+    whole_key += key;
     if (s.ok())
-      s = value ? out.Put(full_key(generation_, key), *value) : out.Delete(full_key(generation_, key));
+      s = value ? out.Put(whole_key, *value) : out.Delete(whole_key);
   }
   if (s.ok())
     s = out.Put(system_key, system_row(generation_, *held_at_));
