@@ -90,6 +90,30 @@ TEST_CASE("grpc: a deadline, a cancellation and a lost connection each cancel a 
   CHECK(s.ended == 3);
 }
 
+TEST_CASE("grpc: messages written in place arrive whole and in order") {
+  test_server s;
+  const auto connection = s.connect();
+  for (const std::size_t bytes : {0U, 1U, 300U, 3'000'000U}) {
+    std::vector<std::string> sent{"", "second"};
+    for (std::size_t i = 0; i < bytes; ++i)
+      sent[0].push_back(static_cast<char>(i % 251));
+    std::vector<std::string> received;
+    std::optional<outcome> result;
+    s.client.open(
+        connection, "/Stall", [&](std::string_view message) { received.emplace_back(message); },
+        test_server::into(result));
+    s.run_until([&] { return s.held.exchange(0) == 1; });
+    s.release([&](grpc_call& call) {
+      for (const auto& message : sent)
+        call.send_written([&](std::string& out) { out += message; });
+      call.finish();
+      call.send_written([](std::string& out) { out += "too late"; });
+    });
+    s.run_until([&] { return result.has_value(); });
+    CHECK((received == sent));
+  }
+}
+
 TEST_CASE("grpc: cancelled calls count until the service has released them") {
   test_server s{{.streams_max = 4}};
   const auto connection = s.connect();

@@ -13,6 +13,7 @@
 #include "runtime/machines/kv/values.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/event_log.hpp"
+#include "runtime/replica/reader_meter.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/state/store_keys.hpp"
 #include "tests/tier.hpp"
@@ -212,6 +213,24 @@ TEST_CASE("a paged list has exact counts, counts the range once, and reads each 
   query.mutable_range()->set_key(key_number(99) + '\0');
   query.mutable_range()->clear_revision();
   CHECK(store.ask(query).count() == static_cast<std::int64_t>(keys) - 100 - 19 + 1);
+}
+
+TEST_CASE("a page of long values proves to be a long query before most of it is read") {
+  constexpr std::size_t keys = 500;
+  metered_store store;
+  store.fill(keys, 300);
+  traffic wasted;
+  const metered_rows counted{store.rows, wasted};
+  const metered_view short_query{counted};
+  CHECK_THROWS(std::ignore = store.machine.query(all_keys().SerializeAsString(), short_query));
+  CHECK(short_query.interrupted());
+  CHECK(wasted.rows['c'] < keys / 3);
+  CHECK(wasted.rows['v'] == 0);
+
+  const auto page = store.ask(all_keys());
+  REQUIRE(page.entries_size() == keys);
+  for (std::size_t i = 0; i < keys; ++i)
+    REQUIRE(page.entries(static_cast<int>(i)).value() == value_of_size(300, i));
 }
 
 TEST_CASE("a repeated count is updated from the history, and stays exact") {
