@@ -20,12 +20,17 @@ tree_shape tree_shape::grown_for(std::uint64_t table_bytes, std::uint64_t memtab
                                  std::uint64_t spare_bytes) const {
   constexpr std::uint64_t level_0_files_max = 12;
   constexpr std::uint64_t memtables_per_store = 8;
+  constexpr std::uint64_t ample_spare_bytes = std::uint64_t{8} << 30;
   const auto size = std::bit_floor(table_bytes);
+  // Each flush of a small store holds most of its keys, however long it has collected changes.
+  const auto is_small = table_bytes < memtable_bytes_max;
+  const auto memtable_bytes_wanted =
+      is_small && spare_bytes >= ample_spare_bytes ? memtable_bytes_max : size / memtables_per_store;
   auto grown = *this;
   grown.level_0_files =
       std::max(level_0_files, static_cast<int>(std::min(4 * (size / memtable_bytes), level_0_files_max)));
   // Doubling keeps the flushes of different nodes staggered.
-  while (2 * grown.memtable_bytes <= std::min(size / memtables_per_store, memtable_bytes_max))
+  while (2 * grown.memtable_bytes <= std::min(memtable_bytes_wanted, memtable_bytes_max))
     grown.memtable_bytes *= 2;
   grown.level_base_bytes = std::max(level_base_bytes, std::bit_ceil(grown.memtable_bytes) * 4);
   return spare_bytes / 4 >= grown.level_base_bytes + level_0_files_max * grown.memtable_bytes ? grown : *this;

@@ -9,6 +9,7 @@ namespace quorate {
 
 /// Compacting level 0 rewrites the level below it, however few changes it brings. With fixed sizes, a write to a random key
 /// would therefore cost ever more as the store grows. So a larger store collects more changes first.
+/// So does a store that fits into one memtable, where later changes replace earlier ones.
 struct tree_shape {
   std::uint64_t memtable_bytes = 0;
   std::uint64_t level_base_bytes = 0;  ///< also the most that level 0 holds

@@ -80,7 +80,11 @@ TEST_CASE("store-memory is an eighth of the usable memory unless it is set") {
 TEST_CASE("the tree grows with its tables, within the memory and the free space") {
   constexpr tree_shape least{30 * mib, 256 * mib, 4};
   constexpr auto roomy = 100'000 * mib;
-  CHECK(least.grown_for(20 * mib, 128 * mib, roomy) == least);
+  constexpr auto modest = 8'000 * mib;
+  CHECK(least.grown_for(20 * mib, 128 * mib, modest) == least);
+  CHECK(least.grown_for(20 * mib, 59 * mib, roomy) == least);
+  CHECK(least.grown_for(20 * mib, 60 * mib, roomy) == tree_shape{60 * mib, 256 * mib, 4});
+  CHECK(least.grown_for(20 * mib, 128 * mib, roomy) == tree_shape{120 * mib, 512 * mib, 4});
   CHECK(least.grown_for(300 * mib, 128 * mib, roomy) == tree_shape{30 * mib, 256 * mib, 12});
   CHECK(least.grown_for(20'000 * mib, 128 * mib, roomy) == tree_shape{120 * mib, 512 * mib, 12});
   CHECK(least.grown_for(20'000 * mib, 0, roomy).memtable_bytes == least.memtable_bytes);
