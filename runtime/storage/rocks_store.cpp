@@ -160,6 +160,10 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
     costs_->expect_level_0_files(files);
     pacer_->expect_level_0_files(files);
   };
+  // Changing options writes the manifest, so the first change precedes the first request.
+  std::error_code error;
+  if (const auto space = std::filesystem::space(directory_, error); !error && sizes.memory_max > 0)
+    tune(space.available);
   if (sizes.reserve > 0)
     reclaimer_ = std::make_unique<space_reclaimer>(
         *database_, directory_, sizes.reserve, sizes.scale,
