@@ -52,8 +52,9 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 "$work/released_paths/own_process"
 "$work/outside/outside_test"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
-  "$work/testing_kit/testing_kit"
-  "$work/afternoon/afternoon_test"
+  # The suites with these names run the long searches, in an optimized build.
+  env -u QUORATE_FULL "$work/testing_kit/testing_kit"
+  env -u QUORATE_FULL "$work/afternoon/afternoon_test"
   "$work/afternoon/plugins_test"
   "$work/map_reduce/map_reduce" --help
 fi
