@@ -41,6 +41,23 @@ bool is_room_awaited(const node_state& node, const shard_view& view, node_id sel
   return reports && is_member(*view.record, self) && !node.room().replicas_max;
 }
 
+/// Whether no member has reported the shard's size yet, but one will, as after a restart of this node. Until then, the shard
+/// would seem to fit on any disk.
+bool is_size_awaited(const shards::Shard& row, std::span<const node_state> nodes,
+                     const reports_by_node& reports) {
+  auto awaited = false;
+  for (const auto id : row.stable_members()) {
+    const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
+    if (report != nullptr && report->state != replica_state::starting)
+      return false;
+    const auto node = std::ranges::lower_bound(nodes, node_id{id}, {}, &node_state::id);
+    if (node != nodes.end() && node->id.value == id && !node->unheard && !node->report &&
+        node->described->level() >= room_reported_from_level)
+      awaited = true;
+  }
+  return awaited && !reports.empty();
+}
+
 /// `replacing`: nodes that are unheard for `replace_after` lose their replicas.
 node_standing standing_of(const node_state& node, const shard_map& map, const planner_setup& setup,
                           duration unheard_for, bool replacing) {
@@ -195,6 +212,7 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   for (auto& keyspace : placed)
     for (const auto& row : map.find(keyspace.name)->shards) {
       auto& shard = keyspace.shards[row->shard()];
+      shard.fixed = shard.fixed || is_size_awaited(*row, nodes, view.reports);
       shard.barred = history.barred(group_id{row->group()});
       shard.bytes = std::max(shard.bytes, history.bytes_before_move(group_id{row->group()}));
       for (const auto node : shard.members)

@@ -197,6 +197,38 @@ TEST_CASE("creating a keyspace fills in the defaults, is idempotent, and leaves 
   CHECK(c.is_idle());
 }
 
+TEST_CASE("a shard is not copied before one of its members has reported its size") {
+  cluster c{4};
+  c.dead = {1};
+  c.via = 2;
+  c.publish();
+  REQUIRE(c.put("k", 4).code == errc::ok);
+  c.finish_moves();
+  for (auto& member : *c.record.mutable_members())
+    member.set_level(6);
+  // n1 returns and proposes the plans.
+  c.dead.clear();
+  std::optional<std::uint64_t> size;
+  c.adjust_view = [&](shard_view& view) {
+    view.reports[node_id{1}] = std::make_shared<const node_report>(node_report{{}, {1'000, 10}});
+    if (!size)
+      return;
+    node_report report{{}, {1'000'000, 10}};
+    for (const auto& row : c.map->rows())
+      report.replicas[group_id{row->group()}] = {replica_state::serving, {}, {}, {*size}};
+    view.reports[node_id{2}] = std::make_shared<const node_report>(std::move(report));
+  };
+  const auto copies_with = [&](std::optional<std::uint64_t> reported) {
+    size = reported;
+    c.publish();
+    c.pass(1s);
+    return c.targets_on(1);
+  };
+  CHECK(copies_with(std::nullopt) == 0);
+  CHECK(copies_with(5'000) == 0);
+  CHECK(copies_with(100) > 0);
+}
+
 TEST_CASE("a paused replica is not erased because the others' sizes are out of date") {
   cluster c{3};
   REQUIRE(c.put("k", 1).code == errc::ok);
