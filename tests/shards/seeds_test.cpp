@@ -96,6 +96,16 @@ TEST_CASE("a drain that races with more replicas ends, and a lost session openin
   }
 }
 
+TEST_CASE("a replica that catches up may retire an epoch whose start is still queued at its node") {
+  if (run_options_of_environment().one_run())
+    return;
+  const auto& ordering = *find_protocol("mencius");
+  auto plan = scenario::from_seed(57, ordering.name);
+  mixed_schedules(0, ordering)(plan);
+  const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
+  CHECK_MESSAGE(result.ok, result.failure);
+}
+
 TEST_CASE("keyspaces keep their invariants under every fault") {
   const auto wanted = run_options_of_environment();
   if (wanted.one_run())

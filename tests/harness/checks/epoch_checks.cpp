@@ -125,9 +125,8 @@ public:
 
   /// The votes of a retired epoch are erased, so its roles must never run again on that disk.
   void started(const role_start& role) override {
-    const auto known = retired_.find(role.node);
-    if (known != retired_.end() && known->second.disk == role.disk && lives_in_epoch(role.role) &&
-        role.epoch < known->second.below)
+    const auto was_queued = queued_starts_.erase({role.disk, role.boot, role.epoch, role.role}) > 0;
+    if (lives_in_epoch(role.role) && is_retired(role, role.epoch) && !was_queued)
       fail(text(role) + " starts in epoch " + std::to_string(role.epoch.value) +
            ", which its node has retired");
   }
@@ -145,6 +144,9 @@ public:
   void sent(const role_start& from, const std::vector<node_id>& to, const box& message) override {
     if (const auto* began = message.get<epoch_began>()) {
       learn(from, began->record);
+      if (const epoch_id epoch{began->record.number()}; !is_retired(from, epoch))
+        for (const auto role : {role_kind::proposer, role_kind::acceptor, role_kind::learner})
+          queued_starts_.emplace(from.disk, from.boot, epoch, role);
     } else if (const auto* figures = message.get<replica_stats>()) {
       if (figures->epoch && figures->epoch->number() > 0)
         learn(from, *figures->epoch);
@@ -164,6 +166,11 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_retired(const role_start& at, epoch_id epoch) const {
+    const auto known = retired_.find(at.node);
+    return known != retired_.end() && known->second.disk == at.disk && epoch < known->second.below;
+  }
+
   static bool same_members(const wire::Epoch& a, const wire::Epoch& b) {
     // Where they can be reached may have changed since.
     return std::ranges::equal(a.members(), b.members(),
@@ -254,6 +261,8 @@ private:
 
   std::map<std::uint64_t, wire::Epoch> records_;
   std::map<node_id, retirement> retired_;
+  /// A node handles its replica's messages in order, so it starts these roles before a later retirement erases any vote.
+  std::set<std::tuple<disk_id, boot_id, epoch_id, role_kind>> queued_starts_;
   std::map<batch_id, std::uint64_t> batches_;  ///< digests of those that were executed
   std::set<std::uint64_t>
       made_for_;  ///< epochs for which somebody has ordered a change of members or protocol
