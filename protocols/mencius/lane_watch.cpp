@@ -101,7 +101,8 @@ std::uint32_t lane_watch::rank(lane l, time_point now) const {
   return result;  // the owner itself comes last
 }
 
-lane_watch::turn lane_watch::due(lane l, slot front, slot need, bool at_once, time_point now, prng& random) {
+lane_watch::turn lane_watch::due(lane l, slot front, slot need, bool at_once, time_point now, prng& random,
+                                 bool is_sending) {
   auto& s = by_lane_[l];
   if (front >= need) {
     s.front.reset();
@@ -114,7 +115,8 @@ lane_watch::turn lane_watch::due(lane l, slot front, slot need, bool at_once, ti
     s.attempts = 0;
     s.revoke_at = at_once ? now : now + timeout(l, now);
   }
-  if (now < *s.revoke_at)
+  const auto is_postponed = is_sending && !at_once && !silent(l, now);
+  if (now < *s.revoke_at + (is_postponed ? retry_max : duration{0}))
     return turn::no;
   // A member that orders nothing hears of each lane a little later than it happens, and of one sooner than of the other: up to a quarter of the
   // patience. So a lane may have been in the way for all of it although everybody went silent only since.

@@ -79,8 +79,10 @@ public:
   /// When a lane will have been in the way for too long.
   [[nodiscard]] std::optional<time_point> next_due() const;
   /// The lane is decided up to `front` and wanted up to `need`. \returns whether it is to be revoked now;
-  /// `at_once`: without patience.
-  [[nodiscard]] turn due(lane l, slot front, slot need, bool at_once, time_point now, prng& random);
+  /// `at_once`: without patience. `is_sending`: this member's messages queue behind its own large batches, so the owner
+  /// may not have been told yet. That postpones a revocation, by `retry_max` at most.
+  [[nodiscard]] turn due(lane l, slot front, slot need, bool at_once, time_point now, prng& random,
+                         bool is_sending = false);
 
 private:
   struct state {

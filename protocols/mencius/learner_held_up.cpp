@@ -54,6 +54,8 @@ slot learner::revoke_end() const {
 }
 
 void learner::revoke(out& o) {
+  const auto own_front = ledger_.front(own_);
+  const auto is_sending = own_front < long_batches_[own_].end && on_its_way(own_front, o.now());
   for (lane l = 0; l < lanes_.size(); ++l) {
     const auto front = ledger_.front(l);
     const auto need = needed(l, o.now());
@@ -61,7 +63,8 @@ void learner::revoke(out& o) {
     // the dead, by the first member behind it: with patience its range would be used up before the next one
     // is revoked.
     const auto own_past = l == own_ && front < own_wanted_;
-    const auto turn = watch_.due(l, front, need, own_past || revokes_ahead(l, o.now()), o.now(), o.prng());
+    const auto at_once = own_past || revokes_ahead(l, o.now());
+    const auto turn = watch_.due(l, front, need, at_once, o.now(), o.prng(), is_sending);
     if (turn == lane_watch::turn::listen)
       listen(o);
     if (turn != lane_watch::turn::yes)

@@ -95,7 +95,6 @@ void judge(const char* name, std::size_t members, load where,
         "%.2f s, %.2f s at the rate of the links\n",
         name, members, senders, static_cast<unsigned long long>(rate / mbit), c.copies, needed, took,
         shortest);
-    // 1.3 is what is wanted. With five members at 10 Mbit/s it is 1.31, as a heartbeat's length moves what follows it.
     CHECK(c.copies < 1.35 * needed);
     if (where == load::at_one)
       CHECK(took < shortest / 0.8 + 0.1);
@@ -104,8 +103,7 @@ void judge(const char* name, std::size_t members, load where,
 
 TEST_CASE("on slow links mencius sends each body to each other member once") {
   judge("mencius", 3, load::everywhere);
-  if (full_run())
-    judge("mencius", 5, load::everywhere);
+  judge("mencius", 5, load::everywhere);
 }
 
 TEST_CASE("who comes back over a slow link is sent what it has missed once") {

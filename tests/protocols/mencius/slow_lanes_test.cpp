@@ -99,6 +99,24 @@ TEST_CASE("who stood still itself hears the others out before it counts them as 
   CHECK(watch.due(1, 10, 20, false, now, random) == turn::yes);
 }
 
+TEST_CASE("a member that is sending large batches postpones a revocation, for a bounded time") {
+  const auto revokes_after = [](duration sending, bool owner_is_heard) {
+    lane_watch watch{three(), node_id{1}, 20ms};
+    prng random{1};
+    watch.start(1s);
+    duration waited{};
+    for (; waited < 10s; waited += 5ms) {
+      watch.heard(node_id{owner_is_heard ? 2U : 3U}, 1s + waited);
+      if (watch.due(1, 10, 20, false, 1s + waited, random, waited < sending) == turn::yes)
+        break;
+    }
+    return waited;
+  };
+  CHECK(revokes_after(300ms, true) == 300ms);
+  CHECK(revokes_after(10s, true) == revokes_after(0s, true) + lane_watch::retry_max);
+  CHECK(revokes_after(10s, false) == lane_watch::silent_after + 5ms);
+}
+
 TEST_CASE("who hears no majority revokes nothing, and has patience again once it does") {
   lane_watch watch{three(), node_id{1}, 20ms};
   prng random{1};
