@@ -26,6 +26,8 @@ struct intake {
   bool is_congested = false;  ///< peers' messages are dropped, so their silence means nothing
   /// Set if the disk is too full for log entries. Only a snapshot up to this size helps then.
   std::optional<std::uint64_t> snapshot_bytes_max = std::nullopt;
+  /// Bounds the log entries that are requested and not yet applied. One chunk is always allowed.
+  std::uint64_t entry_bytes_max = UINT64_MAX;
 };
 
 /// What a sync role is made from.

@@ -206,6 +206,9 @@ void exchange::resume(out& o) {
 
 void exchange::limit_window(transfer& t) const {
   t.window = rate_.cap(t.window, t.question > 0 ? part_bytes(t.chunk_bytes) : t.chunk_bytes);
+  if (t.question == 0)
+    t.window = static_cast<std::uint32_t>(
+        std::clamp<std::uint64_t>(setup_.disk().entry_bytes_max / t.chunk_bytes, 1, t.window));
 }
 
 void exchange::give_credit(out& o) {

@@ -17,6 +17,7 @@ public:
   /// Other roles get all their messages, so that the node can still forward requests.
   [[nodiscard]] static bool covers(role_kind to) { return lives_in_epoch(to) || to == role_kind::sync; }
   void set_limit(std::uint64_t bytes_max) { bytes_max_ = bytes_max; }
+  [[nodiscard]] std::uint64_t limit() const { return bytes_max_; }
   [[nodiscard]] bool is_full() const { return bytes_ >= bytes_max_; }
 
   /// Returns false if a message of this size must be dropped.

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/log_pause.hpp"
 
+#include "actors/ensure.hpp"
 #include "runtime/replica/copy_space.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -24,7 +26,7 @@ void log_pause::on(const connectivity& peers) {
   decide();
 }
 
-void log_pause::on(const replica_stats& replica) {
+void log_pause::on(const replica_stats& replica, log_index flushed) {
   constexpr std::uint64_t negligible_batches = 8;
   votes_in_ = replica.member ? replica.epoch : nullptr;
   std::uint64_t newest = 0;  // stays 0 until a peer has reported
@@ -32,7 +34,27 @@ void log_pause::on(const replica_stats& replica) {
     newest = std::max(newest, next);
   if (newest > 0 || replica.next == 0 || (votes_in_ && votes_in_->members_size() == 1))
     is_behind_ = (is_behind_ || paused_) && newest > replica.next + negligible_batches;
+  track_flushes(replica, flushed);
   decide();
+}
+
+void log_pause::on(const admitted& message) {
+  // A message cannot cause its own refusal, however large it is.
+  decide();
+  arriving_bytes_ += paused_ ? 0 : message.bytes;
+}
+
+void log_pause::track_flushes(const replica_stats& replica, log_index flushed) {
+  // 15 s. A memtable that stays longer is small; see flush_schedule.
+  constexpr std::size_t reports_max = 150;
+  while (!unflushed_.empty() &&
+         (unflushed_.front().end <= flushed.value || unflushed_.size() >= reports_max)) {
+    unflushed_bytes_ -= unflushed_.front().bytes;
+    unflushed_.pop_front();
+  }
+  ENSURE(!unflushed_.empty() || unflushed_bytes_ == 0, "log pause: flushed bytes are still counted");
+  unflushed_.push_back({replica.next + replica.backlog, arriving_bytes_});
+  unflushed_bytes_ += std::exchange(arriving_bytes_, 0);
 }
 
 std::uint64_t log_pause::floor() const {
@@ -42,7 +64,10 @@ std::uint64_t log_pause::floor() const {
 }
 
 void log_pause::decide() {
-  paused_ = space_ && (is_behind_ || !is_needed_) && std::min(space_->free, space_->journal_free) < floor();
+  // What is arriving is written twice: to the journal and to the store.
+  const auto unwritten = 2 * arriving_bytes_ + unflushed_bytes_;
+  paused_ = space_ && (is_behind_ || !is_needed_) &&
+            std::min(space_->free, space_->journal_free) < std::max(floor(), floor() / 2 + unwritten);
 }
 
 std::optional<std::uint64_t> log_pause::snapshot_bytes_max() const {

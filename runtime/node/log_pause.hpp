@@ -6,29 +6,50 @@
 #include "actors/disk_backed.hpp"
 #include "runtime/messages/local_messages.hpp"
 
+#include <deque>
+
 namespace quorate {
 
 /// Group 0 pauses later than a shard (see replica_pause), at a *floor* of about half of the reserve, because requests depend on
 /// its users and shard map. A node that holds shards needs the map to shed them, and goes on to half of the floor. So does a
 /// member that the majority needs, while it catches up. After that it never pauses, since the cluster refuses growing commands.
+/// Messages take space only after they have passed mailboxes and a memtable. So the node also pauses above the floor, until the
+/// next flush, if those that it has admitted could fill the disk.
 /// Invariant: the floor does not depend on the past, so restarts use up no space.
 class log_pause {
 public:
+  /// A message that may carry batches of group 0.
+  struct admitted {
+    std::size_t bytes = 0;
+  };
+
   /// `space` is that of group 0's store; nothing while the disks are above the reserve.
   void on(const std::optional<disk_space>& space, bool holds_shards);
   void on(const connectivity& peers);
-  void on(const replica_stats& replica);
+  /// `flushed` is that of the store.
+  void on(const replica_stats& replica, log_index flushed);
+  void on(const admitted& message);
 
   [[nodiscard]] bool paused() const { return paused_; }
   /// While paused: the size of the largest state that would end the pause in place of the present one.
   [[nodiscard]] std::optional<std::uint64_t> snapshot_bytes_max() const;
 
 private:
+  /// What was admitted between two reports of the replica.
+  struct unflushed {
+    std::uint64_t end = 0;  ///< of the log at the second report
+    std::uint64_t bytes = 0;
+  };
+
+  void track_flushes(const replica_stats& replica, log_index flushed);
   [[nodiscard]] std::uint64_t floor() const;
   void decide();
 
   std::optional<disk_space> space_;
   std::shared_ptr<const wire::Epoch> votes_in_;  ///< null without a vote
+  std::uint64_t arriving_bytes_ = 0;             ///< admitted since the last report
+  std::deque<unflushed> unflushed_;
+  std::uint64_t unflushed_bytes_ = 0;  ///< their sum
   bool holds_shards_ = false;
   bool is_needed_ = false;
   bool is_behind_ = true;  ///< since the start or a pause

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A full cluster can be emptied, the space returns to the file system, and writes resume."""
 import os
+import shutil
 import subprocess
 import sys
 import unittest
@@ -103,6 +104,11 @@ class FullDisk(unittest.TestCase):
             wait_until("the pause", lambda: "pausing replication" in n3.log())
             n3.kill().start()
             wait_until("a failed probe", lambda: b"below the reserve" in n3.request("GET", "/readyz").body)
+            # With a little more room, it catches up at full speed, and must stop in time.
+            pauses = n3.log().count("pausing replication")
+            size = shutil.disk_usage(n3.directory).used + (22 << 20)
+            subprocess.run(["mount", "-o", f"remount,size={size}", n3.directory], check=True)
+            wait_until("another pause", lambda: n3.log().count("pausing replication") > pauses)
             for number in range(1, 280):
                 response = write(n1, "DELETE", f"/kv/k{number}")
             n1.ok("POST", "/compact?timeout_ms=60000", {"revision": response.json()["revision"]})

@@ -246,6 +246,16 @@ TEST_CASE("a full disk takes no entries, and a snapshot only if it is small enou
   }
 }
 
+TEST_CASE("a node requests no more entries at once than its disk can take") {
+  const auto unlimited = pair_of_nodes{3}.ask();
+  REQUIRE(unlimited.credits() > 2);
+  for (const auto chunks : {0U, 1U, 2U}) {
+    pair_of_nodes p{3};
+    p.behind.disk->entry_bytes_max = chunks * unlimited.bytes();
+    CHECK(p.ask().credits() == std::max(chunks, 1U));
+  }
+}
+
 TEST_CASE("a request is not repeated while the node drops the responses") {
   pair_of_nodes p{3};
   p.ask();

@@ -69,10 +69,9 @@ gateway_actor spawn_gateway(caf::actor_system& system, caf::execution_unit* loop
 
 std::shared_ptr<peer_intake> limit_intake(const shell_environment& environment, node_host_setup& setup,
                                           journal_actor_setup& writer) {
-  const auto* disk = disk_backed::of(*setup.node.state);
-  if (disk == nullptr || !setup.published || !setup.threads)
+  if (disk_backed::of(*setup.node.state) == nullptr || !setup.published || !setup.threads)
     return nullptr;
-  auto intake = std::make_shared<peer_intake>(environment, *disk);
+  auto intake = std::make_shared<peer_intake>(environment, *setup.node.state);
   intake->measure(setup.node.measured);
   writer.committing = std::bind_front(&peer_intake::committing, intake);
   setup.node.intake = std::bind_front(&peer_intake::of, intake);

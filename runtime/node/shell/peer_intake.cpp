@@ -2,6 +2,7 @@
 #include "runtime/node/shell/peer_intake.hpp"
 
 #include "actors/shell/wire_sizes.hpp"
+#include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/storage/process_limits.hpp"
 
 #include <caf/actor_system.hpp>
@@ -26,6 +27,10 @@ public:
     if (!intake || content.empty() || !content.match_element<origin>(0))
       return false;
     const auto bytes = content_wire_size(content);
+    // Staging a snapshot has its own check for space.
+    const auto is_snapshot = content.match_elements<origin, with_payload<sync::wire::SnapshotPart>>();
+    if (at_.group == group_id{0} && !is_snapshot)
+      intake->on(log_pause::admitted{bytes});
     if (intake->admit(at_, bytes))
       return role_->enqueue(std::move(element), context);
     intake->links_->received(content.get_as<origin>(0).node, bytes);
@@ -40,7 +45,7 @@ private:
   caf::strong_actor_ptr role_;
 };
 
-peer_intake::peer_intake(const shell_environment& environment, const disk_backed& state)
+peer_intake::peer_intake(const shell_environment& environment, store& state)
     : links_(environment.links), log_(environment.log), state_(state),
       backlog_bytes_max_(std::clamp<std::uint64_t>(own_limits().memory_bytes / 16, 4U << 20, 48U << 20)) {}
 
@@ -75,7 +80,9 @@ bool peer_intake::admit(const role_address& to, std::size_t bytes) {
 
 sync::intake peer_intake::of(group_id group) const {
   const std::lock_guard lock{mutex_};
-  return {backlog_.is_full(), group == group_id{0} ? pause_.snapshot_bytes_max() : std::nullopt};
+  // Entries that wait for the replica are not in the journal's backlog. The other half is for the protocol's messages.
+  return {backlog_.is_full(), group == group_id{0} ? pause_.snapshot_bytes_max() : std::nullopt,
+          backlog_.limit() / 2};
 }
 
 void peer_intake::committing(bool has_ended, bool is_last) {
@@ -88,7 +95,7 @@ void peer_intake::committing(bool has_ended, bool is_last) {
 
 void peer_intake::measure(const disk_measured& disk) {
   const auto is_full = disk.level >= disk_level::full;
-  on(is_full ? std::optional{state_.space()} : std::nullopt, !disk.store_bytes.empty());
+  on(is_full ? std::optional{disk_backed::of(state_)->space()} : std::nullopt, !disk.store_bytes.empty());
   // The backlog is still written after a pause has begun, to the journal and to the store.
   const auto fitting = is_full ? disk.free_bytes / 8 + limits::batch_bytes_max : UINT64_MAX;
   const std::lock_guard lock{mutex_};

@@ -16,7 +16,8 @@ namespace quorate {
 /// Invariant: a dropped message is acknowledged, so its link stays open for the others.
 class peer_intake : public std::enable_shared_from_this<peer_intake> {
 public:
-  peer_intake(const shell_environment& environment, const disk_backed& state);
+  /// \pre `state` is `disk_backed`, and its `flushed` is thread-safe.
+  peer_intake(const shell_environment& environment, store& state);
 
   /// Returns the handle to publish in place of a role's or a relay's.
   [[nodiscard]] caf::strong_actor_ptr guard(const role_address& at, const caf::strong_actor_ptr& handle);
@@ -26,6 +27,7 @@ public:
   void committing(bool has_ended, bool is_last);
   /// Reads the disk if it is full.
   void measure(const disk_measured& disk);
+  void on(const replica_stats& replica) { on(replica, state_.flushed().value_or(log_index{})); }
   /// Passes facts to `log_pause::on`.
   template <class... Facts>
   void on(const Facts&... facts) {
@@ -44,7 +46,7 @@ private:
 
   const std::shared_ptr<const links> links_;
   const decltype(shell_environment::log) log_;
-  const disk_backed& state_;
+  store& state_;
   const std::uint64_t backlog_bytes_max_;
   mutable std::mutex mutex_;  ///< guards the rest
   journal_backlog backlog_{backlog_bytes_max_};

@@ -39,7 +39,7 @@ struct full_member : log_pause {
     others_at(0);
     third_is(true, disk_level::roomy);
   }
-  void others_at(std::uint64_t index) {
+  void others_at(std::uint64_t index, std::uint64_t flushed = 0) {
     const auto record = std::make_shared<wire::Epoch>();
     for (const auto id : {1U, 2U, 3U})
       record->add_members()->set_id(id);
@@ -47,7 +47,7 @@ struct full_member : log_pause {
     stats.next = 100;
     stats.others[node_id{2}] = index;
     stats.epoch = record;
-    on(stats);
+    on(stats, log_index{flushed});
   }
   void third_is(bool reachable, disk_level disk) {
     connectivity seen;
@@ -73,6 +73,29 @@ TEST_CASE("group 0 pauses at half of the reserve, and later on a node with shard
   CHECK(!node.snapshot_bytes_max());
   CHECK(!node.pauses_at(16, true));
   CHECK(node.pauses_at(15, true));
+}
+
+TEST_CASE("group 0 pauses above the floor while the messages that it has admitted could fill the disk") {
+  full_member node;
+  REQUIRE(!node.pauses_at(40));
+  auto admitted_mib = 0;
+  for (auto report = 0; report < 20; ++report) {
+    for (auto i = 0; i < 50; ++i) {
+      node.on(log_pause::admitted{mib});
+      admitted_mib += node.paused() ? 0 : 1;
+    }
+    CHECK(admitted_mib <= (report == 0 ? 13 : 25));
+    node.others_at(500);
+  }
+  REQUIRE(node.paused());
+  SUBCASE("it resumes after a flush") {
+    node.others_at(500, 100);
+  }
+  SUBCASE("it resumes if the messages leave too little for a flush") {
+    for (auto report = 0; report < 150; ++report)
+      node.others_at(500);
+  }
+  CHECK(!node.paused());
 }
 
 TEST_CASE("a member that the majority needs pauses only while it has no room to catch up") {
