@@ -16,6 +16,12 @@ constexpr int plan_moves_max = 4'096;
 /// Programs that know this feature level report their room, whatever the cluster's level is.
 constexpr std::uint32_t room_reported_from_level = 6;
 
+/// `nodes` are sorted by ID. Null if the node is not among them.
+const node_state* find_node_state(std::span<const node_state> nodes, node_id id) {
+  const auto found = std::ranges::lower_bound(nodes, id, {}, &node_state::id);
+  return found != nodes.end() && found->id == id ? &*found : nullptr;
+}
+
 void judge_health(node_state& node, const shard_view& view, node_id self, bool at_member) {
   node.unheard = view.map->is_unheard(node.id);
   node.full = view.map->is_full(node.id);
@@ -50,8 +56,8 @@ bool is_size_awaited(const shards::Shard& row, std::span<const node_state> nodes
     const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
     if (report != nullptr && report->state != replica_state::starting)
       return false;
-    const auto node = std::ranges::lower_bound(nodes, node_id{id}, {}, &node_state::id);
-    if (node != nodes.end() && node->id.value == id && !node->unheard && !node->report &&
+    const auto* node = find_node_state(nodes, node_id{id});
+    if (node != nullptr && !node->unheard && !node->report &&
         node->described->level() >= room_reported_from_level)
       awaited = true;
   }
@@ -76,8 +82,8 @@ node_standing standing_of(const node_state& node, const shard_map& map, const pl
 std::uint32_t level_for(const shards::Shard& row, std::span<const node_id> target, const wire::Epoch& record,
                         std::span<const node_state> nodes) {
   const auto lacks_it = [&](node_id id) {
-    const auto node = std::ranges::lower_bound(nodes, id, {}, &node_state::id);
-    return node != nodes.end() && node->id == id && node->described->level() < record.level();
+    const auto* node = find_node_state(nodes, id);
+    return node != nullptr && node->described->level() < record.level();
   };
   return row.level() >= record.level() || std::ranges::any_of(target, lacks_it) ? row.level()
                                                                                 : record.level();
@@ -91,10 +97,9 @@ std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std
   std::map<node_id, std::uint64_t> savings;
   std::uint32_t serving = 0;
   for (const auto id : row.stable_members()) {
-    const auto node = std::ranges::lower_bound(nodes, node_id{id}, {}, &node_state::id);
+    const auto* node = find_node_state(nodes, node_id{id});
     const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
-    if (report == nullptr || node == nodes.end() || node->id.value != id ||
-        node->standing > node_standing::full)
+    if (report == nullptr || node == nullptr || node->standing > node_standing::full)
       continue;
     if (report->state == replica_state::serving && is_target(row, node->id))
       ++serving;

@@ -41,6 +41,14 @@ std::function<void(scenario&)> mixed_schedules(std::uint64_t short_percent, cons
   };
 }
 
+void check_seed(std::string_view protocol, std::uint64_t seed, std::uint64_t short_percent) {
+  const auto& ordering = *find_protocol(protocol);
+  auto plan = scenario::from_seed(seed, ordering.name);
+  mixed_schedules(short_percent, ordering)(plan);
+  const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
+  CHECK_MESSAGE(result.ok, ordering.name << ", seed " << plan.seed << ": " << result.failure);
+}
+
 std::string replay_command(const run_options& wanted, const protocol& ordering, std::uint64_t seed) {
   return "QUORATE_PROTOCOL=" + ordering.name + " QUORATE_SEED=" + std::to_string(seed) +
          (wanted.members ? " QUORATE_MEMBERS=" + std::to_string(*wanted.members) : "") +
@@ -87,23 +95,14 @@ TEST_CASE("a drain that races with more replicas ends, and a lost session openin
                                    {"paxos", 2640U},
                                    {"paxos", 3068U},
                                    {"mencius", 3851U},
-                                   {"paxos", 872U}}) {
-    const auto& ordering = *find_protocol(name);
-    auto plan = scenario::from_seed(seed, ordering.name);
-    mixed_schedules(50, ordering)(plan);
-    const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
-    CHECK_MESSAGE(result.ok, ordering.name << ", seed " << plan.seed << ": " << result.failure);
-  }
+                                   {"paxos", 872U}})
+    check_seed(name, seed, 50);
 }
 
 TEST_CASE("a replica that catches up may retire an epoch whose start is still queued at its node") {
   if (run_options_of_environment().one_run())
     return;
-  const auto& ordering = *find_protocol("mencius");
-  auto plan = scenario::from_seed(57, ordering.name);
-  mixed_schedules(0, ordering)(plan);
-  const auto result = run(plan, ordering, with_protocol_checks(ordering.name, plan.members));
-  CHECK_MESSAGE(result.ok, result.failure);
+  check_seed("mencius", 57, 0);
 }
 
 TEST_CASE("keyspaces keep their invariants under every fault") {
