@@ -2,6 +2,8 @@
 #include "runtime/node/log_pause.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/limits.hpp"
+#include "actors/link_account.hpp"
 #include "runtime/replica/copy_space.hpp"
 
 #include <algorithm>
@@ -39,9 +41,10 @@ void log_pause::on(const replica_stats& replica, log_index flushed) {
 }
 
 void log_pause::on(const admitted& message) {
-  // A message cannot cause its own refusal, however large it is.
+  // A message cannot cause its own refusal by sync, however large it is.
+  const auto counted = paused_ ? 0 : message.bytes;
   decide();
-  arriving_bytes_ += paused_ ? 0 : message.bytes;
+  arriving_bytes_ += counted;
 }
 
 void log_pause::track_flushes(const replica_stats& replica, log_index flushed) {
@@ -68,6 +71,13 @@ void log_pause::decide() {
   const auto unwritten = 2 * arriving_bytes_ + unflushed_bytes_;
   paused_ = space_ && (is_behind_ || !is_needed_) &&
             std::min(space_->free, space_->journal_free) < std::max(floor(), floor() / 2 + unwritten);
+}
+
+bool log_pause::keeps_from_protocol(std::size_t bytes) const {
+  // A learner fetches 64 batches, for the journal, its compaction and the store.
+  constexpr std::uint64_t burst_bytes = std::uint64_t{3} * 64 * limits::batch_bytes_max;
+  return paused_ || (space_ && is_behind_ && bytes > link_account::short_bytes_max &&
+                     std::min(space_->free, space_->journal_free) < burst_bytes);
 }
 
 std::optional<std::uint64_t> log_pause::snapshot_bytes_max() const {

@@ -31,6 +31,9 @@ public:
   void on(const admitted& message);
 
   [[nodiscard]] bool paused() const { return paused_; }
+  /// Whether the protocol's roles must not get a message of this size. They fetch many batches at once and out of order,
+  /// so a node with very little space catches up through sync.
+  [[nodiscard]] bool keeps_from_protocol(std::size_t bytes) const;
   /// While paused: the size of the largest state that would end the pause in place of the present one.
   [[nodiscard]] std::optional<std::uint64_t> snapshot_bytes_max() const;
 

@@ -27,14 +27,15 @@ public:
     if (!intake || content.empty() || !content.match_element<origin>(0))
       return false;
     const auto bytes = content_wire_size(content);
+    if (!intake->admit(at_, bytes)) {
+      intake->links_->received(content.get_as<origin>(0).node, bytes);
+      return true;
+    }
     // Staging a snapshot has its own check for space.
     const auto is_snapshot = content.match_elements<origin, with_payload<sync::wire::SnapshotPart>>();
     if (at_.group == group_id{0} && !is_snapshot)
       intake->on(log_pause::admitted{bytes});
-    if (intake->admit(at_, bytes))
-      return role_->enqueue(std::move(element), context);
-    intake->links_->received(content.get_as<origin>(0).node, bytes);
-    return true;
+    return role_->enqueue(std::move(element), context);
   }
   /// Required by `caf::make_actor`.
   void setup_metrics() {}
@@ -66,7 +67,7 @@ caf::strong_actor_ptr peer_intake::guard(const role_address& at, const caf::stro
 
 bool peer_intake::admit(const role_address& to, std::size_t bytes) {
   const std::lock_guard lock{mutex_};
-  if (pause_.paused() && to.group == group_id{0} && lives_in_epoch(to.role))
+  if (to.group == group_id{0} && lives_in_epoch(to.role) && pause_.keeps_from_protocol(bytes))
     return false;
   if (backlog_.admit(bytes))
     return true;

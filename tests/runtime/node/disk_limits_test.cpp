@@ -98,6 +98,20 @@ TEST_CASE("group 0 pauses above the floor while the messages that it has admitte
   CHECK(!node.paused());
 }
 
+TEST_CASE("with very little space, the protocol gets large messages only after the node has caught up") {
+  full_member node;
+  node.others_at(500);
+  REQUIRE(!node.pauses_at(192));
+  CHECK(!node.keeps_from_protocol(mib));
+  REQUIRE(!node.pauses_at(40));
+  CHECK(node.keeps_from_protocol(mib));
+  CHECK(!node.keeps_from_protocol(100));
+  node.others_at(101);
+  CHECK(!node.keeps_from_protocol(mib));
+  REQUIRE(node.pauses_at(31));
+  CHECK(node.keeps_from_protocol(100));
+}
+
 TEST_CASE("a member that the majority needs pauses only while it has no room to catch up") {
   full_member node;
   REQUIRE(node.pauses_at(31));
