@@ -216,6 +216,8 @@ class AutomaticMembership(unittest.TestCase):
                 node.stop()
             nodes[1].start("--force-new-epoch-once=q-1:0").wait_until_ready()
             nodes[0].start("--force-new-epoch-once=q-1:0")
+            # Started together, the two could form a majority of the old history, which uses up the option.
+            wait_for_members(nodes[1], 2)
             # Without the option, a node keeps its data.
             wait_for_reason(nodes[2].start(), "forcibly reconfigured")
             nodes[2].stop().start("--force-new-epoch-once=q-1:0")
