@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/link_account.hpp"
+#include "runtime/messages/timings.hpp"
 #include "runtime/replica/copy_space.hpp"
 
 #include <algorithm>
@@ -48,8 +49,8 @@ void log_pause::on(const admitted& message) {
 }
 
 void log_pause::track_flushes(const replica_stats& replica, log_index flushed) {
-  // 15 s. A memtable that stays longer is small; see flush_schedule.
-  constexpr std::size_t reports_max = 150;
+  // A memtable that stays longer is small; see flush_schedule.
+  constexpr std::size_t reports_max = std::chrono::seconds{15} / node_timings{}.applied_every;
   while (!unflushed_.empty() &&
          (unflushed_.front().end <= flushed.value || unflushed_.size() >= reports_max)) {
     unflushed_bytes_ -= unflushed_.front().bytes;
@@ -66,18 +67,22 @@ std::uint64_t log_pause::floor() const {
   return paused_ ? bytes + bytes / 8 : bytes;
 }
 
+std::uint64_t log_pause::free_bytes() const {
+  return std::min(space_->free, space_->journal_free);
+}
+
 void log_pause::decide() {
-  // What is arriving is written twice: to the journal and to the store.
+  // An arriving batch is written twice: to the journal and to the store.
   const auto unwritten = 2 * arriving_bytes_ + unflushed_bytes_;
-  paused_ = space_ && (is_behind_ || !is_needed_) &&
-            std::min(space_->free, space_->journal_free) < std::max(floor(), floor() / 2 + unwritten);
+  paused_ =
+      space_ && (is_behind_ || !is_needed_) && free_bytes() < std::max(floor(), floor() / 2 + unwritten);
 }
 
 bool log_pause::keeps_from_protocol(std::size_t bytes) const {
   // A learner fetches 64 batches, for the journal, its compaction and the store.
   constexpr std::uint64_t burst_bytes = std::uint64_t{3} * 64 * limits::batch_bytes_max;
-  return paused_ || (space_ && is_behind_ && bytes > link_account::short_bytes_max &&
-                     std::min(space_->free, space_->journal_free) < burst_bytes);
+  return paused_ ||
+         (space_ && is_behind_ && bytes > link_account::short_bytes_max && free_bytes() < burst_bytes);
 }
 
 std::optional<std::uint64_t> log_pause::snapshot_bytes_max() const {

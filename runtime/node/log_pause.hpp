@@ -38,7 +38,7 @@ public:
   [[nodiscard]] std::optional<std::uint64_t> snapshot_bytes_max() const;
 
 private:
-  /// What was admitted between two reports of the replica.
+  /// The messages admitted between two reports of the replica.
   struct unflushed {
     std::uint64_t end = 0;  ///< of the log at the second report
     std::uint64_t bytes = 0;
@@ -46,6 +46,8 @@ private:
 
   void track_flushes(const replica_stats& replica, log_index flushed);
   [[nodiscard]] std::uint64_t floor() const;
+  /// Of the fuller disk.
+  [[nodiscard]] std::uint64_t free_bytes() const;
   void decide();
 
   std::optional<disk_space> space_;

@@ -27,14 +27,11 @@ public:
     if (!intake || content.empty() || !content.match_element<origin>(0))
       return false;
     const auto bytes = content_wire_size(content);
-    if (!intake->admit(at_, bytes)) {
+    const auto is_snapshot = content.match_elements<origin, with_payload<sync::wire::SnapshotPart>>();
+    if (!intake->admit(at_, bytes, is_snapshot)) {
       intake->links_->received(content.get_as<origin>(0).node, bytes);
       return true;
     }
-    // Staging a snapshot has its own check for space.
-    const auto is_snapshot = content.match_elements<origin, with_payload<sync::wire::SnapshotPart>>();
-    if (at_.group == group_id{0} && !is_snapshot)
-      intake->on(log_pause::admitted{bytes});
     return role_->enqueue(std::move(element), context);
   }
   /// Required by `caf::make_actor`.
@@ -65,12 +62,16 @@ caf::strong_actor_ptr peer_intake::guard(const role_address& at, const caf::stro
   return made;
 }
 
-bool peer_intake::admit(const role_address& to, std::size_t bytes) {
+bool peer_intake::admit(const role_address& to, std::size_t bytes, bool is_snapshot) {
   const std::lock_guard lock{mutex_};
   if (to.group == group_id{0} && lives_in_epoch(to.role) && pause_.keeps_from_protocol(bytes))
     return false;
-  if (backlog_.admit(bytes))
+  if (backlog_.admit(bytes)) {
+    // Staging a snapshot has its own check for space.
+    if (to.group == group_id{0} && !is_snapshot)
+      update_pause(log_pause::admitted{bytes});
     return true;
+  }
   if (const auto now = std::chrono::steady_clock::now(); now >= next_warning_) {
     next_warning_ = now + std::chrono::minutes{1};
     log_(severity::warning, "journal",

@@ -32,16 +32,21 @@ public:
   template <class... Facts>
   void on(const Facts&... facts) {
     const std::lock_guard lock{mutex_};
-    const auto was_paused = pause_.paused();
-    pause_.on(facts...);
-    if (pause_.paused() != was_paused)
-      report_pause();
+    update_pause(facts...);
   }
 
 private:
   class entrance;
 
-  [[nodiscard]] bool admit(const role_address& to, std::size_t bytes);
+  /// \pre `mutex_` is locked.
+  template <class... Facts>
+  void update_pause(const Facts&... facts) {
+    const auto was_paused = pause_.paused();
+    pause_.on(facts...);
+    if (pause_.paused() != was_paused)
+      report_pause();
+  }
+  [[nodiscard]] bool admit(const role_address& to, std::size_t bytes, bool is_snapshot);
   void report_pause() const;
 
   const std::shared_ptr<const links> links_;
