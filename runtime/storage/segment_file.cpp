@@ -81,6 +81,16 @@ std::optional<record_head> read_head(std::string_view bytes, const segment_file:
   return h;
 }
 
+// Returns the first offset from `from` on at which a record may begin, or npos.
+std::size_t find_mark(std::string_view bytes, std::size_t from, const segment_file::generation& g) {
+  std::string mark;
+  put_little(mark, mark_of(g));
+  auto at = bytes.find(mark, from);
+  while (at != std::string_view::npos && at != aligned(at))
+    at = bytes.find(mark, aligned(at));
+  return at;
+}
+
 std::uint32_t header_sum(std::string_view header) {
   return crc32c(header.substr(0, header_summed));
 }
@@ -257,7 +267,10 @@ segment_file::replay(std::uint64_t until, const std::function<bool(std::size_t, 
     end_ += aligned(record_head_bytes + h->size);
   }
   // Whatever was written later knows how far the disk had come then.
-  for (auto at = end_; found.next_seq < until && at + record_head_bytes <= bytes.size(); at += alignment) {
+  for (auto at = end_; found.next_seq < until; at += alignment) {
+    at = find_mark(bytes, at, generation_);
+    if (at == std::string_view::npos)
+      break;
     const auto h = read_head(bytes.substr(at), generation_);
     if (!h || h->seq < found.next_seq)
       continue;
