@@ -62,12 +62,15 @@ grpc_loop::grpc_loop(grpc_options options)
       output_pool_{options_.connection_output_bytes_max, options_.output_bytes_max},
       request_pool_{options_.connection_input_bytes_max / 2, options_.input_bytes_max / 2},
       roster_(options_.connections_max, options_.anonymous_bytes_max), call_shares_(options_.calls_max),
-      converter_([this](std::function<void()> action) { post(std::move(action)); }) {
+      converter_(std::make_unique<json_converter>(
+          [this](std::function<void()> action) { post(std::move(action)); })) {
   if (wakeup_ < 0)
     throw std::system_error{errno, std::generic_category(), "eventfd"};
 }
 
 grpc_loop::~grpc_loop() {
+  // Its thread calls `post`, which may still be about to write to `wakeup_`.
+  converter_.reset();
   ::close(wakeup_);
 }
 

@@ -58,7 +58,7 @@ public:
   [[nodiscard]] connection_roster& roster() { return roster_; }
   [[nodiscard]] fair_share& call_shares() { return call_shares_; }
   [[nodiscard]] read_pacer& pacer() { return pacer_; }
-  [[nodiscard]] json_converter& converter() { return converter_; }
+  [[nodiscard]] json_converter& converter() { return *converter_; }
   /// All connections share these, so an idle one holds no buffer.
   [[nodiscard]] std::span<char> read_buffer() { return read_buffer_; }
   [[nodiscard]] std::string& write_buffer() { return write_buffer_; }
@@ -150,7 +150,7 @@ private:
   bool released_ = false;
   grpc_stats published_;
 
-  json_converter converter_;  ///< last, because its thread calls `post`
+  std::unique_ptr<json_converter> converter_;
 };
 
 }  // namespace quorate
