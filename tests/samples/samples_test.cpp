@@ -7,6 +7,7 @@
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/process_cluster.hpp"
+#include "tests/process/waiting.hpp"
 #include "tests/source_dir.hpp"
 #include "tests/tier.hpp"
 
@@ -264,7 +265,11 @@ TEST_CASE(
   auto quick = s.begin(program, {"work", "quick"});
   auto other = s.begin(program, {"work", "other"});
   auto slow = s.begin(program, {"work", "slow", "--slow=5"});
-  std::this_thread::sleep_for(500ms);
+  for (const std::string worker : {"quick", "other", "slow"})
+    REQUIRE(soon([&] {
+      const auto reply = s.cluster.client(1).get("/kv/scheduler%2Fworkers%2F" + worker);
+      return reply && reply->status == 200;
+    }));
   std::thread trouble{[&] {
     std::this_thread::sleep_for(1s);
     s.cluster.kill9(3);
