@@ -47,7 +47,7 @@ from typing import Any
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "Lock", "LockLost", "Pending", "Refused",
            "UnknownOutcome", "Unreachable"]
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()
