@@ -52,6 +52,7 @@ class ArchivedCluster(Cluster):
         self.config = self.path / "cluster.conf"
         text = self.config.read_text()
         self.config.write_text(re.sub(r"\b22\d{3}\b", lambda old: str(self.port(int(old[0]))), text))
+        self.in_etcd_mode = any(self.path.glob("*/member"))
         if "peer_urls" in self.expected:
             self.reserve_peer_urls()
 
@@ -65,6 +66,9 @@ class ArchivedCluster(Cluster):
             self.reserved[archived] = self.reserve_port()
         return self.reserved[archived]
 
+    def peer_port(self, node: str) -> int:
+        return self.port(22000 + int(node[1:]))
+
     def http_address(self, node: str) -> str:
         return f"127.0.0.1:{self.port(22100 + int(node[1:]))}"
 
@@ -72,9 +76,11 @@ class ArchivedCluster(Cluster):
         return f"127.0.0.1:{self.port(22150 + int(node[1:]))}"
 
     def arguments(self, node: str) -> list[str]:
-        if "peer_urls" not in self.expected:
+        if not self.in_etcd_mode:
             return ["--config-file", str(self.config), "--node", node]
-        peers, url = self.expected["peer_urls"], f"http://{self.etcd_address(node)}"
+        # Nobody dials a single member, so it can listen on any port.
+        peers = self.expected.get("peer_urls") or {node: f"http://127.0.0.1:{self.peer_port(node)}"}
+        url = f"http://{self.etcd_address(node)}"
         return ["etcd", f"--name={node}", f"--quorate-config={self.config}",
                 f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
                 f"--listen-peer-urls={peers[node]}", f"--initial-advertise-peer-urls={peers[node]}",
@@ -107,10 +113,11 @@ class ArchivedCluster(Cluster):
             assert status == 200, answer
             self.token = answer["token"]
 
-    def run_cli(self, *arguments: str) -> None:
+    def run_cli(self, *arguments: str) -> str:
+        """Runs a `quorate` command that must succeed, and returns its output."""
         endpoint = f"--endpoints=http://{self.http_address(self.members[0])}"
-        subprocess.run([self.cli, endpoint, "--timeout=60s", *arguments], cwd=self.path, check=True,
-                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        return subprocess.check_output([self.cli, endpoint, "--timeout=60s", *arguments], cwd=self.path,
+                                       stdin=subprocess.DEVNULL, text=True)
 
     def raise_level(self) -> None:
         """Raises the feature level to the newest one."""
@@ -119,7 +126,7 @@ class ArchivedCluster(Cluster):
             self.members[0], "/cluster/level?timeout_ms=60000", "PUT", body)[0] == 200)
 
     def join(self, node: str) -> None:
-        entry = (f'{{ name = "{node}", host = "127.0.0.1", port = {self.port(22000 + int(node[1:]))}, '
+        entry = (f'{{ name = "{node}", host = "127.0.0.1", port = {self.peer_port(node)}, '
                  f'http = "{self.http_address(node)}" }},')
         self.config.write_text(self.config.read_text().replace("nodes = [", f"nodes = [ {entry}"))
         self.launch(node, "--join", self.http_address(self.members[0]))

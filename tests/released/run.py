@@ -19,7 +19,7 @@ sys.dont_write_bytecode = True
 
 import disk_faults  # noqa: E402
 from archived_cluster import PATIENCE_SECONDS, ArchivedCluster, archive_names  # noqa: E402
-from bank_client import GROUP_0, Bank, Group  # noqa: E402
+from bank_client import GROUP_0, REMIND, REMINDED, Bank, Group, Worker  # noqa: E402
 from etcd_json import decoded, encoded, revision  # noqa: E402
 from etcd_mode import fingerprint  # noqa: E402
 
@@ -28,6 +28,10 @@ SINGLE_NODE = "22c6551/mencius-single"
 BOTH_FORMATS = (SINGLE_NODE, "4716c50/raft-killed")
 OTHER_USER = 54321
 PAUSED_GROUPS = (GROUP_0, Group("misc", 0), Group("misc", 1))
+EVENTS = "95101da/events-killed"
+RECOVERED = "95101da/recovered-killed"
+# The lineages of 95101da/backup, oldest first. RECOVERED has the last one.
+LINEAGES = ["0000000000000000", "000996be5adab681", "1894e0ba97fdeea8"]
 
 
 def file_states(directory: Path) -> dict[Path, tuple[int, int]]:
@@ -114,11 +118,36 @@ class ReleasedData(unittest.TestCase):
             if shard_key:
                 self.assertEqual(cluster.request(node, shard_key), [200, "kept"], node)
 
+    def assert_opens_whole(self, cluster: ArchivedCluster) -> None:
+        cluster.open()
+        self.assert_contents(cluster)
+        self.assert_states_agree(cluster)
+        if cluster.expected.get("has_log", True):
+            self.assert_appends_survive_a_crash(cluster)
+
     def assert_refused_untouched(self, cluster: ArchivedCluster, reason: str) -> None:
         before = file_states(cluster.path / "n1")
         self.assertGreater(cluster.launch("n1").wait(PATIENCE_SECONDS), 0)
         self.assertIn(reason, cluster.log("n1"))
         self.assertEqual(file_states(cluster.path / "n1"), before)
+
+    def assert_consumers_continue(self, cluster: ArchivedCluster, group: Group, stored: Any) -> None:
+        """Works off the typed consumers of EVENTS in one group, which lets its retention take effect."""
+        bank = Bank(cluster.http_address("n2"))
+        # The cursor of `auditor` records both types.
+        url = group.url("/actors/reminders/lease", consumer="auditor", types=REMINDED, worker="partial",
+                        timeout_ms=60000)
+        self.assert_includes(cluster.request("n2", url, "PUT"), [412, {"error": "precondition_failed"}], url)
+        # The holder renews its lease whatever the date, and learns that a successor has asked for it.
+        holder = Worker("auditor", (REMINDED, REMIND), "holder")
+        self.assert_includes(bank.lease(group, holder, epoch=stored["epoch"]),
+                             {"epoch": stored["epoch"], "hand_over": True}, str(group))
+        bank.lease(group, holder, "DELETE", epoch=stored["epoch"])
+        self.assertEqual(bank.work(group, holder._replace(name="successor")), stored["auditor"], group)
+        for kind in (REMINDED, REMIND):
+            self.assertEqual(bank.work(group, Worker("mailer", (kind,), "new")), stored[kind], group)
+        cluster.wait_until("the handled events to go",
+                           lambda: bank.page(group, "retention")["events"] == stored["max_events"])
 
     def assert_migration_survives(self, fault: Callable[[int], disk_faults.DiskControl], code: int) -> None:
         with ArchivedCluster(self.build, SINGLE_NODE, in_memory=True) as cluster:
@@ -152,13 +181,12 @@ class ReleasedData(unittest.TestCase):
     def test_every_archive_opens_whole_and_accepts_writes(self) -> None:
         def check(name: str) -> None:
             with ArchivedCluster(self.build, name) as cluster:
-                cluster.open()
-                self.assert_contents(cluster)
-                self.assert_states_agree(cluster)
-                if cluster.expected.get("has_log", True):
-                    self.assert_appends_survive_a_crash(cluster)
+                self.assert_opens_whole(cluster)
 
         def has_harder_case(name: str) -> bool:
+            # These have tests of their own.
+            if name in (EVENTS, RECOVERED):
+                return True
             killed = name.replace("-stopped", "-killed")
             return name.endswith(("paxos-stopped", "raft-stopped")) and killed in names
 
@@ -214,6 +242,77 @@ class ReleasedData(unittest.TestCase):
             for group, waiting in zip(PAUSED_GROUPS, cluster.expected["unconsumed_keys"], strict=True):
                 self.assertEqual(bank.consume(group), waiting, group)
             self.assert_states_agree(cluster)
+
+    def test_waits_consumers_and_dead_letters_continue_and_take_effect_once(self) -> None:
+        with ArchivedCluster(self.build, EVENTS) as cluster:
+            cluster.open()
+            self.assert_contents(cluster)
+            cluster.raise_level()
+            self.assert_contents(cluster)
+            bank = Bank(cluster.http_address("n2"))
+            balances = dict(cluster.expected["balances_after_resume"])
+            for group in PAUSED_GROUPS:
+                self.assertEqual(bank.repair(group, "resume"), 1)
+            waits = cluster.expected["pending_waits"]
+            events = [cluster.request("n1", **wait) for wait in waits]
+            for wait, found in zip(waits, events):
+                self.assert_includes(found, [200, {"type": REMINDED, "key": wait["key"]}], wait["path"])
+
+            bank.deposit("overdrawn", 100)
+            self.assertEqual(bank.repair(GROUP_0, "retry", all="true", actor="bank"), 2)
+            balances["overdrawn"] = 100 - 5 - 7
+            # The dead letter of a timer goes when the timer is cancelled or replaced.
+            self.assertEqual(bank.cancel_reminder("", "broken"), 1)
+            bank.remind("/keyspaces/misc", "broken", 0, after_ms=86_400_000)
+            for group in PAUSED_GROUPS:
+                self.assertEqual(bank.listing(group, "dead_letters"), [], group)
+            self.assertEqual(bank.cancel_reminder("/keyspaces/misc", "broken"), 1)
+            cluster.kill()
+            cluster.start()
+            self.assertEqual([cluster.request("n3", **wait) for wait in waits], events)
+            cluster.wait_until("an empty backlog", lambda: bank.is_idle(PAUSED_GROUPS))
+            for node in cluster.members:
+                self.assertEqual(Bank(cluster.http_address(node)).balances(balances), balances, node)
+            for group, stored in zip(PAUSED_GROUPS, cluster.expected["consumers"], strict=True):
+                self.assert_consumers_continue(cluster, group, stored)
+            self.assert_states_agree(cluster)
+
+    def test_a_forced_recovery_executes_the_backlog(self) -> None:
+        # n3 runs alone, because its peers would make up for a backlog that it does not read.
+        for protocol in ("mencius", "paxos", "raft") if FULL else ("mencius",):
+            with self.subTest(protocol), ArchivedCluster(self.build, f"95101da/{protocol}-killed") as cluster:
+                result = cluster.offline("n3", "--force-new-epoch", "released\n")
+                self.assertEqual(result.returncode, 0, result.stderr)
+                cluster.members = ["n3"]
+                # The shards have no majority, and a recovery keeps no earlier revision.
+                del cluster.expected["keyspace"]
+                cluster.expected["requests"] = [
+                    request for request in cluster.expected["requests"]
+                    if "/keyspaces/" not in request["path"] and '"revision"' not in request.get("body", "")]
+                self.assert_opens_whole(cluster)
+
+    def test_a_recovered_cluster_keeps_its_lineage(self) -> None:
+        with ArchivedCluster(self.build, RECOVERED) as cluster:
+            self.assert_opens_whole(cluster)
+            for node in cluster.members:
+                self.assert_includes(cluster.request(node, "/cluster")[1],
+                                     {"lineage": LINEAGES[-1], "member": True, "fenced": False}, node)
+
+    def test_the_backups_of_earlier_lineages_are_listed_and_restored(self) -> None:
+        # The newest one is restored with the other archives.
+        with ArchivedCluster(self.build, "95101da/backup") as cluster:
+            backups = json.loads(cluster.run_cli("--json", "backup", "list", "target"))["backups"]
+            self.assert_includes(backups, [{"lineage": one, "state": "complete"} for one in LINEAGES], "list")
+            cluster.run_cli("backup", "verify", "target", "--all", "--key-file=backup.key")
+            cluster.members = ["n1"]
+            del cluster.expected["keyspace"]
+            for backup in backups[:-1]:
+                cluster.start(f"--restore=target/{backup['name']}", "--backup-key-file=backup.key")
+                self.assert_includes(cluster.request("n1", "/kv?timeout_ms=60000"),
+                                     [200, {"entries": [{"key": "early", "value": "1"}]}], backup["name"])
+                self.assert_appends_survive_a_crash(cluster)
+                cluster.kill()
+                shutil.rmtree(cluster.path / "n1")
 
     def test_a_cluster_moved_in_from_etcd_continues_with_and_without_etcds_files(self) -> None:
         with ArchivedCluster(self.build, "154213a/etcd-mode-killed") as cluster:
