@@ -11,7 +11,7 @@ from damaged_state_test import flip_bit
 from deployment import ACTOR_NODE, IN_KEYSPACE, KEYSPACE, RESERVE_BYTES, SHARDS, Deployment, level_of
 from reports import check_degraded, check_replicas_of, has_replica, serves, shards_of, wait_for_doctor
 from tenant import Tenant
-from upgrades import level_6_features, raise_level, rollout
+from upgrades import check_no_divergence, level_6_features, raise_level, rollout_builds
 from workload import Workload
 
 WAIT = "--wait=80s"
@@ -44,16 +44,21 @@ def admit(cluster, member, nodes):
 
 
 def upgrade(life):
+    """All nodes are upgraded, rolled back and upgraded again, one at a time. Then the level is raised."""
     cluster = life.cluster
     earlier = cluster.nodes[0].build
+    checks = [life.tenant.check, *level_6_features(cluster, earlier)] if level_of(earlier) >= 6 else []
+    for build in rollout_builds(earlier):
+        with life.load.running():
+            for node in cluster.nodes:
+                for check in checks:
+                    check()
+                node.stop().build = build
+                node.start().wait_until_serving()
+                life.load.wait_for_progress()
+        life.load.check()
+        check_no_divergence(cluster)
     with life.load.running():
-        checks = [life.tenant.check, *level_6_features(cluster, earlier)] if level_of(earlier) >= 6 else []
-        for node, build in rollout(cluster.nodes, earlier):
-            for check in checks:
-                check()
-            node.stop().build = build
-            node.start().wait_until_serving()
-            life.load.wait_for_progress()
         raise_level(cluster, earlier)
         for check in checks:
             check()

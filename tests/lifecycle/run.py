@@ -82,7 +82,8 @@ def main():
     parser.add_argument("events", metavar="EVENT", nargs="*", help="run only these, in this order")
     parser.add_argument("--seed", type=int, help="repeat the run of this seed")
     parser.add_argument("--from", dest="release", metavar="COMMIT",
-                        help="build this release, start on it, and upgrade first (154213a or 9d0d5fa)")
+                        help="build this release, start on it, and first upgrade, roll back and upgrade "
+                             "again (95101da, 154213a or 9d0d5fa)")
     arguments = parser.parse_intermixed_args()
     # The modules of the scenarios read the build directory when they are imported.
     os.environ["QUORATE_BUILD"] = str(arguments.build.resolve())

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from bank_client import GROUP_0, Bank, Group
+from bank_client import GROUP_0, REMINDED, Bank, Group, Worker
 from cluster import BUILD, Cluster, Node, wait_until
 from deployment import ACTOR_NODE, Deployment, level_of
 from etcd_mode import EtcdCluster
@@ -13,13 +13,18 @@ from workload import Client
 COUNTED_KEYS = 5_000  # A store keeps a count index from 4,096 keys on.
 
 
+def rollout_builds(earlier: Path) -> list[Path]:
+    """Returns the builds that all nodes get in turn: an upgrade, a rollback, and the upgrade again."""
+    return [BUILD, earlier, BUILD]
+
+
 def rollout(nodes: list[Node], earlier: Path) -> list[tuple[Node, Path]]:
-    """Returns the builds to install in turn. The first node is rolled back once."""
-    return [(nodes[0], BUILD), (nodes[0], earlier), *((node, BUILD) for node in nodes)]
+    """Returns each restart of a rollout, as the node and the build that it gets."""
+    return [(node, build) for build in rollout_builds(earlier) for node in nodes]
 
 
 def raise_level(cluster: Cluster, earlier: Path) -> None:
-    """Checks that the upgrade has kept the earlier build's feature level, and then raises it."""
+    """Checks that the upgrade has kept the earlier build's feature level, and raises it if it can."""
     def level() -> int:
         return cluster.nodes[0].ok("GET", "/cluster").json()["level"]
 
@@ -93,6 +98,38 @@ def upgrade_actor_effects(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
+def upgrade_actor_events(earlier: Path) -> None:
+    """A wait, a worker's lease and the retention limit last through each restart."""
+    places = {GROUP_0: "", Group("orders", 0): "/keyspaces/orders"}
+    worker = Worker("mailer", (REMINDED,), "only")
+    with Cluster(tls=False) as cluster:
+        first = cluster.start(program=earlier / ACTOR_NODE, BANK_TIMERS="1")[0]
+        first.ok("PUT", "/keyspaces/orders", {"shards": 1, "machine": "services"})
+        first.wait_until_stable("orders")
+        for group in places:
+            assert Bank(first.address).set_retention(group, max_events=1) == 1
+        balances = {}
+        for step, (node, build) in enumerate(rollout(cluster.nodes, earlier)):
+            bank = Bank(node.address)
+            account = f"step-{step}"
+            balances[account] = len(places)
+            epochs = {group: bank.lease(group, worker)["epoch"] for group in places}
+            events = {group: bank.remind_and_wait(base, account, 1) for group, base in places.items()}
+            node.stop().start(program=build / ACTOR_NODE, BANK_TIMERS="1")
+            wait_until("the node's shards", lambda: node.request("GET", "/readyz?shards").status == 200)
+            for group, base in places.items():
+                assert bank.remind_and_wait(base, account, 1) == events[group], group
+                assert bank.lease(group, worker, epoch=epochs[group])["epoch"] == epochs[group], group
+                assert bank.work(group, worker) == [account], group
+                wait_until("the handled events to go", lambda: bank.page(group, "retention")["events"] == 1)
+        raise_level(cluster, earlier)
+        wait_until("an empty backlog", lambda: Bank(first.address).is_idle(places))
+        for node in cluster.nodes:
+            found = Bank(node.address).balances(balances)
+            assert found == balances, f"{node.name}: {found}"
+        check_no_divergence(cluster)
+
+
 def upgrade_etcd_mode(earlier: Path) -> None:
     """No request fails at a running member, and the members keep their IDs."""
     def install(build: Path) -> None:
@@ -124,10 +161,10 @@ def upgrade_etcd_mode(earlier: Path) -> None:
 
 
 def upgrade_other_clusters(earlier: Path) -> None:
-    """Does nothing for a release below feature level 6, which has neither feature."""
-    if level_of(earlier) < 6:
-        return
-    for upgrade in (upgrade_actor_effects, upgrade_etcd_mode):
+    """Runs the upgrades of those features that the earlier release has."""
+    for level, upgrade in ((6, upgrade_actor_effects), (7, upgrade_actor_events), (6, upgrade_etcd_mode)):
+        if level_of(earlier) < level:
+            continue
         start = time.monotonic()
         upgrade(earlier)
         print(f"{upgrade.__name__}: {time.monotonic() - start:.1f} s", flush=True)
