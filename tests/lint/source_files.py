@@ -9,7 +9,7 @@ from pathlib import Path
 
 CONFIG = Path(__file__).resolve().parent
 ROOT = CONFIG.parents[1]
-LAST_RELEASE = "154213a"
+LAST_RELEASE = "95101da"
 
 HEADER_SUFFIXES = (".hpp", ".h")
 SUFFIXES = {

@@ -112,7 +112,7 @@ configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
 quietly cmake --build "$work/subproject" --target build.ninja
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
-  for release in 22c6551 4716c50 9d0d5fa 154213a; do
+  for release in 22c6551 4716c50 9d0d5fa 154213a 95101da; do
     if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
       build_release "$release"
     fi

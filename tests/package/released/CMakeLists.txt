@@ -6,6 +6,8 @@ find_package(quorate 0.1 REQUIRED)
 # In a release's own build, this lowers the optimization of its samples. It was never installed.
 function(quorate_compile_quickly)
 endfunction()
+# The samples of 95101da read this option of the release's own build.
+set(QUORATE_UNITY OFF)
 add_subdirectory("${RELEASE}/samples" samples)
 add_subdirectory("${RELEASE}/tests/package/outside" outside)
 
