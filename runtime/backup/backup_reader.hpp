@@ -20,6 +20,7 @@ public:
 
   [[nodiscard]] const manifest& contents() const { return *entry_.contents; }
   [[nodiscard]] const std::string& location() const { return entry_.location; }
+  [[nodiscard]] bool is_named() const { return entry_.is_named(); }
 
   /// The file is known to be intact only when this returns.
   void read(const std::string& path, const byte_sink& sink) const;

@@ -203,7 +203,7 @@ catalog_entry newest_among(const target& place, const std::vector<catalog_entry>
 catalog_entry newest_backup(const target& place, const std::optional<backup_key>& key) {
   const auto entries = finished_backups(place, key);
   auto newest = newest_among(place, entries);
-  if (newest.contents && !newest.contents->cut.gaps().empty() && !newest.folder.empty()) {
+  if (newest.contents && !newest.contents->cut.gaps().empty() && !newest.is_named()) {
     const auto whole =
         std::ranges::find(entries.rbegin(), entries.rend(), backup_state::complete, &catalog_entry::state);
     throw std::runtime_error{"the newest backup is partial: it lacks the shards " +

@@ -30,6 +30,8 @@ struct catalog_entry {
   std::int64_t modified_s = 0;         ///< of its newest file, since 1970
   std::exception_ptr read_error = {};  ///< set if it is unreadable
 
+  /// Whether the operator has named this very backup, and so settles for what is intact in it.
+  [[nodiscard]] bool is_named() const { return folder.empty(); }
   /// \pre the entry has contents
   [[nodiscard]] std::string lineage_id() const {
     return contents->lineage ? contents->lineage->id : unknown_lineage;

@@ -39,6 +39,32 @@ void read_from_file(const snapshot_reading& reading, const byte_sink& sink, read
   open_directory_target(file.parent_path(), reading.options)->read(file.filename(), sink);
 }
 
+void read_group_0(const backup_reader& backup, const byte_sink& sink) {
+  const std::string remedy =
+      "; quorate backup restore --keyspace can still put its keyspaces into a new cluster";
+  try {
+    backup.read(cluster_file, sink);
+  } catch (const sink_failure& e) {
+    if (e.cause.code != errc::corrupt)
+      throw;
+    throw damaged_backup{backup.location() + "/" + backup.contents().stored_path(cluster_file) +
+                         " is damaged" + remedy};
+  } catch (const damaged_backup& e) {
+    throw damaged_backup{e.what() + remedy};
+  }
+}
+
+/// Group 0 commits the cluster to this backup, so a damaged shard must be found while another backup can still be chosen.
+void verify_shards(const backup_reader& backup, read_meter& meter) {
+  try {
+    for (const auto& path : backup.contents().snapshots())
+      if (path != cluster_file)
+        backup.read(path, [&](std::string_view piece) { meter.count(piece); });
+  } catch (const damaged_backup& e) {
+    throw damaged_backup{e.what() + ("; name " + backup.location() + " to restore what is intact in it")};
+  }
+}
+
 void read_from_target(const snapshot_reading& reading, const byte_sink& sink, read_meter& meter) {
   const std::function on_retry = [&](const std::string& why) {
     reading.progress("waiting for the store: " + why);
@@ -51,19 +77,13 @@ void read_from_target(const snapshot_reading& reading, const byte_sink& sink, re
   const backup_reader backup{*place, newest_backup(*place, key), key};
   if (const auto gaps = backup.contents().cut.gaps(); !gaps.empty())
     reading.warn(backup.location() + " is a partial backup; these shards will have no data: " + listed(gaps));
-  meter.total = backup.contents().bytes();
-  try {
-    backup.read(cluster_file, sink);
-  } catch (const sink_failure& e) {
-    if (e.cause.code != errc::corrupt)
-      throw;
-    throw damaged_backup{backup.location() + "/" + backup.contents().stored_path(cluster_file) +
-                         " is damaged"};
-  }
-  // Group 0 commits the cluster to this backup, so a damaged shard must be found now.
-  for (const auto& path : backup.contents().snapshots())
-    if (path != cluster_file)
-      backup.read(path, [&](std::string_view piece) { meter.count(piece); });
+  const auto& files = backup.contents().files;
+  const auto own_file = files.find(backup.contents().stored_path(cluster_file));
+  meter.total =
+      backup.is_named() && own_file != files.end() ? own_file->second.bytes : backup.contents().bytes();
+  read_group_0(backup, sink);
+  if (!backup.is_named())
+    verify_shards(backup, meter);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ struct snapshot_reading {
   std::function<void(const std::string&)> warn = {};
 };
 
-/// Passes the decrypted snapshot of group 0 to `sink`, and verifies the backup's other snapshots. Reads each file once.
+/// Passes the decrypted snapshot of group 0 to `sink`, and verifies the other snapshots of a backup that is not named. Reads each file once.
 /// The bytes are known to be intact only after a success.
 /// Errors: bad_config, io_failed if another attempt may succeed, and those of `sink`.
 [[nodiscard]] status read_cluster_snapshot(const snapshot_reading& reading,

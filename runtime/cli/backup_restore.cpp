@@ -72,13 +72,26 @@ shard_content content_in_backup(const backups::backup_reader& backup, const save
           }};
 }
 
-void save_content(const shard_content& content, backups::file_writer& file) {
+struct unwritten_copy : std::runtime_error {
+  using runtime_error::runtime_error;
+};
+
+/// Throws `unwritten_copy` unless the source is at fault.
+void save_content(const shard_content& content, const backups::target& directory, const std::string& name) {
+  const auto writing = [](const auto& step) {
+    try {
+      return step();
+    } catch (const std::runtime_error& e) {
+      throw unwritten_copy{e.what()};
+    }
+  };
+  const auto file = writing([&] { return directory.create(name); });
   transfer_progress progress{content.name, content.bytes, "read"};
   content.read([&](std::string_view piece) {
-    file.write(piece);
+    writing([&] { file->write(piece); });
     progress.add(piece.size());
   });
-  file.commit();
+  writing([&] { file->commit(); });
 }
 
 bool may_pass_by_itself(const std::runtime_error& error) {
@@ -87,6 +100,17 @@ bool may_pass_by_itself(const std::runtime_error& error) {
   if (const auto* of_node = dynamic_cast<const refused*>(&error))
     return of_node->error == "no_quorum" || of_node->error == "not_founded";
   return dynamic_cast<const unreachable*>(&error) != nullptr;
+}
+
+/// Whether a restore goes on without the shard whose file has failed so. If it does, this prints the error.
+bool skips_shard(const backups::backup_reader& backup, const std::string& keyspace,
+                 const std::runtime_error& error) {
+  const auto is_local = dynamic_cast<const unwritten_copy*>(&error) != nullptr ||
+                        dynamic_cast<const cancelled*>(&error) != nullptr;
+  if (!backup.is_named() || is_local || may_pass_by_itself(error))
+    return false;
+  print_note("the keyspace " + keyspace + ": " + error.what());
+  return true;
 }
 
 /// Repeats `read` for as long as --wait while the store is unavailable.
@@ -128,7 +152,7 @@ public:
     if (found != entries.rend())
       return &*found;
     // It may have been pruned since.
-    if (!entries.back().folder.empty() && std::ranges::none_of(keyspaces_, lacks_data))
+    if (!entries.back().is_named() && std::ranges::none_of(keyspaces_, lacks_data))
       return nullptr;
     throw std::runtime_error{"nothing was restored: the data outside keyspaces is from another backup or a "
                              "forced recovery, at index " +
@@ -251,16 +275,19 @@ private:
   }
 
   void verify_first(const backups::backup_reader& backup, const std::string& remedy) {
-    try {
-      for (const auto& saved : backup.contents().cut.keyspaces)
-        for (const auto shard : wanted_[saved.name]) {
+    for (const auto& saved : backup.contents().cut.keyspaces)
+      given_up_ += std::erase_if(wanted_[saved.name], [&](std::uint32_t shard) {
+        try {
           const auto content = content_in_backup(backup, saved, shard);
           transfer_progress progress{content.name, content.bytes, "verified"};
           content.read([&](std::string_view piece) { progress.add(piece.size()); });
+          return false;
+        } catch (const std::runtime_error& e) {
+          if (skips_shard(backup, saved.name, e))
+            return true;
+          throw std::runtime_error{std::string{"nothing was restored: "} + e.what() + "; " + remedy};
         }
-    } catch (const std::runtime_error& e) {
-      throw std::runtime_error{std::string{"nothing was restored: "} + e.what() + "; " + remedy};
-    }
+      });
     poll_.restart();
   }
 
@@ -415,17 +442,28 @@ int restore_one_keyspace(const invocation& args, const backups::target& place,
     throw refusal(404, backup.location() + " has no keyspace " + name + "; it has " + listed(names) +
                            ". See quorate backup list for others");
   }
-  const auto manifest = backup_manifest::of(*saved);
+  auto manifest = backup_manifest::of(*saved);
   const scratch_directory scratch;
   auto scoped = args;
   scoped.values["name"] = {args.has("--as") ? args.text("--as") : name};
   scoped.values["directory"] = {backup.location()};
   const auto directory = backups::open_directory_target(scratch.path());
   for (std::uint32_t shard = 0; shard < manifest.shards.size(); ++shard) {
-    const auto& file = manifest.shards[shard].file;
-    if (!file.empty())
-      through_outages(
-          args, [&] { save_content(content_in_backup(backup, *saved, shard), *directory->create(file)); });
+    auto& file = manifest.shards[shard].file;
+    try {
+      if (!file.empty())
+        through_outages(args,
+                        [&] { save_content(content_in_backup(backup, *saved, shard), *directory, file); });
+    } catch (const backups::damaged_backup& e) {
+      if (!skips_shard(backup, name, e))
+        throw backups::damaged_backup{e.what() +
+                                      ("; name " + backup.location() + " to restore the intact shards")};
+      file.clear();
+    } catch (const std::runtime_error& e) {
+      if (!skips_shard(backup, name, e))
+        throw;
+      file.clear();
+    }
   }
   return restore_keyspace(scoped, manifest, scratch.path());
 }

@@ -98,6 +98,39 @@ class Restore(BackupCase):
         self.assertEqual(len(self.pruned(self.target, "--keep=0", "--lineage=" + 16 * "0")), 5)
         self.assertEqual(self.backup("restore", self.target)["restored"], [])
 
+    def test_a_named_backup_restores_all_that_is_intact(self) -> None:
+        [node] = self.start(1)
+        for name in "cache", "users":
+            create_keyspace(node, name)
+            for key in KEYS:
+                node.ok("PUT", f"/keyspaces/{name}/kv/{key}{WAIT}", "v")
+        node.ok("PUT", "/kv/k" + WAIT, "v")
+        folder = self.target / self.create(self.target)
+        flip_byte(folder / "keyspaces/cache/shard-0.snapshot")
+        (folder / "keyspaces/cache/shard-2.snapshot").unlink()
+        os.truncate(folder / "keyspaces/users/shard-1.snapshot", 10)
+
+        def assert_only_lacks(keyspace: str, *shards: int) -> None:
+            listed = node.ok("GET", "/keyspaces/" + keyspace).json()["shards"]
+            self.assertEqual(tuple(shard["shard"] for shard in listed if shard.get("lost")), shards)
+            for shard in set(range(3)) - set(shards):
+                self.assertEqual(node.ok("GET", f"/keyspaces/{keyspace}/kv/{KEYS[shard]}{WAIT}").body, b"v")
+
+        for options in [], ["--yes"]:
+            node.wipe().start(f"--restore-if-empty={folder}").wait_until_ready()
+            self.assertEqual(node.ok("GET", "/kv/k" + WAIT).body, b"v")
+            errors = self.run_cli("backup", "restore", folder, *options, code=1).stderr.decode()
+            for name in "cache/shard-0.snapshot", "cache/shard-2.snapshot", "users/shard-1.snapshot":
+                self.assertIn(name, errors)
+            assert_only_lacks("cache", 0, 2)
+            assert_only_lacks("users", 1)
+        self.fails("users/shard-1.snapshot", "restore", folder, "--keyspace=users", "--as=copy")
+        assert_only_lacks("copy", 1)
+
+        flip_byte(folder / "cluster.snapshot")
+        self.assertEqual(node.wipe().start(f"--restore={folder}").process.wait(TIMEOUT_SECONDS), 2)
+        self.assertIn("backup restore --keyspace can still", node.log())
+
     def test_a_restore_checks_first_resumes_and_never_mixes_backups(self) -> None:
         [node] = self.start(1)
         create_keyspace(node, "users")
@@ -110,10 +143,10 @@ class Restore(BackupCase):
         older, newer = folders
         last_shard = older / "keyspaces/users/shard-2.snapshot"
 
-        flip_byte(last_shard)
-        self.assertEqual(node.wipe().start(f"--restore={older}").process.wait(TIMEOUT_SECONDS), 2)
-        self.assertIn("shard-2.snapshot is damaged", node.log())
-        flip_byte(last_shard)
+        flip_byte(newer / "keyspaces/users/shard-2.snapshot")
+        self.assertEqual(node.wipe().start(f"--restore={self.target}").process.wait(TIMEOUT_SECONDS), 2)
+        self.assertRegex(node.log(), f"shard-2.snapshot is damaged.*name {newer} to restore what is intact")
+        flip_byte(newer / "keyspaces/users/shard-2.snapshot")
         node.start(f"--restore={older}").wait_until_ready()
         self.fails("another backup", "restore", newer)
         self.fails("needs 2 nodes", "restore", older, "--replicas=2", "--wait=1s", code=4)
