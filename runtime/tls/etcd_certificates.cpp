@@ -105,8 +105,10 @@ status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
     failed = load_revocations(files.crl);
   if (failed)
     return failed;
-  expiries_ = {expiry_of(SSL_CTX_get0_certificate(context), certificate_role::own)};
-  if (auto authority = users_ca_expiry(files.ca)) {
+  // With a self-signed certificate neither side verifies anything, so no date matters.
+  if (!rules_.self_signed)
+    expiries_ = {expiry_of(SSL_CTX_get0_certificate(context), certificate_role::own)};
+  if (auto authority = rules_.self_signed ? std::nullopt : users_ca_expiry(files.ca)) {
     authority->role = rules_.is_for_peers ? certificate_role::ca : certificate_role::users_ca;
     expiries_.push_back(std::move(*authority));
   }

@@ -221,7 +221,7 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
     if (auto wrong = out->etcd_->load(context, files))
       return std::move(*wrong);
     out->expiries_ = out->etcd_->expiries();
-    out->ends_ = out->expiries_.front().ends;
+    out->ends_ = expiry_of(SSL_CTX_get0_certificate(context), certificate_role::own).ends;
     return std::shared_ptr<const tls_material>{out};
   }
   auto* all = SSL_CTX_get_cert_store(context);
