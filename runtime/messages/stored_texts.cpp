@@ -121,6 +121,14 @@ constexpr std::array translations{
     stored_text{errc::name_in_use, "this disk is {}'s", "this disk belongs to {}"},
     stored_text{errc::bad_members, "there are {} observers, and more cannot be",
                 "the limit of {} observers has been reached"},
+    stored_text{errc::bad_members,
+                "{} holds {} shard replica: remove it with DELETE /cluster/nodes/{}, which first moves them",
+                "{} holds {} shard replica: first run quorate member remove {} (DELETE /cluster/nodes/NAME), "
+                "which moves it"},
+    stored_text{errc::bad_members,
+                "{} holds {} shard replicas: remove it with DELETE /cluster/nodes/{}, which first moves them",
+                "{} holds {} shard replicas: first run quorate member remove {} (DELETE "
+                "/cluster/nodes/NAME), which moves them"},
     stored_text{errc::bad_members, "all numbers for nodes have been given", "all node IDs have been used"},
     stored_text{errc::epoch_changed,
                 "the cluster is in epoch {}, and this change was made for epoch {}; look at GET /cluster and "
