@@ -60,7 +60,7 @@ bool access_control::has_expired(const principal& who) const {
     return false;
   if (!current->judged() && requires_certificate(false))
     return true;
-  const auto now_ms = wall_clock_ms();
+  const auto now_ms = setup_.clock.now_ms();
   renewer_.note_use(*current, who.token, now_ms);
   return current->is_over(who, now_ms);
 }

@@ -43,19 +43,24 @@ struct access_control_setup {
   std::function<audit_subject(const client_request&)> subject = {};
   bool handshake_needs_certificate =
       false;  ///< in etcd mode, where the HTTP port's TLS enforces that by itself
+  token_clock clock = {};
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
 /// through a `request_guard`. It knows no wire protocol. Thread-safe.
 class access_control {
 public:
-  explicit access_control(access_control_setup setup = {}) : setup_(std::move(setup)) {}
+  explicit access_control(access_control_setup setup = {})
+      : setup_(std::move(setup)), identities_(setup_.clock) {}
 
   [[nodiscard]] const access_control_setup& setup() const { return setup_; }
   /// Null before there is a cluster.
   [[nodiscard]] shared_rules rules() const { return setup_.rules ? setup_.rules() : nullptr; }
   [[nodiscard]] authenticator& identities() { return identities_; }
   [[nodiscard]] token_renewer& renewer() { return renewer_; }
+  [[nodiscard]] new_token issue_login(const std::string& user) const {
+    return renewer_.issue_login(user, setup_.clock);
+  }
 
   /// Declares that client certificates were issued for etcd. Call it before the first request.
   void use_etcd_certificates() { has_etcd_certificates_ = true; }

@@ -7,6 +7,8 @@
 
 namespace quorate {
 
+token_clock::token_clock() : now_ms(wall_clock_ms), passed_ms(wall_clock_ms) {}
+
 client_request request_for(const access::Change& change) {
   client_request request;
   request.kind = request_kind::write;
@@ -26,9 +28,9 @@ client_request query_for(access::Query::What what, std::uint64_t from) {
   return request;
 }
 
-new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms,
-                      bool has_deadline) {
-  const auto now = wall_clock_ms();
+new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms, bool has_deadline,
+                      const token_clock& clock) {
+  const auto now = clock.now_ms();
   const auto expires_ms = std::min(now + seconds * 1'000, latest_ms);
   auto token = make_token();
   if (has_deadline)
@@ -37,7 +39,7 @@ new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t
   wanted.set_hash(token.hash);
   wanted.set_expires_ms(expires_ms);
   access::Change change;
-  change.set_made_ms(now);
+  change.set_made_ms(std::min(now, clock.passed_ms()));
   *change.mutable_add_token() = std::move(wanted);
   return {request_for(change), std::move(token), (std::max(expires_ms, now) - now) / 1'000};
 }

@@ -27,8 +27,9 @@ authentication invalid_token() {
           .denied = denial{denial_reason::invalid_token, "This token is unknown, revoked or expired."}};
 }
 
-authentication by_token(const access_rules& rules, std::string_view token, bool current) {
-  if (auto who = authenticator::owner_of(rules, token))
+authentication by_token(const access_rules& rules, std::string_view token, bool current,
+                        const token_clock& clock) {
+  if (auto who = authenticator::owner_of(rules, token, clock.now_ms()))
     return {.who = std::move(*who), .via = "token"};
   // No other node knows a token that is malformed, or whose number belongs to another secret.
   const auto parsed = read_token(token);
@@ -37,12 +38,13 @@ authentication by_token(const access_rules& rules, std::string_view token, bool 
   return current || is_hopeless ? invalid_token() : authentication{.needs_current_rules = true};
 }
 
-authentication by_connection(const access_rules& rules, const client_credentials& given, bool current) {
+authentication by_connection(const access_rules& rules, const client_credentials& given, bool current,
+                             const token_clock& clock) {
   if (given.certificate.empty() || given.certificate == unnamed_certificate)
     return {};
   auto who = rules.recognize(given.certificate, given.connection_token);
   const auto has_token = given.connection_token != 0;
-  if (who && !(has_token && rules.is_over(*who, wall_clock_ms())))
+  if (who && !(has_token && rules.is_over(*who, clock.now_ms())))
     return {.who = std::move(*who), .via = has_token ? "token" : "certificate"};
   if (!current)
     return {.needs_current_rules = true};
@@ -61,12 +63,12 @@ std::uint64_t wall_clock_ms() {
   return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
-std::optional<principal> authenticator::owner_of(const access_rules& rules, std::string_view token) {
+std::optional<principal> authenticator::owner_of(const access_rules& rules, std::string_view token,
+                                                 std::uint64_t now_ms) {
   const auto parsed = read_token(token);
   std::uint64_t deadline_ms = UINT64_MAX;  // see issue_token
   if (const auto dot = token.find('.'); dot != std::string_view::npos)
     std::from_chars(token.data() + dot + 1, token.data() + token.size(), deadline_ms);
-  const auto now_ms = wall_clock_ms();
   return parsed && now_ms < deadline_ms ? rules.owner_of(parsed->number, parsed->hash, now_ms) : std::nullopt;
 }
 
@@ -79,9 +81,9 @@ authentication authenticator::authenticate(const access_rules& rules, const clie
   if (!given.malformed.empty())
     return {.denied = denial{denial_reason::malformed, std::string{given.malformed}}};
   if (!given.token && !given.password)
-    return by_connection(rules, given, current);
-  auto found =
-      given.token ? by_token(rules, *given.token, current) : by_password(rules, given, address, current, now);
+    return by_connection(rules, given, current, clock_);
+  auto found = given.token ? by_token(rules, *given.token, current, clock_)
+                           : by_password(rules, given, address, current, now);
   if (found.who.name.empty() || given.certificate.empty() || given.certificate == unnamed_certificate ||
       given.certificate == found.who.name)
     return found;

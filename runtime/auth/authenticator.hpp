@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/access/rules.hpp"
+#include "runtime/auth/access_requests.hpp"
 #include "runtime/auth/denial.hpp"
 #include "runtime/auth/guesses.hpp"
 #include "runtime/auth/login_limits.hpp"
@@ -16,7 +17,7 @@
 
 namespace quorate {
 
-/// Milliseconds since 1970, the clock by which tokens expire.
+/// The system's clock, in milliseconds since 1970.
 [[nodiscard]] std::uint64_t wall_clock_ms();
 
 /// What a client has presented. A token or password takes precedence, and must be for the certificate's user
@@ -65,6 +66,9 @@ public:
   /// it.
   static constexpr std::uint32_t cache_misses_max = 20;
 
+  authenticator() = default;
+  explicit authenticator(token_clock clock) : clock_(std::move(clock)) {}
+
   /// `current`: `rules` include every change that was acknowledged before the request arrived.
   [[nodiscard]] authentication authenticate(const access_rules& rules, const client_credentials& given,
                                             std::string_view address, bool current, time_point now);
@@ -87,7 +91,8 @@ public:
   void remember(const password_check& check, time_point now);
 
   /// Returns the user of a valid token.
-  [[nodiscard]] static std::optional<principal> owner_of(const access_rules& rules, std::string_view token);
+  [[nodiscard]] static std::optional<principal> owner_of(const access_rules& rules, std::string_view token,
+                                                         std::uint64_t now_ms = wall_clock_ms());
   [[nodiscard]] static denial wrong_password();
 
 private:
@@ -107,6 +112,7 @@ private:
   /// \pre `mutex_` is held
   [[nodiscard]] login_attempt attempt_of(const password_check& check) const;
 
+  const token_clock clock_;
   const secret_hasher hasher_;
   std::mutex hashing_;  ///< held for a whole `verify`
   std::mutex mutex_;    ///< guards what follows; never held while hashing

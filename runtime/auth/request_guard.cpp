@@ -41,7 +41,7 @@ bool request_guard::identify(const client_credentials& given) {
   if (identity_.needs_current_rules)
     return stop(step::catch_up);
   if (who().token != 0)
-    control_.renewer().note_use(*rules_, who().token, wall_clock_ms());
+    control_.renewer().note_use(*rules_, who().token, control_.setup().clock.now_ms());
   return !identity_.check || stop(step::verify_password);
 }
 

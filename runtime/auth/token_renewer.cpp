@@ -11,11 +11,11 @@ std::uint64_t token_renewer::login_lifetime_s() const {
   return lifetime_s_ != 0 ? lifetime_s_ : login_seconds;
 }
 
-new_token token_renewer::issue_login(const std::string& user) const {
+new_token token_renewer::issue_login(const std::string& user, const token_clock& clock) const {
   access::Token wanted;
   wanted.set_user(user);
   wanted.set_login(true);
-  return issue_token(std::move(wanted), login_lifetime_s(), UINT64_MAX, is_fixed_);
+  return issue_token(std::move(wanted), login_lifetime_s(), UINT64_MAX, is_fixed_, clock);
 }
 
 void token_renewer::start(parts node) {

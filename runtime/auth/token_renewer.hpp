@@ -43,7 +43,7 @@ public:
     lifetime_s_ = static_cast<std::uint64_t>(lifetime.count());
   }
   [[nodiscard]] std::uint64_t login_lifetime_s() const;
-  [[nodiscard]] new_token issue_login(const std::string& user) const;
+  [[nodiscard]] new_token issue_login(const std::string& user, const token_clock& clock = {}) const;
 
   /// Uses are ignored until this is called. \pre it has not been called before
   void start(parts node);

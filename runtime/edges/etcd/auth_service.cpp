@@ -123,7 +123,7 @@ std::string name_list(std::vector<std::string_view> names) {
 
 void log_in(context& node, const grpc_call_ptr& call, const std::string& user, principal who) {
   call->credit_connection_to(who.name);
-  auto issued = node.access().renewer().issue_login(user);
+  auto issued = node.access().issue_login(user);
   issued.request.who = std::move(who);
   issued.request.timeout = node.timeout_of(*call);
   node.submit(std::move(issued.request), [&node, call, text = issued.token.text](const client_reply& reply) {

@@ -456,8 +456,9 @@ page_result post_token(const page_request& asked, const edge_backend& node) {
   // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
   const auto rules = node.rules && !seconds ? node.rules() : nullptr;
   const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
-  return token_request(
-      issue_token(std::move(token), seconds.value_or(30 * day_seconds), limit.value_or(UINT64_MAX)));
+  return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
+                                   limit.value_or(UINT64_MAX), false,
+                                   node.access ? node.access->setup().clock : token_clock{}));
 }
 
 page_result delete_token(const page_request& asked, const edge_backend&) {
@@ -491,7 +492,7 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
                                                        "\" is missing.");
   if (!node.rules || !node.rules())
     return error_answer(errc::not_founded, {});
-  auto issued = node.access ? node.access->renewer().issue_login(user) : token_renewer{}.issue_login(user);
+  auto issued = node.access ? node.access->issue_login(user) : token_renewer{}.issue_login(user);
   return slow_page{{}, user, password, token_request(std::move(issued))};
 }
 

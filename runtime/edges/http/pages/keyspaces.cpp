@@ -2,7 +2,7 @@
 // /keyspaces and /keyspaces/{keyspace}: creating, changing, describing and dropping keyspaces.
 #include "actors/limits.hpp"
 #include "actors/spelling.hpp"
-#include "runtime/auth/authenticator.hpp"
+#include "runtime/auth/access_control.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
@@ -205,7 +205,8 @@ page_result put_keyspace(const page_request& asked, const edge_backend& node) {
   keyspace_change change;
   change.request.what = keyspace_admin::action::put;
   change.request.keyspace.set_name(std::string{asked.keyspace});
-  change.request.keyspace.set_numbers_from(revision_floor(wall_clock_ms()));
+  change.request.keyspace.set_numbers_from(
+      revision_floor(node.access ? node.access->setup().clock.now_ms() : wall_clock_ms()));
   if (auto wrong = read_keyspace_body(asked.body, change.request.keyspace))
     return std::move(*wrong);
   change.answer = [name = std::string{asked.keyspace}, &node](const client_reply& reply) {
