@@ -21,6 +21,7 @@
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "runtime/storage/segment_journal.hpp"
+#include "runtime/storage/table_format.hpp"
 
 #include <cstdio>
 #include <iostream>
@@ -107,6 +108,8 @@ status stopped_node::open_journal(const std::string& path) {
 
 status stopped_node::open(const std::string& path) {
   if (auto failed = open_journal(path))
+    return failed;
+  if (auto failed = check_table_formats(*disk))
     return failed;
   auto s = rocks_store::open(disk->state_path(), database::read_only);
   if (auto* failed = std::get_if<failure>(&s))

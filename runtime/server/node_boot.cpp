@@ -24,6 +24,7 @@
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/storage/replaced_data.hpp"
 #include "runtime/storage/shard_directory.hpp"
+#include "runtime/storage/table_format.hpp"
 
 #include <sys/stat.h>
 
@@ -91,6 +92,8 @@ status bind_ports(booted_node& node, node_logger& log) {
 
 status open_databases(booted_node& node, bool verify, const node_hooks& hooks) {
   auto& disk = *node.storage.disk;
+  if (auto failed = check_table_formats(disk))
+    return failed;
   if (auto failed = migration::migrate(disk, journal_sizes(node.spec)))
     return failed;
   if (auto failed = disk.begin())

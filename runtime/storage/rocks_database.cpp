@@ -5,6 +5,7 @@
 #include "runtime/storage/process_limits.hpp"
 #include "runtime/storage/rocks_environment.hpp"
 #include "runtime/storage/rocks_log.hpp"
+#include "runtime/storage/table_format.hpp"
 
 #include <rocksdb/listener.h>
 #include <rocksdb/utilities/checkpoint.h>
@@ -23,8 +24,8 @@ public:
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* s) override {
     // A compaction also reads. Verification shows whether its I/O error came from an input file.
-    if (s->IsCorruption() || (reason == rocksdb::BackgroundErrorReason::kCompaction && s->IsIOError() &&
-                              rocks_database::is_damage(*s)))
+    if ((s->IsCorruption() || (reason == rocksdb::BackgroundErrorReason::kCompaction && s->IsIOError())) &&
+        rocks_database::is_damage(*s))
       on_damage_(what_ + ": " + s->ToString());
   }
 
@@ -37,6 +38,7 @@ private:
 
 rocksdb::DBOptions rocks_database::small_options() {
   rocksdb::DBOptions options;
+  fix_disk_format(options);
   options.env = rocks_environment();
   // A quarter of them flush, at least one, and the others compact.
   options.max_background_jobs = static_cast<int>(std::clamp(own_limits().cpus / 2, 2U, 8U));
@@ -64,6 +66,8 @@ rocksdb::DBOptions rocks_database::small_options() {
 
 failure rocks_database::describe(const std::string& what, const rocksdb::Status& s) {
   const auto text = s.ToString();
+  if (is_unsupported_format(s))
+    return unsupported_format(what + ": " + text);
   auto code = errc::io_failed;
   if (s.IsCorruption())
     code = errc::corrupt;
@@ -90,6 +94,8 @@ failure rocks_database::describe_read(const rocksdb::Status& s) const {
 }
 
 bool rocks_database::is_damage(const rocksdb::Status& s) {
+  if (is_unsupported_format(s))
+    return false;
   if (!s.IsIOError())
     return s.IsCorruption() || s.IsNotFound() || s.IsNotSupported() || s.IsInvalidArgument();
   // RocksDB keeps only the text of errno.

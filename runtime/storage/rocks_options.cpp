@@ -2,6 +2,7 @@
 #include "runtime/storage/rocks_options.hpp"
 
 #include "runtime/storage/hashed_memtable.hpp"
+#include "runtime/storage/table_format.hpp"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
@@ -23,6 +24,7 @@ rocksdb::ColumnFamilyOptions state_family_options(std::size_t memtable_bytes, st
 rocksdb::ColumnFamilyOptions
 state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t scale) {
   rocksdb::BlockBasedTableOptions table;
+  fix_disk_format(table);
   table.block_cache = std::move(cache);
   // Half as many blocks as by default, which makes compactions and scans cheaper. Most point reads hit the row cache.
   table.block_size = 8 * 1024;
@@ -40,7 +42,7 @@ state_family_options(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache>
   // level can become that first one, and would then expand: a small disk has no room for that, and none has for the last level.
   const auto first = scale < store_scale_max ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
   options.compression_per_level = {rocksdb::kNoCompression, first, rocksdb::kLZ4Compression};
-  options.bottommost_compression = rocksdb::kLZ4Compression;
+  options.compression = options.bottommost_compression = rocksdb::kLZ4Compression;
   // Compactions then move only references. The space_reclaimer collects the garbage.
   options.enable_blob_files = true;
   options.min_blob_size = blob_value_bytes_min;

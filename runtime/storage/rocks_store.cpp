@@ -13,6 +13,7 @@
 #include "runtime/storage/rocks_other.hpp"
 #include "runtime/storage/row_cache.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
+#include "runtime/storage/table_format.hpp"
 #include "runtime/storage/tree_shape.hpp"
 
 #include <rocksdb/convenience.h>
@@ -201,6 +202,9 @@ status rocks_store::load() {
     const auto version = in.little<std::uint8_t>();
     const auto generation = static_cast<char>(in.little<std::uint8_t>());
     const auto index = in.little<std::uint64_t>();
+    if (version > system_version)
+      return unsupported_format("the state in " + directory_.string() + " has a system row of format " +
+                                std::to_string(version) + ", from a newer version");
     if (!in.ok() || !in.at_end() || version != system_version || (generation != 1 && generation != 2))
       return failure{errc::corrupt, "the state contains an invalid system row"};
     generation_ = generation;

@@ -12,14 +12,14 @@ constexpr const char* erased_extension = ".erased";
 constexpr const char* set_aside_mark = ".set-aside-";
 
 template <class Predicate>
-std::size_t count_names(const std::filesystem::path& directory, Predicate matches) {
-  std::size_t count = 0;
+std::vector<std::filesystem::path> entries_named(const std::filesystem::path& directory, Predicate matches) {
+  std::vector<std::filesystem::path> found;
   std::error_code error;
   for (std::filesystem::directory_iterator entry{directory, error}, end; !error && entry != end;
        entry.increment(error))
     if (matches(entry->path().filename().string()))
-      ++count;
-  return count;
+      found.push_back(entry->path());
+  return found;
 }
 
 }  // namespace
@@ -62,15 +62,21 @@ status shard_directory::set_aside(group_id group) const {
       return rename_folder(group, to);
 }
 
-std::size_t shard_directory::count() const {
-  return count_names(path_, [](const std::string& name) {
+std::vector<std::filesystem::path> shard_directory::stores() const {
+  return entries_named(path_, [](const std::string& name) {
     return name.find_first_not_of("0123456789") == std::string::npos;
   });
 }
 
+std::size_t shard_directory::count() const {
+  return stores().size();
+}
+
 std::size_t shard_directory::count_set_aside() const {
-  return count_names(path_,
-                     [](const std::string& name) { return name.find(set_aside_mark) != std::string::npos; });
+  const auto is_set_aside = [](const std::string& name) {
+    return name.find(set_aside_mark) != std::string::npos;
+  };
+  return entries_named(path_, is_set_aside).size();
 }
 
 void shard_directory::remove_leftovers() const {

@@ -5,6 +5,8 @@
 #include "actors/ids.hpp"
 #include "runtime/storage/durable_files.hpp"
 
+#include <vector>
+
 namespace quorate {
 
 /// Has a folder `<group ID>` for each store. It is created with the first one, so a node without shards has none.
@@ -24,7 +26,8 @@ public:
   [[nodiscard]] status erase(group_id group) const;
   /// Renames it to `<group ID>.set-aside-<n>` instead.
   [[nodiscard]] status set_aside(group_id group) const;
-  /// The number of stores' folders.
+  /// The stores' folders, in no order.
+  [[nodiscard]] std::vector<std::filesystem::path> stores() const;
   [[nodiscard]] std::size_t count() const;
   /// The number of folders that `set_aside` has made.
   [[nodiscard]] std::size_t count_set_aside() const;

@@ -6,7 +6,10 @@ import shutil
 import time
 import unittest
 
+from backup_rig import WAIT, create_keyspace
 from cluster import FULL_RUN, TIMEOUT_SECONDS, Cluster, full_run_only, wait_until
+from etcd_mode import fingerprint
+from recovery_test import run_offline
 
 # The log is truncated, so a state cannot be rebuilt by replaying it.
 SHORT_LOG = "limits { log-bytes = 2097152 }"
@@ -40,6 +43,15 @@ def flip_bit(path, offset=None):
     with open(path, "r+b") as file:
         offset = path.stat().st_size // 2 if offset is None else offset
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 4]), offset)
+
+
+def table_version(table):
+    return int.from_bytes(table.read_bytes()[-12:-8], "little")
+
+
+def set_table_version(table, version):
+    with open(table, "r+b") as file:
+        os.pwrite(file.fileno(), version.to_bytes(4, "little"), table.stat().st_size - 12)
 
 
 def state_files(node):
@@ -109,6 +121,27 @@ class DamagedState(unittest.TestCase):
             self.assertEqual(state_files(node), before)
             (cluster.path / "CURRENT").rename(node.directory / "state/CURRENT")
             self.assertTrue(has_all_values(node.start().wait_until_ready()))
+
+    def test_tables_of_a_newer_rocksdb_are_refused_and_left_alone(self):
+        with Cluster(size=1, tls=False) as cluster:
+            node, = cluster.start()
+            create_keyspace(node, "users", shards=1)
+            paths = ["/kv/k" + WAIT, "/keyspaces/users/kv/k" + WAIT]
+            for path in paths:
+                node.ok("PUT", path, "v")
+            node.stop()
+            self.assertEqual({table_version(table) for table in node.directory.rglob("*.sst")}, {5})
+            for store in "state", "shards":
+                table = next((node.directory / store).rglob("*.sst"))
+                set_table_version(table, 99)
+                before = fingerprint(node.directory)
+                self.assertEqual(node.start().process.wait(TIMEOUT_SECONDS), 2)
+                self.assertIn(f"{table} has the table format_version 99", node.log().splitlines()[-1])
+                self.assertIn(b"format_version 99", run_offline(node, "--force-new-epoch", b"demo\n").stderr)
+                self.assertEqual(fingerprint(node.directory), before)
+                set_table_version(table, 5)
+            node.start().wait_until_ready()
+            self.assertEqual([node.ok("GET", path).body for path in paths], [b"v", b"v"])
 
     @full_run_only
     def test_kills_during_a_restore(self):
