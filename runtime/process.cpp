@@ -17,6 +17,7 @@
 #include "runtime/server/running_node.hpp"
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/supervision/self_restart.hpp"
+#include "runtime/supervision/start_report.hpp"
 #include "runtime/supervision/supervisor.hpp"
 
 #include <sys/prctl.h>
@@ -64,7 +65,7 @@ int fail(const failure& f) {
            "'state' out of the data directory and start the node: it restores the state from its peers");
 }
 
-node_hooks process_hooks(const std::atomic<bool>& stopping) {
+node_hooks process_hooks(const std::atomic<bool>& stopping, start_report& report) {
   return {.log = process_logger(),
           .fatal = [](const std::string& why) { end_process(why); },
           .damaged = [&stopping](const std::string& why) { restart_after_damage(why, stopping); },
@@ -77,33 +78,38 @@ node_hooks process_hooks(const std::atomic<bool>& stopping) {
                     "this member has been removed from the cluster; to return, it needs an empty data "
                     "directory and etcdctl member add");
                 ::kill(::getpid(), SIGTERM);
+              },
+          .awaits_peers =
+              [&report](bool for_bootstrap, duration waited) {
+                if (for_bootstrap || waited >= majority_awaited_for)
+                  report.not_serving_yet();
               }};
 }
 
-/// Native nodes are started one by one, by a unit without a timeout, so they must not wait for each other for ever.
-bool has_waited_enough(const node_monitor& monitor, duration waited) {
+/// Whether the running node depends on nodes that may not have been started yet.
+bool awaits_other_starts(const node_monitor& monitor, duration waited) {
   return monitor.facts().empty ||
-         waited >= (monitor.status_of_cluster().has_majority ? readiness_awaited_for : majority_awaited_for);
+         (waited >= majority_awaited_for && !monitor.status_of_cluster().has_majority);
 }
 
 /// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. Meanwhile it reports readiness.
 /// \pre begin_process has blocked these signals
-int await_stop(running_node& node, bool is_native) {
+int await_stop(running_node& node, start_report& report) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const auto signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
     sigaddset(&signals, signal);
   const auto& monitor = *node.parts().monitor;
   const auto began = std::chrono::steady_clock::now();
-  for (auto is_ready = false, may_report_early = is_native;;) {
+  for (auto is_ready = false, is_reported = false;;) {
     if (!is_ready && monitor.has_been_ready()) {
       is_ready = true;
       log(severity::info, "node", "ready to serve client requests");
-      tell_supervisor("READY=1\nSTATUS=");
-    } else if (!is_ready && may_report_early &&
-               has_waited_enough(monitor, std::chrono::steady_clock::now() - began)) {
-      may_report_early = false;
-      tell_supervisor("READY=1\nSTATUS=Not serving yet; see /readyz");
+      report.ready();
+    } else if (!is_ready && !is_reported &&
+               awaits_other_starts(monitor, std::chrono::steady_clock::now() - began)) {
+      is_reported = true;
+      report.not_serving_yet();
     }
     const auto signal = sigtimedwait(&signals, nullptr, is_ready ? nullptr : &readiness_polled_every);
     if (signal < 0)
@@ -151,13 +157,15 @@ status start_node(running_node& node, const std::string& data_dir) {
 /// disk has got
 std::optional<int> run_once(const running_node_setup& setup) {
   std::atomic<bool> stopping = false;
-  running_node node{setup, process_hooks(stopping)};
+  // As with etcd, a member in etcd mode reports only that it serves.
+  start_report report{setup.etcd ? std::nullopt : std::optional{readiness_awaited_for}};
+  running_node node{setup, process_hooks(stopping, report)};
   if (const auto failed = start_node(node, setup.data_dir)) {
     node.stop();
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
   }
-  const auto signal = await_stop(node, setup.etcd == nullptr);
+  const auto signal = await_stop(node, report);
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
   if (!again)
@@ -176,7 +184,11 @@ std::optional<int> run_once(const running_node_setup& setup) {
                          : "stopping: SIGTERM");
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since
   // what was acknowledged is durable already.
-  end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
+  if (again)  // a supervisor restarts only a process that has failed
+    end_after(stop_within_seconds, "shutdown timed out during a restart; exiting now, to be started again",
+              static_cast<int>(exit_code::could_not_start));
+  else
+    end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
   node.stop();
   if (!again)
     return static_cast<int>(exit_code::stopped);

@@ -52,6 +52,7 @@ public:
       check_state(*node);
       check_resources(*node);
       check_scale_down(*node);
+      check_clock(*node);
     }
     check_versions();
     check_endpoints();
@@ -209,6 +210,19 @@ private:
            "Keep the surplus nodes running. Remove the cause, or raise the count again."});
   }
 
+  void check_clock(const node_report& node) {
+    if (!node.view.contains("wrong_clock"))
+      return;
+    const auto& clock = node.view["wrong_clock"];
+    const auto offset_s = clock.value("offset_s", std::int64_t{0});
+    add({"clock", node.name(),
+         "the clock of " + node.name() + " is " + span_text(static_cast<std::uint64_t>(std::abs(offset_s))) +
+             (offset_s > 0 ? " ahead of " : " behind ") +
+             (clock.value("corrected", false) ? "the majority's"
+                                              : "another member's, and no majority agrees on the time"),
+         "Synchronize the machines' clocks, for example with NTP.", true});
+  }
+
   void check_coverage() {
     for (const auto* list : {"members", "observers"})
       for (const auto& node : list_of(reference_->view, list)) {
@@ -354,6 +368,13 @@ std::set<std::string> pending_changes(const std::vector<node_report>& reports) {
               changes, [&](const std::string& change) { return change.find(name) != std::string::npos; }))
         changes.insert("add" + name + " admitted, but not yet a member");
   return changes;
+}
+
+std::string span_text(std::uint64_t seconds) {
+  return seconds < 120       ? count_text(seconds, "second")
+         : seconds < 7'200   ? count_text(seconds / 60, "minute")
+         : seconds < 172'800 ? count_text(seconds / 3'600, "hour")
+                             : count_text(seconds / 86'400, "day");
 }
 
 std::string expiry_text(std::int64_t expiry) {

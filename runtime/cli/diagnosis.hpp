@@ -37,5 +37,7 @@ struct diagnosis_limits {
 
 /// "expires on …" or "expired on …".
 [[nodiscard]] std::string expiry_text(std::int64_t expiry);
+/// "90 seconds" or "13 hours", rounded down.
+[[nodiscard]] std::string span_text(std::uint64_t seconds);
 
 }  // namespace quorate::cli

@@ -142,12 +142,7 @@ json last_backup_in(const std::vector<node_report>& reports) {
 }
 
 std::string last_backup_text(const json& backup) {
-  const auto age_s = backup.value("age_s", std::uint64_t{0});
-  const auto age = age_s < 120       ? count_text(age_s, "second")
-                   : age_s < 7'200   ? count_text(age_s / 60, "minute")
-                   : age_s < 172'800 ? count_text(age_s / 3'600, "hour")
-                                     : count_text(age_s / 86'400, "day");
-  return "the last backup is " + age + " old (" +
+  return "the last backup is " + span_text(backup.value("age_s", std::uint64_t{0})) + " old (" +
          time_text(backup.value("saved_ms", std::int64_t{0}) / 1'000) + ", " +
          size_text(backup.value("bytes", std::uint64_t{0})) + ")";
 }

@@ -34,6 +34,8 @@ struct cluster_status {
   std::vector<node_status> nodes = {};             ///< members by ID, then observers by ID
   std::shared_ptr<const wire::Epoch> record = {};  ///< null before the node has a cluster
   bool has_left = false;  ///< the node has been removed, and no member needs it any more
+  /// The node is catching up or repairing its state, so the cluster may have a higher `level`.
+  bool level_may_be_outdated = false;
 };
 
 }  // namespace quorate

@@ -51,10 +51,15 @@ void history_arbiter::heard(const std::string& name, disk_id peer, const wire::H
     withstand(key);
 }
 
+void history_arbiter::count_round(time_point now) {
+  if (rounds_with_majority_ < settling_rounds && hears_majority(now))
+    ++rounds_with_majority_;
+}
+
 std::string history_arbiter::meet(const wire::History& ours, const std::string& name,
                                   const wire::History& theirs, time_point now) {
   const auto key = history_key(theirs.lineage());
-  const auto first_met = note_rival(name, key, now);
+  const auto first_met = note_rival(name, theirs, now);
   if (theirs.standing().fenced())
     return {};
   const auto was_withstood =
@@ -80,7 +85,7 @@ std::string history_arbiter::meet(const wire::History& ours, const std::string& 
 
   const auto may_supersede = !has_origin(theirs.lineage(), automatic_restore);
   // Nodes that were given up for lost may return together. They must not take over from the recovered cluster.
-  const auto has_just_returned = may_supersede && ran_first && now < settling_time;
+  const auto has_just_returned = may_supersede && ran_first && rounds_with_majority_ < settling_rounds;
   if (!has_just_returned && hears_majority(now, first_met))
     withstand(key);
   const auto stops =
@@ -88,12 +93,13 @@ std::string history_arbiter::meet(const wire::History& ours, const std::string& 
   return stops ? superseded_by(name, theirs.lineage().index()) : "";
 }
 
-time_point history_arbiter::note_rival(const std::string& name, std::uint64_t key, time_point now) {
+time_point history_arbiter::note_rival(const std::string& name, const wire::History& theirs, time_point now) {
+  const auto key = history_key(theirs.lineage());
   std::erase_if(rivals_, [&](const auto& one) { return now - one.second.last_met > settling_time; });
   if (rivals_.size() >= rivals_max && !rivals_.contains(name))
     return now;
   auto& known = rivals_.try_emplace(name, rival{key, now, now}).first->second;
-  known = {key, known.key == key ? known.first_met : now, now};
+  known = {key, known.key == key ? known.first_met : now, now, theirs.standing().fenced()};
   return known.first_met;
 }
 
@@ -143,6 +149,14 @@ std::map<std::string, std::uint64_t> history_arbiter::rivals(time_point now) con
     if (now - one.last_met <= settling_time)
       recent[name] = one.key;
   return recent;
+}
+
+std::size_t history_arbiter::unfenced_rivals(time_point now) const {
+  std::set<std::uint64_t> keys;
+  for (const auto& [name, one] : rivals_)
+    if (now - one.last_met <= settling_time && !one.is_fenced)
+      keys.insert(one.key);
+  return keys.size();
 }
 
 }  // namespace quorate

@@ -55,7 +55,7 @@ public:
     if (flags_.restore == restore_mode::now) {
       const auto* serving = serving_rival();
       if (serving == nullptr)
-        return {action::restore};
+        return wait_for_loading_peers("--restore").value_or(start_decision{action::restore});
       return {action::refuse,
               "--restore: " + serving->newest->name +
                   " serves this cluster with a majority, so nothing was restored. To replace a lost "
@@ -90,10 +90,14 @@ public:
     const auto obstacle = flags_.forces_here ? obstacle_to_force() : "";
     if (flags_.forces_here && obstacle.empty())
       return self_.waited >= force_patience || is_majority_empty()
-                 ? start_decision{action::force}
+                 ? wait_for_loading_peers("--force-new-epoch-once").value_or(start_decision{action::force})
                  : start_decision{action::wait,
                                   "--force-new-epoch-once: checking that no majority is running"};
     auto decision = by_other_histories().value_or(by_own_history());
+    if (decision.what == action::run && is_lone_recovery(self_) && !self_.serves)
+      decision = wait_for_loading_peers("the recovered node").value_or(decision);
+    if (decision.what == action::run && !can_serve())
+      decision = wait_for_loading_target().value_or(decision);
     if (decision.reason.empty() && !obstacle.empty())
       decision.reason = "--force-new-epoch-once: ignored: " + obstacle;
     decision.spends_flags = decision.what == action::run && can_serve();
@@ -135,6 +139,31 @@ private:
   [[nodiscard]] bool can_serve() const {
     return self_.serves || (own_.newest != nullptr &&
                             own_.has_majority(self_.fence == fence_kind::none ? self_.disk : disk_id{}));
+  }
+
+  /// Nodes that only have slow disks must get the same result as quick ones. A loading node does not tell its history, so
+  /// any two nodes may be a majority of one. A single one, whose disk may hang, holds up nothing unless it votes with this node.
+  [[nodiscard]] std::optional<start_decision> wait_for_loading_peers(const std::string& subject) const {
+    const auto loading = std::ranges::find_if(peers_, &peer_report::is_loading);
+    const auto is_up = [](const peer_report& peer) {
+      return peer.is_loading || peer.what == finding::running;
+    };
+    const auto up = std::ranges::count_if(peers_, is_up);
+    const auto completes_own_majority = flags_.forces_here && 2 * (up + 1) > self_.record.members_size();
+    if (loading == peers_.end() || (up < 2 && !completes_own_majority))
+      return std::nullopt;
+    return start_decision{action::wait, subject + " waits for " + loading->name +
+                                            ", which is loading its data and may complete a majority; stop " +
+                                            loading->name + " if it is to be given up"};
+  }
+
+  /// The node that a new --join names may have a later history. Without it, this one would run its own.
+  [[nodiscard]] std::optional<start_decision> wait_for_loading_target() const {
+    const auto target = std::ranges::find_if(peers_, &peer_report::is_join_target);
+    if (self_.join_is_spent || flags_.join.find(',') != std::string::npos || target == peers_.end() ||
+        !target->is_loading)
+      return std::nullopt;
+    return start_decision{action::wait, "waiting to join: " + target->name + " is loading its data"};
   }
 
   [[nodiscard]] bool is_majority_empty() const {

@@ -63,6 +63,8 @@ struct peer_report {
   wire::Lineage lineage = {};
   wire::Epoch record = {};
   std::map<std::string, disk_id> voters_up = {};  ///< those that work as far as it can see, including itself
+  /// It is opening its data or replaying its log, which needs no other node. Releases up to 0.4.0 do not say so.
+  bool is_loading = false;
 };
 
 struct start_decision {
@@ -105,7 +107,7 @@ inline constexpr duration force_patience = std::chrono::seconds{5};
 /// Whether `decide_start` needs reports at all.
 [[nodiscard]] bool needs_survey(const start_flags& flags, const start_state& self);
 
-/// Invariants: no history is begun while a majority is seen to run, and none automatically unless all peers are empty.
+/// Invariants: no history is begun while a majority is seen to run or to load, and none automatically unless all peers are empty.
 /// Only `adopt_history` gives up data, and only on a flag of this node.
 [[nodiscard]] start_decision decide_start(const start_flags& flags, const start_state& self,
                                           std::span<const peer_report> peers);

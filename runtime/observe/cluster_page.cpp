@@ -160,8 +160,9 @@ void add_recovery_status(nlohmann::ordered_json& page, const page_facts& facts,
     page["scale_down_blocked"] = facts.scale_down_blocked;
   if (replica.backup_ms == 0)
     return;
-  const auto now_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                                 std::chrono::milliseconds{1});
+  const auto system_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                                    std::chrono::milliseconds{1});
+  const auto now_ms = facts.calendar_ms != 0 ? facts.calendar_ms : system_ms;
   // The time is from another node's clock, which may be ahead.
   page["backup"] = {{"saved_ms", replica.backup_ms},
                     {"age_s", (now_ms - std::min(now_ms, replica.backup_ms)) / 1'000},
@@ -205,6 +206,11 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     page["reason"] = board.reason;
   page["empty"] = facts.empty && !board.founded;
   page["fenced"] = board.fenced;
+  if (facts.is_loading)
+    page["loading"] = true;
+  if (facts.has_wrong_clock)
+    page["wrong_clock"] = {{"offset_s", facts.clock_offset / std::chrono::seconds{1}},
+                           {"corrected", facts.has_agreed_clock}};
   page["lineage"] = hexadecimal(facts.lineage);
   add_recovery_status(page, facts, board.replica);
   page["protocol"] = board.founded ? board.protocol : facts.protocol;

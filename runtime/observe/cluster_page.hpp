@@ -55,6 +55,14 @@ struct page_facts {
   std::string version = {};
   std::string scale_down_blocked = {};  ///< why a lower cluster.nodes.count has not taken effect
   std::optional<history_facts> history = std::nullopt;
+  std::size_t other_histories = 0;  ///< that the node has just met, without those that are fenced
+  /// The node has data and no fence, and is opening that data or replaying its log.
+  bool is_loading = false;
+  /// This node's clock minus the majority's, or minus the most distant member's if no majority agrees on the time.
+  duration clock_offset{};
+  bool has_agreed_clock = true;
+  bool has_wrong_clock = false;   ///< the offset is beyond the tolerance
+  std::uint64_t calendar_ms = 0;  ///< the time that the node uses; 0: the system's
 };
 
 /// Whether the node is about to vote, or has not executed its own admission yet.

@@ -101,6 +101,8 @@ void put_cluster(page_writer& out, const metric_facts& f) {
   out.put("has_majority", f.board.founded && f.board.peers.majority ? 1 : 0);
   out.put("ready", f.ready ? 1 : 0);
   out.put("quarantined", replica.quarantine.empty() ? 0 : 1);
+  out.put("other_histories", static_cast<double>(f.page.other_histories));
+  out.put("clock_offset_seconds", std::chrono::duration<double>{f.page.clock_offset}.count());
   out.put("member", f.board.founded && replica.member ? 1 : 0);
   out.put("epoch", record == nullptr ? 0 : static_cast<double>(record->number()));
   out.put("level", record == nullptr ? 0 : record->level());

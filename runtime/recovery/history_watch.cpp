@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/history_watch.hpp"
 
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/members/fence_remedy.hpp"
 #include "runtime/members/founding.hpp"
 
@@ -44,6 +45,7 @@ std::string history_watch::describe(disk_id peer) {
   find_cluster();
   auto ours = guard_.describe(peer, journal_->durable_commits());
   *ours.mutable_standing() = arbiter_.standing(fenced_, running_time());
+  ours.mutable_standing()->set_calendar_ms(wall_clock_ms());
   // Older releases ignore the standing, and would give way to a recovery that has itself been stopped.
   if (fenced_) {
     ours.mutable_lineage()->clear_recoveries();
@@ -63,6 +65,11 @@ void history_watch::set_record(const wire::Epoch& record) {
   arbiter_.set_record(record);
 }
 
+void history_watch::count_round() {
+  const std::lock_guard lock{mutex_};
+  arbiter_.count_round(running_time());
+}
+
 std::map<node_id, std::size_t> history_watch::node_counts() const {
   const std::lock_guard lock{mutex_};
   return arbiter_.node_counts(running_time());
@@ -71,6 +78,17 @@ std::map<node_id, std::size_t> history_watch::node_counts() const {
 std::map<std::string, std::uint64_t> history_watch::rivals() const {
   const std::lock_guard lock{mutex_};
   return arbiter_.rivals(running_time());
+}
+
+std::size_t history_watch::unfenced_rivals() const {
+  const std::lock_guard lock{mutex_};
+  return arbiter_.unfenced_rivals(running_time());
+}
+
+void history_watch::note_rival(const std::string& name, const std::string& history) {
+  const std::lock_guard lock{mutex_};
+  if (wire::History theirs; theirs.ParseFromString(history))
+    arbiter_.note_rival(name, theirs, running_time());
 }
 
 bool history_watch::hears_majority() const {
@@ -95,6 +113,8 @@ std::string history_watch::check(const std::string& name, disk_id peer, const st
   auto verdict = guard_.check(name, peer, theirs);
   if (verdict.refusal.empty()) {
     arbiter_.heard(name, peer, theirs, running_time());
+    if (on_.heard_clock)
+      on_.heard_clock(peer, theirs.standing().calendar_ms());
   } else if (const auto ours = guard_.describe(peer, 0);
              guard_.has_cluster() && theirs.lineage().bootstrap() != 0 &&
              history_key(theirs.lineage()) != history_key(ours.lineage())) {

@@ -26,6 +26,8 @@ public:
     std::function<void()> restart;
     /// Logs why the node has stopped serving. Optional.
     std::function<void(const std::string& line)> log_error = {};
+    /// Takes the time in the hello of an accepted peer. Optional.
+    std::function<void(disk_id peer, std::uint64_t calendar_ms)> heard_clock = {};
   };
 
   history_watch(std::shared_ptr<segment_journal> journal, const wire::DirectoryPoint& start, hooks on,
@@ -42,13 +44,18 @@ public:
   [[nodiscard]] std::string describe(disk_id peer);
   [[nodiscard]] std::string check(const std::string& name, disk_id peer, const std::string& history);
 
+  /// Records the hello of a peer from another history that is refused without `check`.
+  void note_rival(const std::string& name, const std::string& history);
+
   /// Empty until the node has a cluster.
   [[nodiscard]] wire::Lineage lineage();
 
   /// See history_arbiter.
   void set_record(const wire::Epoch& record);
+  void count_round();
   [[nodiscard]] bool hears_majority() const;
   [[nodiscard]] std::map<std::string, std::uint64_t> rivals() const;
+  [[nodiscard]] std::size_t unfenced_rivals() const;
   [[nodiscard]] std::map<node_id, std::size_t> node_counts() const;
   /// What the peer with this serialized wire::History says about itself, if it is ahead.
   [[nodiscard]] std::optional<wire::NodeStanding> standing_if_ahead(const std::string& history) const;

@@ -165,6 +165,7 @@ peer_report report_of_node(const member_to_ask& member, const std::string& name)
     return report;
   }
   report.name = found.text("node");
+  report.is_loading = found.body.value("loading", json{}) == true;
   if (found.body.value("empty", json{}) == true) {
     report.what = peer_report::finding::empty;
   } else if (const auto welcome = fetch_welcome(member, disk_in(found.body))) {

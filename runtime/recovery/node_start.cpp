@@ -56,7 +56,7 @@ public:
     while (!failed && !is_done_) {
       const auto decision = decide();
       // Most starts need neither the waiting room nor a survey of all nodes.
-      failed = decision.what == action::run || room_ ? carry_out(decision, restore) : open_room();
+      failed = decision.what == action::run || is_waiting_ ? carry_out(decision, restore) : open_room();
     }
     if (failed)
       return std::move(*failed);
@@ -80,6 +80,9 @@ private:
 
   /// The room answers probes, and the surveys of other nodes.
   [[nodiscard]] status open_room() {
+    is_waiting_ = true;
+    if (setup_.serve_ports)
+      return setup_.serve_ports("this node is waiting to join");
     return room_.emplace(setup_.http_port.share(), setup_.facts, streams_while_waiting(setup_)).failed();
   }
 
@@ -89,9 +92,9 @@ private:
     if (!needs_survey(flags_, self))
       return decide_start(flags_, self, {});
     // Empty nodes wait for one another's responses.
-    if (!room_ && self.phase == wire::Hello::BLANK)
+    if (!is_waiting_ && self.phase == wire::Hello::BLANK)
       return {action::wait};
-    const auto targets_suffice = !room_ && !flags_.join.empty() && flags_.force_once.empty();
+    const auto targets_suffice = !is_waiting_ && !flags_.join.empty() && flags_.force_once.empty();
     return decide_start(flags_, self, targets_suffice ? survey_.of_join_targets() : survey_.of_all());
   }
 
@@ -102,7 +105,7 @@ private:
     case action::run:
       return prepare_run(decision);
     case action::wait:
-      return pause();
+      return pause(setup_.facts.empty);
     case action::refuse:
       return failure{errc::bad_config, decision.reason};
     case action::restore:
@@ -130,7 +133,7 @@ private:
       auto decision = decide();
       for (; decision.what == action::wait; decision = decide()) {
         tell(severity::info, decision.reason);
-        if (auto stopped = pause())
+        if (auto stopped = pause(true))
           return stopped;
       }
       is_abandoned = decision.what != action::restore;
@@ -150,6 +153,8 @@ private:
     reason_ = reason;
     if (room_)
       room_->say(reason);
+    else if (is_waiting_)
+      static_cast<void>(setup_.serve_ports(reason));  // `open_room` has reported a failure
   }
 
   void tell(severity level, const std::string& reason) {
@@ -163,7 +168,13 @@ private:
       log_.write(level, "node", reason);
   }
 
-  [[nodiscard]] status pause() const {
+  void report_wait(bool for_bootstrap) const {
+    if (setup_.on_pause)
+      setup_.on_pause(for_bootstrap, std::chrono::steady_clock::now() - began_);
+  }
+
+  [[nodiscard]] status pause(bool for_bootstrap) const {
+    report_wait(for_bootstrap);
     if (setup_.wait(surveyed_every))
       return std::nullopt;
     return failure{errc::shutting_down, "stopped before this node had a cluster: " + reason_};
@@ -235,12 +246,13 @@ private:
     const auto is_outdated = [&] { return !decision.peers.empty() && attempts == join_attempts_per_survey; };
     const auto wait = [&](duration time) {
       ++attempts;
+      report_wait(false);
       return !is_outdated() && setup_.wait(time);
     };
     const auto joined = join_cluster(peers, setup_.spec.name, own, wait,
                                      [this](const std::string& why) { tell(severity::warning, why); });
     if (is_outdated())
-      return pause();
+      return pause(false);
     is_done_ = true;
     if (decision.what == action::adopt_history)
       return complete_return(saved, decision, joined);
@@ -296,6 +308,7 @@ private:
   std::optional<waiting_room> room_;
   std::string reason_;
   std::set<std::string> logged_;
+  bool is_waiting_ = false;  ///< the ports are being served
   bool has_asked_ = false;
   bool is_done_ = false;
   start_outcome outcome_;

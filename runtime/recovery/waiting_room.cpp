@@ -8,8 +8,9 @@
 
 namespace quorate {
 
-waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
-    : facts_(std::move(facts)) {
+waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams,
+                           std::string reason)
+    : facts_(std::move(facts)), reason_(std::move(reason)) {
   http_options options;
   options.node = facts_.name;
   options.streams = std::move(streams);
@@ -18,19 +19,19 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_fac
   backend.submit = [this](std::vector<client_request> requests) {
     std::vector<client_reply> replies;
     for (const auto& r : requests)
-      replies.push_back(
-          {r.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
+      replies.push_back({r.id, errc::not_founded, payload{refusal()}});
     http_->answer(std::move(replies));
   };
   backend.subscribe = [this](const feed_subscribe& stream) {
-    http_->feed(
-        {{stream.id, {}, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}}});
+    http_->feed({{stream.id, {}, errc::not_founded, payload{refusal()}}});
   };
   backend.credit = [](const feed_credit&) {};
   backend.admin = this;
-  backend.health = [this] { return health_of(board(), facts_.self); };
-  backend.cluster = [this] { return cluster_page(facts_, board()); };
-  backend.metrics = [this] { return waiting_metrics_page(facts_); };
+  backend.health = [this] {
+    return this->facts().empty ? health_of(board(), {}) : health_state{false, refusal(), errc::not_founded};
+  };
+  backend.cluster = [this] { return cluster_page(this->facts(), board()); };
+  backend.metrics = [this] { return waiting_metrics_page(this->facts()); };
   backend.balance = std::bind_front(&waiting_room::set_balancer, this);
   http_ = std::make_unique<http_gateway>(socket.address(), options, std::move(backend));
   failed_ = http_->bind(std::move(socket));
@@ -48,7 +49,7 @@ void waiting_room::reconfigure(reconfiguration_request, std::function<void(recon
 }
 
 void waiting_room::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {
-  done({request.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
+  done({request.id, errc::not_founded, payload{refusal()}});
 }
 
 status waiting_room::set_balancer(balancers::chosen_policy) {
@@ -58,6 +59,22 @@ status waiting_room::set_balancer(balancers::chosen_policy) {
 void waiting_room::say(const std::string& reason) {
   std::lock_guard lock{mutex_};
   reason_ = reason;
+}
+
+void waiting_room::say(const std::string& reason, page_facts facts) {
+  const std::lock_guard lock{mutex_};
+  reason_ = reason;
+  facts_ = std::move(facts);
+}
+
+page_facts waiting_room::facts() const {
+  const std::lock_guard lock{mutex_};
+  return facts_;
+}
+
+std::string waiting_room::refusal() const {
+  const std::lock_guard lock{mutex_};
+  return (facts_.empty ? "this node has no cluster yet: " : "this node is starting: ") + reason_;
 }
 
 status_board::contents waiting_room::board() const {

@@ -16,13 +16,15 @@ namespace quorate {
 class waiting_room : private admin_backend {
 public:
   /// `facts`: of the node, as its page shows them.
-  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
+  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams,
+               std::string reason = "this node is waiting to join");
   ~waiting_room() override;
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;
 
   /// What the node waits for, from now on.
   void say(const std::string& reason);
+  void say(const std::string& reason, page_facts facts);
   /// Why the port is not being served, if it is not.
   [[nodiscard]] const status& failed() const { return failed_; }
 
@@ -36,11 +38,13 @@ private:
   [[nodiscard]] std::string log_levels() const override { return "{}"; }
 
   [[nodiscard]] status_board::contents board() const;
+  [[nodiscard]] page_facts facts() const;
+  [[nodiscard]] std::string refusal() const;
 
-  page_facts facts_;
   status failed_;
   mutable std::mutex mutex_;
-  std::string reason_ = "this node is waiting to join";
+  page_facts facts_;
+  std::string reason_;
   std::unique_ptr<http_gateway> http_;
 };
 

@@ -83,4 +83,30 @@ status bind_etcd_ports(booted_node& node, const etcd_mode::settings& wanted) {
                     node.http_port);
 }
 
+std::vector<grpc_listener>
+share_etcd_listeners(const booted_node& node,
+                     const std::function<void(const std::string&, const std::string&)>& refused) {
+  const auto streams = [&](bool is_encrypted) -> stream_factory {
+    ENSURE(!is_encrypted || node.client_tls, "an https URL has no certificate");
+    return is_encrypted ? node.client_tls->streams_for_etcd_clients(refused) : plain_streams;
+  };
+  std::vector<grpc_listener> listeners;
+  for (const auto& one : node.etcd_listeners)
+    listeners.push_back(
+        {one.socket.share(),
+         one.also_plain ? tls_or_plain_streams(streams(one.is_encrypted)) : streams(one.is_encrypted),
+         one.serves_methods});
+  if (node.etcd_port.is_open())
+    listeners.push_back({node.etcd_port.share(), streams(node.client_tls != nullptr)});
+  return listeners;
+}
+
+shown_certificates certificates_shown(const booted_node& node) {
+  if (!node.etcd)
+    return {};
+  return {std::ranges::any_of(node.peer_listeners, &etcd_listener::is_encrypted),
+          node.http_port.is_open() || std::ranges::any_of(node.etcd_listeners, &etcd_listener::is_encrypted),
+          false};
+}
+
 }  // namespace quorate

@@ -32,7 +32,8 @@ bool replicas_check_state(const state_machine& machine, const command_view& comm
 node_access::node_access(const cluster_spec& spec, const node_storage& storage,
                          const std::shared_ptr<const state_machine>& machine,
                          std::function<std::uint32_t()> level, console_board& console, node_logger& log,
-                         std::function<shared_view()> shards, bool handshake_needs_certificate)
+                         std::function<shared_view()> shards, bool handshake_needs_certificate,
+                         token_clock clock)
     : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()) {
   const auto record = storage.epoch();
   auto stored = access_rules::load(*storage.state->view(),
@@ -57,6 +58,7 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
     return needs_in_state(*machine, command, open_state, UINT32_MAX);
   };
   setup.level = std::move(level);
+  setup.clock = std::move(clock);
   setup.subject = [machine, &storage](const client_request& request) {
     if (request.kind != request_kind::write || !request.shards.keyspace.empty())
       return audit_subject{};
@@ -118,7 +120,8 @@ void node_access::set_rules(shared_rules rules) {
 
 std::string node_access::identity_of_token(std::string_view text) const {
   const auto known = rules_.get();
-  const auto who = known ? authenticator::owner_of(*known, text) : std::nullopt;
+  const auto who =
+      known ? authenticator::owner_of(*known, text, control_->setup().clock.now_ms()) : std::nullopt;
   if (who)
     return who->name + token_number_mark + std::to_string(who->token);
   control_->count_authentication_failure();

@@ -22,7 +22,7 @@ public:
   node_access(const cluster_spec& spec, const node_storage& storage,
               const std::shared_ptr<const state_machine>& machine, std::function<std::uint32_t()> level,
               console_board& console, node_logger& log, std::function<shared_view()> shards = {},
-              bool handshake_needs_certificate = false);
+              bool handshake_needs_certificate = false, token_clock clock = {});
 
   [[nodiscard]] const std::shared_ptr<access_control>& control() const { return control_; }
   [[nodiscard]] audit_log& audit() { return audit_; }

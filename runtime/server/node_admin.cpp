@@ -27,14 +27,17 @@ std::vector<std::string> log_areas() {
 }  // namespace
 
 node_admin::node_admin(parts given)
-    : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve),
+    : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve, given.calendar_ms),
       cuts_({given.storage, given.spec.machine, [this] { return parts_.host.shard_view(); },
-             std::bind_front(&node_admin::submit, this)}) {}
+             std::bind_front(&node_admin::submit, this), given.calendar_ms}) {}
 
 void node_admin::reconfigure(reconfiguration_request request,
                              std::function<void(reconfiguration_reply)> done) {
   if (auto fence = parts_.history.fence(); !fence.empty())
     return done({errc::not_founded, std::move(fence)});
+  // A state that is being repaired may lack the node in question, which must not look like a final answer.
+  if (auto quarantine = parts_.host.figures().replica.quarantine; !quarantine.empty())
+    return done({errc::state_differs, std::move(quarantine)});
   removal_backend backend{[this] { return parts_.host.shard_view(); },
                           std::bind_front(&node_admin::administer, this),
                           std::bind_front(&node_admin::change, this), parts_.spec.observe.shutdown_delay};

@@ -27,6 +27,7 @@ public:
     const history_watch& history;
     const cluster_spec& spec;
     node_logger& log;
+    std::function<std::uint64_t()> calendar_ms = wall_clock_ms;  ///< dates backups and restores
   };
 
   explicit node_admin(parts given);

@@ -17,6 +17,7 @@
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_restore.hpp"
 #include "runtime/server/node_tls.hpp"
+#include "runtime/server/starting_ports.hpp"
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/registered_names.hpp"
@@ -145,8 +146,20 @@ start_flags start_flags_of(const booted_node& node, const running_node_setup& se
           .is_unattended = setup.has_restarted};
 }
 
+/// A node with a single address in --join is about to follow another, so a recovery must not wait for it.
+page_facts facts_while_opening(const booted_node& node, const running_node_setup& setup, bool is_empty) {
+  auto facts = static_facts(node.spec, node.self, *node.storage.disk);
+  facts.empty = is_empty;
+  facts.is_loading = !is_empty && (setup.join.empty() || setup.join.find(',') != std::string::npos);
+  return facts;
+}
+
+bool has_fence(const node_storage& storage) {
+  return !founding::fence_in(*storage.journal->view(lasting_role(founding::kind))).empty();
+}
+
 status join_or_restore(booted_node& node, const running_node_setup& setup, const known_names& known,
-                       const node_hooks& hooks) {
+                       const node_hooks& hooks, starting_ports& ports) {
   auto& log = *hooks.log;
   if (auto failed = finish_return(node.storage))
     return failed;
@@ -170,6 +183,11 @@ status join_or_restore(booted_node& node, const running_node_setup& setup, const
                      [&] { return replay_without_roles(node, setup, known); },
                      [&](member_to_ask later) { node.join_undecided = std::move(later); }};
   joining.facts.empty = !founded;
+  joining.serve_ports = std::bind_front(&starting_ports::wait_for_peers, &ports);
+  joining.on_pause = hooks.awaits_peers;
+  auto facts = facts_while_opening(node, setup, !founded);
+  facts.is_loading = facts.is_loading && !has_fence(node.storage);
+  ports.describe(std::move(facts), "it is preparing to run");
   return take_value(settle_start(node.storage, joining, start_flags_of(node, setup), restore, log),
                     node.start);
 }
@@ -229,7 +247,7 @@ void log_exposure(const running_node_setup& setup, node_logger& log) {
 }
 
 status open_and_decide(booted_node& node, const running_node_setup& setup, const known_names& known,
-                       const node_hooks& hooks) {
+                       const node_hooks& hooks, std::optional<starting_ports>& ports) {
   auto& log = *hooks.log;
   const auto* self = setup.spec.find(setup.node);
   if (self == nullptr)
@@ -250,13 +268,15 @@ status open_and_decide(booted_node& node, const running_node_setup& setup, const
     share_files_with_shards(node, log);
     failed = bind_ports(node, log);
   }
-  if (!failed)
-    failed = open_databases(node, setup.verify_state, hooks);
+  if (failed)
+    return failed;
+  ports.emplace(node, facts_while_opening(node, setup, node.storage.disk->fresh()), "it is opening its data");
+  failed = open_databases(node, setup.verify_state, hooks);
   if (failed)
     return failed;
   // In etcd mode, etcd's flags decide, and the nodes need no HTTP ports.
   return node.etcd ? node.etcd->prepare(node.storage, node.spec, hooks)
-                   : join_or_restore(node, setup, known, hooks);
+                   : join_or_restore(node, setup, known, hooks, *ports);
 }
 
 /// Closes the node, and carries out its decision to force a recovery or to set its data aside.
@@ -283,14 +303,16 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   auto known = registered_names();
   if (setup.machine)
     known.machines = {setup.spec.machine};
-  auto failed = open_and_decide(node, setup, known, hooks);
+  std::optional<starting_ports> ports;
+  auto failed = open_and_decide(node, setup, known, hooks, ports);
   if (!failed && node.start.what != start_decision::action::run) {
     auto again = setup;
     again.force_at_index.reset();
     again.restore.clear();
+    ports.reset();
     failed = change_directory(node, setup, log);
     if (!failed)
-      failed = open_and_decide(node, again, known, hooks);
+      failed = open_and_decide(node, again, known, hooks, ports);
     ENSURE(failed || node.start.what == start_decision::action::run,
            "a new disk or history is to be changed again");
   }
@@ -299,7 +321,7 @@ status boot_node(booted_node& node, const running_node_setup& setup, const node_
   if (!failed)
     failed = check_epoch_supported(node.storage);
   // A fenced node starts no replica, and its local backups and access rules must not lack the end of its log.
-  if (!failed && !founding::fence_in(*node.storage.journal->view(lasting_role(founding::kind))).empty())
+  if (!failed && has_fence(node.storage))
     failed = replay_without_roles(node, setup, known);
   if (failed)
     return failed;

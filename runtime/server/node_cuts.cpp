@@ -95,7 +95,7 @@ private:
         {"status", "success"},
         {"id", cut_->id()},
         {"cluster", node_.storage.disk->cluster()},
-        {"taken_ms", wall_clock_ms()},
+        {"taken_ms", node_.calendar_ms()},
         {"paused_ms", std::chrono::ceil<std::chrono::milliseconds>(clock::now() - held_at_).count()}};
     auto keyspaces = nlohmann::ordered_json::array();
     for (const auto& [row, state, missing, is_gap] : cut_->parts()) {
@@ -162,7 +162,7 @@ void node_cuts::end(std::uint64_t id, std::optional<std::uint64_t> saved_bytes, 
   command.set_step(cuts::Command::END);
   command.set_id(id);
   if (saved_bytes) {
-    command.mutable_saved()->set_ms(wall_clock_ms());
+    command.mutable_saved()->set_ms(parts_.calendar_ms());
     command.mutable_saved()->set_bytes(*saved_bytes);
   }
   broadcast(command, timeout, std::move(done));

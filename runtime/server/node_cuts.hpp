@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/gateway/cut_backend.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/shards/cuts.pb.h"
@@ -21,6 +22,7 @@ public:
     /// Sends the requests together. Each reply has its request's ID, and arrives after this function has returned or on
     /// another thread.
     std::function<void(std::vector<client_request>, const reply_handler&)> submit;
+    std::function<std::uint64_t()> calendar_ms = wall_clock_ms;
   };
 
   explicit node_cuts(parts given) : parts_(std::move(given)) {}

@@ -11,6 +11,7 @@
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/history_status.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/version/version.hpp"
@@ -160,6 +161,15 @@ page_facts node_monitor::facts() const {
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
     f.links[id] = {link->in_flight(), link->dropped()};
+  if (parts_.history != nullptr)
+    f.other_histories = parts_.history->unfenced_rivals();
+  if (parts_.clock != nullptr) {
+    const auto clocks = parts_.clock->verdict();
+    f.clock_offset = clocks.offset;
+    f.has_agreed_clock = clocks.agreed.has_value();
+    f.has_wrong_clock = clocks.is_wrong();
+    f.calendar_ms = parts_.clock->now_ms();
+  }
   const std::lock_guard lock{mutex_};
   f.scale_down_blocked = scale_down_blocked_;
   return f;
@@ -173,6 +183,7 @@ void node_monitor::set_scale_down_blocked(const std::string& reason) {
 std::string node_monitor::cluster() const {
   const auto board = parts_.host->figures();
   auto shown = facts();
+  shown.is_loading = !facts_.empty && !board.fenced && board.replica.epoch == nullptr;
   const auto gather = [this, applied = board.replica.next](bool reads_disk) {
     return std::pair{reads_disk ? storage_.shards->set_aside() : 0,
                      parts_.history != nullptr
@@ -196,7 +207,9 @@ health_check node_monitor::shard_check() const {
 std::vector<health_check> node_monitor::readiness(const status_board::contents& board) const {
   readiness_facts f{
       .self = facts_.self, .stopping = stopping_, .journal_syncing_for = storage_.journal->syncing_for()};
-  if (const auto certificates = expiries(); !certificates.empty())
+  const auto* record = board.replica.epoch.get();
+  const auto has_peers = record == nullptr || record->members_size() + record->observers_size() > 1;
+  if (const auto certificates = expiries(has_peers); !certificates.empty())
     f.certificate = certificate_check(certificates);
   auto all = readiness_checks(board, f);
   if (completes_start(all))
@@ -212,9 +225,11 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   return all;
 }
 
-std::vector<certificate_expiry> node_monitor::expiries() const {
+std::vector<certificate_expiry> node_monitor::expiries(bool with_peer_certificates) const {
   std::vector<certificate_expiry> all;
-  for (const auto* watch : {parts_.certificates, parts_.client_certificates})
+  const auto* first =
+      with_peer_certificates || !parts_.certificates_are_for_peers ? parts_.certificates : nullptr;
+  for (const auto* watch : {first, parts_.client_certificates})
     if (watch != nullptr)
       std::ranges::copy(watch->expiries(), std::back_inserter(all));
   return all;
@@ -244,6 +259,8 @@ cluster_status node_monitor::status_on(const status_board::contents& board) cons
   out.cluster_id = cluster_id();
   out.epoch = record->number();
   out.level = std::max(record->level(), 1U);
+  out.level_may_be_outdated =
+      out.level < level_newest && (board.replica.catching_up || !board.replica.quarantine.empty());
   out.applied = board.replica.next;
   out.record = board.replica.epoch;
   out.has_left = board.replica.closed >= record->number() && find_disk(*record, facts_.disk) == nullptr &&
@@ -370,7 +387,7 @@ void node_monitor::sample(const http_traffic& traffic) {
   }
   figures_sampler::counters now{std::chrono::steady_clock::now(), all, client_commands_->get(),
                                 storage_.journal->syncs(), read_process_figures(false)};
-  if (parts_.certificates != nullptr)
+  if (parts_.certificates != nullptr && !parts_.certificates->expiries().empty())
     now.certificate_left = parts_.certificates->left();
   const auto board = parts_.host->figures();
   now.reads = http_reads_in(traffic);

@@ -28,6 +28,7 @@ namespace etcd {
 class gateway;
 }
 
+class cluster_clock;
 class history_watch;
 
 /// Returns the facts that are known before the node's roles run.
@@ -51,6 +52,8 @@ public:
         nullptr;  ///< in etcd mode, where `certificates` are those for peers
     const shared_time_counts* state_writes = nullptr;
     history_watch* history = nullptr;
+    const cluster_clock* clock = nullptr;
+    bool certificates_are_for_peers = false;  ///< clients do not see `certificates`
   };
 
   /// The references must outlive the object.
@@ -98,7 +101,7 @@ private:
   /// Empty while the disk hangs.
   [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
   /// Empty without TLS.
-  [[nodiscard]] std::vector<certificate_expiry> expiries() const;
+  [[nodiscard]] std::vector<certificate_expiry> expiries(bool with_peer_certificates = true) const;
   /// \pre the node has a cluster
   [[nodiscard]] std::uint64_t cluster_id() const;
 

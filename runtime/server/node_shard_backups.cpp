@@ -65,7 +65,7 @@ status check_snapshot_belongs(const wire::SnapshotHead& head, const keyspace_ent
 
 /// Fails if the shard cannot be restored now. Otherwise adds what the executor needs to see that nothing has changed.
 status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std::uint64_t into,
-                     shards::Command::Restore& restore) {
+                     std::uint64_t now_ms, shards::Command::Restore& restore) {
   auto& settings = *restore.mutable_keyspace();
   const auto* existing = view.map->find(settings.name());
   const auto row = existing != nullptr && head.shard() < existing->shards.size()
@@ -78,7 +78,7 @@ status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std
     return wrong;
   const auto reached =
       std::max({head.revision(), head.epoch().numbers_from(), row ? row->first().numbers_from() : 0});
-  restore.set_numbers_from(revision_floor(wall_clock_ms(), reached));
+  restore.set_numbers_from(revision_floor(now_ms, reached));
   if (view.record->level() < judged_restore_level) {
     if (!check_restorable(*view.map, *view.record, settings, head.shard()))
       return {};
@@ -212,7 +212,7 @@ std::variant<shards::Command, failure> node_shard_backups::prepare(const shard_r
   if (self != nullptr)
     wrong = check_snapshot_runs(head, *self, *view->record);
   if (!wrong)
-    wrong = judge_restore(*view, head, request.into, restore);
+    wrong = judge_restore(*view, head, request.into, calendar_ms_(), restore);
   if (wrong || self == nullptr) {
     uploads_.remove(id);
     return wrong.value_or(failure{});

@@ -2,6 +2,7 @@
 // A node's part in the backup and the restore of shards.
 #pragma once
 
+#include "runtime/auth/authenticator.hpp"
 #include "runtime/gateway/shard_backups.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/node_storage.hpp"
@@ -12,8 +13,10 @@ namespace quorate {
 class node_shard_backups final : public shard_backups {
 public:
   /// Both must outlive the object.
-  node_shard_backups(const node_host& host, const node_storage& storage, std::uint64_t disk_reserve = 0)
-      : host_(host), storage_(storage), uploads_(storage.disk->shards_path(), disk_reserve) {}
+  node_shard_backups(const node_host& host, const node_storage& storage, std::uint64_t disk_reserve = 0,
+                     std::function<std::uint64_t()> calendar_ms = wall_clock_ms)
+      : host_(host), storage_(storage), uploads_(storage.disk->shards_path(), disk_reserve),
+        calendar_ms_(std::move(calendar_ms)) {}
 
   [[nodiscard]] std::variant<std::function<bool(std::string&)>, failure>
   snapshot(const shards::Shard& row, wire::SnapshotHead& head) const override;
@@ -37,6 +40,7 @@ private:
   const node_host& host_;
   const node_storage& storage_;
   shard_uploads uploads_;
+  std::function<std::uint64_t()> calendar_ms_;
 };
 
 }  // namespace quorate

@@ -14,8 +14,10 @@
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/capacity_meter.hpp"
+#include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/console_files.hpp"
 #include "runtime/server/etcd_boot.hpp"
+#include "runtime/server/etcd_ports.hpp"
 #include "runtime/server/failure_latch.hpp"
 #include "runtime/server/former_peers.hpp"
 #include "runtime/server/latched_store.hpp"
@@ -112,6 +114,7 @@ private:
   booted_node boot_;
   std::uint64_t lineage_ = 0;  ///< changes with each restore or forced recovery
   std::unique_ptr<latched_store> state_;
+  std::unique_ptr<cluster_clock> clock_;
   std::shared_ptr<history_watch> history_;
   std::unique_ptr<node_monitor> monitor_;
   std::unique_ptr<node_access> access_;
@@ -169,9 +172,13 @@ status running_node::assembly::start_parts() {
     const auto record = host_->figures().replica.epoch;
     return record ? record->level() : 0U;
   };
+  clock_ = std::make_unique<cluster_clock>(storage.disk->disk(), log_);
+  token_clock calendar;
+  calendar.now_ms = std::bind_front(&cluster_clock::now_ms, clock_.get());
+  calendar.passed_ms = std::bind_front(&cluster_clock::passed_ms, clock_.get());
   access_ = std::make_unique<node_access>(
       spec, storage, machine, level, monitor_->timeline(), log_, [this] { return host_->shard_view(); },
-      boot_.etcd && boot_.etcd->settings().requires_certificates());
+      boot_.etcd && boot_.etcd->settings().requires_certificates(), std::move(calendar));
   access_->guard_connections(boot_.tls);
   certificates_ = watch_certificates(boot_.peer_tls);
   if (boot_.client_tls != boot_.peer_tls)
@@ -199,9 +206,11 @@ status running_node::assembly::start_parts() {
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
   if (boot_.serves_etcd)
     create_etcd_gateway();
+  const auto shown = certificates_shown(boot_);
   monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
-                     certificates_.get(), &access_->audit(), etcd_.get(), client_certificates_.get(),
-                     &state_->write_times(), history_.get()});
+                     shown.to_peers ? certificates_.get() : nullptr, &access_->audit(), etcd_.get(),
+                     shown.to_clients ? client_certificates_.get() : nullptr, &state_->write_times(),
+                     history_.get(), clock_.get(), !shown.are_shared});
 
   const auto serves_http = boot_.http_port.is_open();
   auto failed = http_->bind(std::move(boot_.http_port));
@@ -229,18 +238,10 @@ status running_node::assembly::start_parts() {
 }
 
 status running_node::assembly::start_etcd_port() {
-  if (boot_.etcd_port.is_open())
-    boot_.etcd_listeners.push_back({std::move(boot_.etcd_port), boot_.client_tls != nullptr});
-  std::vector<grpc_listener> listeners;
-  for (auto& one : boot_.etcd_listeners) {
-    ENSURE(!one.is_encrypted || boot_.client_tls, "an https URL has no certificate");
-    listeners.push_back({std::move(one.socket), plain_streams, one.serves_methods});
-    if (one.is_encrypted)
-      listeners.back().streams =
-          boot_.client_tls->streams_for_etcd_clients(access_->refusal_recorder("etcd"));
-    if (one.also_plain)
-      listeners.back().streams = tls_or_plain_streams(std::move(listeners.back().streams));
-  }
+  auto listeners = share_etcd_listeners(boot_, access_->refusal_recorder("etcd"));
+  // The ports must close when the server stops.
+  boot_.etcd_port = {};
+  boot_.etcd_listeners.clear();
   if (auto failed = grpc_->start_on(std::move(listeners), std::bind_front(&failure_latch::guard, &failure_)))
     return failed;
   log_.write(severity::info, "node", "serves the etcd API on " + boot_.etcd_addresses);
@@ -312,10 +313,15 @@ status running_node::assembly::create_transport() {
             request_restart(
                 "stopping all roles; only the status endpoints keep running while the node is fenced");
           },
-          [this](const std::string& line) { log_.write(severity::error, "node", line); }},
+          [this](const std::string& line) { log_.write(severity::error, "node", line); },
+          std::bind_front(&cluster_clock::heard, clock_.get())},
       history_arbiter{disk->disk(), configured});
   t.describe_history = std::bind_front(&history_watch::describe, history_);
   t.check_history = std::bind_front(&history_watch::check, history_);
+  t.on_hello_round = [this] {
+    history_->count_round();
+    clock_->compare();
+  };
   t.id_if_ahead = [watch = history_](const std::string& history) {
     const auto peer = watch->standing_if_ahead(history);
     return peer ? std::optional{node_id{peer->id()}} : std::nullopt;
@@ -338,9 +344,11 @@ void running_node::assembly::guard_etcd_peers(transport_setup& network) {
   peers_->update(boot_.members_at_join);
   peers_->update(boot_.storage.epoch().value_or(boot_.members_at_join));
   network.check_peer = [this](const peer_hello& hello, const std::string& principal) {
-    if (peer_gate::have_forked(history_->describe(hello.disk), hello.history))
+    if (peer_gate::have_forked(history_->describe(hello.disk), hello.history)) {
+      history_->note_rival(hello.name, hello.history);
       return std::string{"a restore, a new bootstrap or --force-new-cluster has separated it from this "
                          "member. Stop the side that is not to be kept"};
+    }
     // With a majority, this node learns of new members from those that it knows.
     const auto ahead = history_->hears_majority() ? std::nullopt : history_->standing_if_ahead(hello.history);
     const auto* contact = join_contact(hello.history);
@@ -475,8 +483,8 @@ void running_node::assembly::start_roles(const http_options& http) {
                                                        access_->control(), boot_.self.id, boot_.spec.machine,
                                                        setup_.machine(), std::move(planning)});
   access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
-  admin_ =
-      std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_});
+  admin_ = std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_,
+                                                          access_->control()->setup().clock.now_ms});
 }
 
 // The gateway and `admin_` are created after the roles, but nothing arrives here before they have sent a request.
@@ -533,6 +541,7 @@ void running_node::assembly::set_members(const wire::Epoch& record) {
   add_former_peers(peers, record, boot_.spec, boot_.self);
   if (peers_)
     peers_->update(record);
+  clock_->set_voters(record);
   network_->know(peers);
   history_->set_record(record);
 }

@@ -56,7 +56,7 @@ struct running_node_setup {
 };
 
 /// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or
-/// destroy it. Only `repairing` and `wait` are optional.
+/// destroy it. Only `repairing`, `wait` and `awaits_peers` are optional.
 struct node_hooks {
   std::shared_ptr<node_logger> log;
   /// The node cannot continue. Either end the process, or return and destroy the node; its state no longer changes.
@@ -71,6 +71,8 @@ struct node_hooks {
   std::function<bool(duration)> wait = {};
   /// Only in etcd mode, where it is required: the node has been removed from its cluster, and can be stopped.
   std::function<void()> removed = {};
+  /// `start` is waiting for other nodes; called repeatedly, on its thread. `for_bootstrap`: no cluster has been found yet.
+  std::function<void(bool for_bootstrap, duration waited)> awaits_peers = {};
 };
 
 /// Owns a node's storage, ports, threads and actor system. It installs no signal handler, sets up no log and never ends or

@@ -283,6 +283,8 @@ void peer_handshake::tick() {
     since_hello_ = {};
     for (auto& [node, p] : peers_)
       maintain(node, p);
+    if (shared_->setup.on_hello_round)
+      shared_->setup.on_hello_round();
   }
   {
     const std::lock_guard lock{shared_->mutex};

@@ -72,6 +72,8 @@ struct transport_setup {
   /// Optional: replaces `streams` for one attempt to dial a peer. Attempts count from 0 in each outage.
   std::function<stream_factory(const std::string& name, std::uint64_t attempt)> streams_to = {};
   bool opens_port = true;  ///< false: it accepts only on the sockets that it is given
+  /// Optional: called on the event loop with each round of hellos, twice a second unless the loop is held up.
+  std::function<void()> on_hello_round = {};
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.

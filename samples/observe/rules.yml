@@ -92,6 +92,20 @@ groups:
     annotations:
       summary: "The state of {{ $labels.instance }} differed from that of the majority."
       runbook: docs/monitoring.md#quoratedivergence
+  - alert: QuorateTwoHistories
+    expr: max by (cluster) (quorate_other_histories) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "Nodes of {{ $labels.cluster }} belong to different histories, and each side may accept writes."
+      runbook: docs/monitoring.md#quoratetwohistories
+  - alert: QuorateWrongClock
+    expr: abs(quorate_clock_offset_seconds) > 60
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The clock of {{ $labels.instance }} differs from the members' by {{ $value | humanizeDuration }}."
+      runbook: docs/monitoring.md#quoratewrongclock
   - alert: QuorateLagging
     # Subtracts the lag that all members share. Unreachable members have their own alert.
     expr: |

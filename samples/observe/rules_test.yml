@@ -25,6 +25,8 @@ tests:
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="0.1024"}', values: '0x300'}
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="+Inf"}', values: '0+100x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '3x300'}
+  - {series: 'quorate_other_histories{cluster="demo",instance="n1"}', values: '0x237 1x3 0x60'}
+  - {series: 'quorate_clock_offset_seconds{instance="n1"}', values: '-60x300'}
   - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
   - {series: 'quorate_member_lag_seconds{cluster="demo",instance="n1",peer="n2"}', values: '5x300'}
   - {series: 'quorate_execution_queue_seconds{cluster="demo",instance="n1"}', values: '1x300'}
@@ -64,6 +66,8 @@ tests:
   - {eval_time: 1h, alertname: QuorateNotReady, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateRestartsOften, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateDivergence, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateTwoHistories, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateWrongClock, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateLagging, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateOverloaded, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateMemberUnreachable, exp_alerts: []}
@@ -106,6 +110,8 @@ tests:
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="ok"}', values: '0+970x300'}
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="overloaded"}', values: '0+30x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '0x200 1x100'}
+  - {series: 'quorate_other_histories{cluster="demo",instance="n1"}', values: '0x200 1x100'}
+  - {series: 'quorate_clock_offset_seconds{instance="n1"}', values: '-90x300'}
   - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
   - {series: 'quorate_member_lag_seconds{cluster="demo",instance="n1",peer="n2"}', values: '14x300'}
   - {series: 'quorate_execution_queue_seconds{cluster="demo",instance="n1"}', values: '2x300'}
@@ -215,6 +221,16 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
       exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: docs/monitoring.md#quoratedivergence}
+  - eval_time: 1h
+    alertname: QuorateTwoHistories
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo}
+      exp_annotations: {summary: "Nodes of demo belong to different histories, and each side may accept writes.", runbook: docs/monitoring.md#quoratetwohistories}
+  - eval_time: 1h
+    alertname: QuorateWrongClock
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: n1}
+      exp_annotations: {summary: "The clock of n1 differs from the members' by 1m 30s.", runbook: docs/monitoring.md#quoratewrongclock}
   - eval_time: 1h
     alertname: QuorateLagging
     exp_alerts:

@@ -36,6 +36,12 @@ def timed(test):
     return test
 
 
+def preloading(library, **variables):
+    """The environment of a node that loads a library of tests/preload."""
+    return {"LD_PRELOAD": str(BUILD / f"tests/lib{library}.so"),
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0", **variables}
+
+
 def wait_until(goal, reached):
     """Returns the first true result of `reached`. A connection that fails counts as not yet."""
     start = time.monotonic()
@@ -132,6 +138,12 @@ class Node:
         response = self.request(method, path, *arguments, **options)
         assert response.status == 200, f"{self.name}: {path}: {response.status} {response.body[:300]}"
         return response
+
+    def gauge(self, name):
+        """The value of a metric without labels."""
+        lines = self.ok("GET", "/metrics").body.decode().splitlines()
+        [value] = [line.split()[1] for line in lines if line.startswith(f"quorate_{name} ")]
+        return float(value)
 
     def wait_until_ready(self):
         wait_until(f"{self.name} to be ready", lambda: self.request("GET", "/readyz").status == 200)

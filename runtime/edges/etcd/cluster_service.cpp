@@ -96,6 +96,8 @@ struct member_call {
   /// Without `done`, the response is the member list.
   void change_listing(wire::Change::Kind kind, const wire::Listing& listing,
                       member_change_handler done = {}) const {
+    if (cluster.level < listings_level && cluster.level_may_be_outdated)
+      return fail(*call, errors::not_executed);
     if (cluster.level < listings_level)
       return fail(*call,
                   own_error(grpc_code::failed_precondition, level_required("This call", listings_level)));

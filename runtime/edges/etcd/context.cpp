@@ -107,7 +107,7 @@ std::optional<error> context::unsupported() {
                      R"(bootstrapped with cluster.machine = "services" or "key_value".)");
   if (cluster().level >= feature_level_min || refresh_cluster().level >= feature_level_min)
     return std::nullopt;
-  if (cluster_.level == 0)
+  if (cluster_.level == 0 || cluster_.level_may_be_outdated)
     return errors::not_executed;
   return own_error(grpc_code::failed_precondition, level_required("The etcd API", feature_level_min));
 }

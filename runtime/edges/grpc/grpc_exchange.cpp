@@ -211,8 +211,9 @@ bool grpc_exchange::check_limits() {
     return refuse(
         grpc_code::resource_exhausted,
         "the request's headers are larger than " + std::to_string(options.header_bytes_max) + " bytes", 431);
+  const auto is_available = !loop.draining() && (!options.is_stand_in || route_.endpoint != nullptr);
   // Go's etcd client repeats a write at another endpoint only after this text.
-  return !loop.draining() || refuse(grpc_code::unavailable, "there is no connection available");
+  return is_available || refuse(grpc_code::unavailable, "there is no connection available");
 }
 
 bool grpc_exchange::check_grpc_request() {

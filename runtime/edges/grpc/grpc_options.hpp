@@ -49,6 +49,9 @@ struct grpc_options {
   std::chrono::milliseconds stall_timeout{5'000};
   /// The memory of all unauthenticated connections, with their calls and buffers.
   std::size_t anonymous_bytes_max = 12 << 20;
+
+  /// The server stands in for one that is starting, so a request without a route gets UNAVAILABLE.
+  bool is_stand_in = false;
 };
 
 }  // namespace quorate

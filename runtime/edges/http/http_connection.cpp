@@ -2,6 +2,7 @@
 #include "runtime/edges/http/http_connection.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/edges/http/http_backend.hpp"
 #include "runtime/edges/http/http_loop.hpp"
 #include "runtime/edges/http/http_security_headers.hpp"
 #include "runtime/sockets/refusals.hpp"
@@ -410,7 +411,7 @@ void http_connection::answer(std::uint64_t number, http_answer answer, answer_le
   ENSURE(number >= first_slot_ && number - first_slot_ < slots_.size(), "an HTTP answer to no request");
   auto& place = slots_[static_cast<std::size_t>(number - first_slot_)];
   ENSURE(!place.ready, "a second answer to one HTTP request");
-  place.ready = std::move(answer);
+  place.ready = unless_level_is_outdated(std::move(answer), loop_.backend());
   place.lease = std::move(lease);
   place.node = times;
   collect_answers();

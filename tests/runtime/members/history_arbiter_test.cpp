@@ -50,6 +50,24 @@ TEST_CASE("a majority that has just started yields only to a recovery that ran b
   }
 }
 
+TEST_CASE("a returning node yields to a running recovery until it has had a majority for enough rounds") {
+  constexpr auto enough = history_arbiter::settling_rounds;
+  for (const auto rounds : {0U, enough - 1, enough})
+    for (const auto has_majority : {false, true}) {
+      CAPTURE(rounds);
+      old_member node;
+      node.recovered.mutable_standing()->set_running_ms(86'400'000);
+      // Its event loop stalls for an hour before the first round, and again after the last.
+      for (unsigned round = 0; round < rounds; ++round) {
+        if (has_majority)
+          node.hear_n2(1h + round * 500ms);
+        node.arbiter.count_round(1h + round * 500ms);
+      }
+      node.hear_n2(2h);
+      CHECK(node.meet(2h) == (has_majority && rounds == enough ? fence_kind::none : fence_kind::superseded));
+    }
+}
+
 TEST_CASE("a recovery by an older release counts as the first to run only if other nodes have joined it") {
   for (const auto has_peers : {false, true}) {
     old_member node;

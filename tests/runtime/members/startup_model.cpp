@@ -21,6 +21,7 @@ using action = start_decision::action;
 using restore_mode = start_flags::restore_mode;
 
 constexpr duration tick = std::chrono::seconds{1};
+constexpr int hello_rounds_per_tick = 2;
 constexpr std::size_t hosts_max = 5;
 
 struct volume {
@@ -43,13 +44,21 @@ struct host {
   std::size_t count = 0;
   duration age{};         ///< of the stage
   duration served_for{};  ///< without interruption
+  duration loads_for{};   ///< it opens its data or replays its log, and answers only surveys
   bool watches = false;
+  /// A node of a later history that has served within reach ever since before this process began.
+  const host* returned_beside = nullptr;
   history_arbiter arbiter{{}, {}};
 
   [[nodiscard]] const start_state& self() const { return mounted.state; }
   [[nodiscard]] bool has_data() const { return self().phase == wire::Hello::FOUNDED; }
+  [[nodiscard]] bool is_loading() const { return loads_for > duration{}; }
+  [[nodiscard]] bool says_loading() const {
+    return is_loading() && (at == stage::running || flags.join.empty());
+  }
+  [[nodiscard]] bool shakes_hands() const { return at == stage::running && !is_loading(); }
   [[nodiscard]] bool works() const {
-    return at == stage::running && has_data() && self().fence == fence_kind::none;
+    return shakes_hands() && has_data() && self().fence == fence_kind::none;
   }
   [[nodiscard]] std::uint64_t key() const { return history_key(self().lineage); }
 
@@ -87,6 +96,7 @@ public:
   std::string run() {
     pass(8);
     backup_ = hosts_[0].self();
+    has_slow_disks_ = random_.chance(50);
     if (random_.chance(50))
       for (auto& node : hosts_)
         node.flags.restore = restore_mode::if_all_empty;
@@ -94,6 +104,7 @@ public:
       disturb();
       pass(random_.chance(50) ? random_.below(3) : random_.below(12));
     }
+    has_slow_disks_ = false;
     for (auto& node : hosts_) {
       node.side = false;
       if (random_.chance(25))
@@ -101,7 +112,7 @@ public:
       else if (node.at == host::stage::down)
         start(node);
     }
-    pass(25);
+    pass(35);
     check_outcome();
     return broken_;
   }
@@ -120,7 +131,14 @@ private:
 
   static void enter(host& node, host::stage next) {
     node.at = next;
-    node.age = node.served_for = {};
+    node.age = node.served_for = node.loads_for = {};
+  }
+
+  /// A cold disk makes either half of a start slow: before the node decides, and after it has begun to count its time.
+  void maybe_load_slowly(host& node) {
+    if (node.at != host::stage::down && node.has_data() && node.self().fence == fence_kind::none &&
+        has_slow_disks_ && random_.chance(30))
+      node.loads_for = tick * random_.between(1, 9);
   }
 
   void start(host& node) {
@@ -128,6 +146,21 @@ private:
     node.flags.is_unattended = false;
     node.flags.forces_here = node.has_data() && node.flags.force_once == flag_for(node);
     enter(node, number_of(node) < node.count ? host::stage::deciding : host::stage::down);
+    maybe_load_slowly(node);
+    forget_witness(node);
+    node.returned_beside = nullptr;
+    for (const auto& peer : hosts_)
+      if (node.has_data() && peer.side == node.side && serves(peer) && peer.age > tick &&
+          peer.self().lineage.bootstrap() == node.self().lineage.bootstrap() &&
+          is_later_lineage(peer.self().lineage, node.self().lineage) &&
+          !has_origin(peer.self().lineage, automatic_restore))
+        node.returned_beside = &peer;
+  }
+
+  void forget_witness(const host& stopped) {
+    for (auto& node : hosts_)
+      if (node.returned_beside == &stopped)
+        node.returned_beside = nullptr;
   }
 
   static std::string flag_for(const host& node) {
@@ -263,7 +296,12 @@ private:
       for (auto& node : hosts_) {
         node.age += tick;
         node.served_for = serves(node) ? node.served_for + tick : duration{};
+        if (const auto* peer = node.returned_beside;
+            peer != nullptr && (peer->side != node.side || !serves(*peer)))
+          node.returned_beside = nullptr;
       }
+      for (auto& node : hosts_)
+        node.loads_for -= std::min(node.loads_for, tick);
       for (std::size_t i = 0; i < hosts_max; ++i)
         step(hosts_[(first + i) % hosts_max]);
     }
@@ -281,7 +319,16 @@ private:
       return;
     }
     require(!node.arbiter.is_ahead(node.hello(), peer.hello()), "2: another history's node is let in");
-    auto fence = kind_of_fence(node.arbiter.meet(node.hello(), peer.self().name, peer.hello(), node.age));
+    auto theirs = peer.hello();
+    if (fault_ == mutant::return_ends_by_the_clock && node.age >= history_arbiter::settling_time)
+      theirs.mutable_standing()->set_running_ms(0);
+    const auto withstands = [&] {
+      return std::ranges::count(node.hello().standing().withstood(), peer.key()) > 0;
+    };
+    const auto has_withstood = withstands();
+    auto fence = kind_of_fence(node.arbiter.meet(node.hello(), peer.self().name, theirs, node.age));
+    require(node.returned_beside != &peer || node.key() == peer.key() || has_withstood || !withstands(),
+            "4: a node that returns overrules the recovery");
     if (fault_ == mutant::later_history_always_wins &&
         is_later_lineage(peer.self().lineage, node.self().lineage))
       fence = fence_kind::superseded;
@@ -300,7 +347,7 @@ private:
 
   void listen_while_fenced(host& node) {
     for (const auto& peer : hosts_) {
-      if (peer.at != host::stage::running || peer.side != node.side)
+      if (!peer.shakes_hands() || peer.side != node.side)
         continue;
       if (peer.key() == node.key())
         node.arbiter.heard(peer.self().name, peer.self().disk, peer.hello(), node.age);
@@ -324,6 +371,7 @@ private:
       return report;
     const auto is_listed = peer.works() && find_disk(peer.self().record, peer.self().disk) != nullptr;
     report.what = is_listed ? finding::running : peer.has_data() ? finding::stopped : finding::empty;
+    report.is_loading = peer.says_loading() && fault_ != mutant::loading_peers_count_as_lost;
     report.lineage = peer.self().lineage;
     report.record = peer.self().record;
     for (const auto& other : hosts_)
@@ -359,6 +407,8 @@ private:
   }
 
   void step(host& node) {
+    if (node.is_loading())
+      return;
     if (node.at == host::stage::running)
       return keep_running(node);
     if (node.at == host::stage::down || (node.at == host::stage::downloading && node.age < 4 * tick))
@@ -404,7 +454,11 @@ private:
         node.mounted.force_was_needless = true;
       if (decision.spends_flags && fault_ != mutant::flags_are_spent_late)
         spend_flags(node);
-      return launch(node, !decision.is_final);
+      if (node.self().lineage.recoveries() > 0 && !node.self().has_peers &&
+          node.self().fence == fence_kind::none)
+        check_no_majority_is_loading(node);
+      launch(node, !decision.is_final);
+      return maybe_load_slowly(node);
     }
   }
 
@@ -434,9 +488,10 @@ private:
     if (node.self().fence == fence_kind::superseded && fault_ != mutant::fences_stay)
       listen_while_fenced(node);
     for (const auto& peer : hosts_)
-      if (node.works() && &peer != &node && peer.at == host::stage::running && peer.has_data() &&
-          peer.side == node.side)
+      if (node.works() && &peer != &node && peer.shakes_hands() && peer.has_data() && peer.side == node.side)
         receive_hello(node, peer);
+    for (int round = 0; round < hello_rounds_per_tick; ++round)
+      node.arbiter.count_round(node.age);
     if (serves(node)) {
       spend_flags(node);
       scale_down(node);
@@ -541,6 +596,23 @@ private:
     for (const auto& peer : hosts_)
       require(!surveys(node, peer) || peer.side != node.side || !serves(peer),
               "1: a history is begun beside a serving majority");
+    check_no_majority_is_loading(node);
+  }
+
+  /// With quick disks these nodes would serve by now, and `node` would give way to them.
+  void check_no_majority_is_loading(const host& node) {
+    for (const auto& slow : hosts_) {
+      if (!slow.says_loading() || !surveys(node, slow) || slow.side != node.side)
+        continue;
+      const auto& record = histories_.at(slow.key()).record;
+      const auto voters = std::ranges::count_if(hosts_, [&](const host& peer) {
+        return surveys(node, peer) && peer.side == node.side && (peer.says_loading() || peer.works()) &&
+               peer.key() == slow.key() && find_disk(record, peer.self().disk) != nullptr &&
+               find_disk(peer.self().record, peer.self().disk) != nullptr;
+      });
+      require(voters < 2 || 2 * voters <= record.members_size(),
+              "4: a recovery does not wait for a slow majority");
+    }
   }
 
   void check_fence_is_needed(const host& node) {
@@ -581,6 +653,7 @@ private:
   std::array<host, hosts_max> hosts_;
   std::map<std::uint64_t, history> histories_;
   start_state backup_;
+  bool has_slow_disks_ = false;
   std::string broken_;
 };
 

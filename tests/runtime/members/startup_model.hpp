@@ -23,6 +23,8 @@ enum class mutant : std::uint8_t {
   any_peer_is_let_in,
   one_count_removes_nodes,
   replaced_volume_stays_out,
+  return_ends_by_the_clock,
+  loading_peers_count_as_lost,
 };
 
 /// Returns the first rule that the run breaks, or an empty string. Counts what has happened in `events`.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of docs/recovery.md, by their numbers: 1, no data is given up unasked; 2, a running majority serves; 3, one node's
-// file does not change the membership.
+// file does not change the membership; 4, a slow start does not change which history serves.
 #include "tests/runtime/members/startup_model.hpp"
 #include "tests/tier.hpp"
 
@@ -38,6 +38,8 @@ TEST_CASE("startup model: each faulty decision breaks its rule") {
       {mutant::any_peer_is_let_in, "2: a removed node is let in"},
       {mutant::one_count_removes_nodes, "3: a minority's files remove a node"},
       {mutant::replaced_volume_stays_out, "3: a replaced volume stays out"},
+      {mutant::return_ends_by_the_clock, "4: a node that returns overrules the recovery"},
+      {mutant::loading_peers_count_as_lost, "4: a recovery does not wait for a slow majority"},
   };
   constexpr std::uint64_t seeds_max = 20'000;
   std::map<std::string, int> events;

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/starting_ports.hpp"
+
+#include "runtime/server/etcd_ports.hpp"
+
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+/// The node's own servers log refused connections.
+void ignore_refusal(const std::string& /*address*/, const std::string& /*why*/) {}
+
+/// Liveness probes pass, because a restart would only begin the start again.
+void add_probes_of_start(grpc_server& server) {
+  for (const auto* path : {"/livez", "/livez/serializable_read"})
+    server.add(grpc_endpoint{
+        path, [](const grpc_call_ptr& call) { call->respond(200, "text/plain; charset=utf-8", "ok\n"); }});
+  server.add(grpc_endpoint{
+      "/health", [](const grpc_call_ptr& call) {
+        if (("&" + std::string{call->query()} + "&").find("&serializable=true&") != std::string::npos)
+          return call->respond(200, "application/json", R"({"health":"true","reason":""})");
+        call->respond(503, "application/json", R"({"health":"false","reason":"RAFT NO LEADER"})");
+      }});
+}
+
+}  // namespace
+
+starting_ports::starting_ports(const booted_node& node, page_facts facts, std::string reason)
+    : node_(node), etcd_connections_max_(node.files.etcd_connections), facts_(std::move(facts)),
+      reason_(std::move(reason)),
+      opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) -> duration {
+        const std::lock_guard lock{mutex_};
+        // Only a node that waits for its peers needs the ports.
+        static_cast<void>(open());
+        return std::chrono::hours{24};
+      }) {}
+
+void starting_ports::describe(page_facts facts, const std::string& reason) {
+  const std::lock_guard lock{mutex_};
+  facts_ = std::move(facts);
+  reason_ = reason;
+  if (http_)
+    http_->say(reason_, facts_);
+}
+
+status starting_ports::wait_for_peers(const std::string& reason) {
+  const std::lock_guard lock{mutex_};
+  facts_.is_loading = false;
+  reason_ = reason;
+  if (http_)
+    http_->say(reason_, facts_);
+  return open();
+}
+
+status starting_ports::open() {
+  if (std::exchange(is_open_, true))
+    return failed_;
+  try {
+    if (node_.http_port.is_open()) {
+      const auto streams =
+          node_.client_tls ? node_.client_tls->streams_for_anybody(ignore_refusal) : plain_streams;
+      failed_ = http_.emplace(node_.http_port.share(), facts_, streams, reason_).failed();
+    }
+    if (auto listeners = share_etcd_listeners(node_, ignore_refusal); !failed_ && !listeners.empty()) {
+      add_probes_of_start(
+          etcd_.emplace(grpc_options{.connections_max = etcd_connections_max_, .is_stand_in = true}));
+      failed_ = etcd_->start_on(std::move(listeners));
+    }
+  } catch (const std::system_error& e) {
+    failed_ = failure{errc::io_failed, std::string{"the client ports cannot be served: "} + e.what()};
+  }
+  return failed_;
+}
+
+}  // namespace quorate
