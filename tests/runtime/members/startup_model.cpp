@@ -137,8 +137,9 @@ private:
   /// A cold disk makes either half of a start slow: before the node decides, and after it has begun to count its time.
   void maybe_load_slowly(host& node) {
     if (node.at != host::stage::down && node.has_data() && node.self().fence == fence_kind::none &&
-        has_slow_disks_ && random_.chance(30))
-      node.loads_for = tick * random_.between(1, 9);
+        has_slow_disks_ && random_.chance(50))
+      node.loads_for =
+          tick * (random_.chance(60) ? 7 : random_.between(1, 9));  // equal disks finish together
   }
 
   void start(host& node) {
@@ -185,8 +186,25 @@ private:
     }
   }
 
+  /// Some of the nodes that were given up boot later. The operator may then prefer their history after all.
+  void recover_after_power_loss(host& survivor) {
+    for (auto& node : hosts_)
+      enter(node, host::stage::down);
+    recover(survivor, survivor.self(), "offline");
+    start(survivor);
+    pass(random_.below(12));
+    for (auto& node : hosts_)
+      if (&node != &survivor && random_.chance(60))
+        start(node);
+    if (random_.chance(60))
+      return;
+    pass(random_.below(6));
+    for (auto& node : hosts_)
+      &node == &survivor ? enter(node, host::stage::down) : start(node);
+  }
+
   void disturb() {
-    const auto what = random_.below(14);
+    const auto what = random_.below(15);
     auto& chosen = hosts_[random_.below(3)];
     const auto count = random_.chance(40) ? hosts_max : random_.between(1, hosts_max);
     const auto force_once = flag_for(chosen);
@@ -194,6 +212,8 @@ private:
       return boot_once_without_volume(chosen);
     if (what == 13)
       return grow_without(chosen);
+    if (what == 14)
+      return chosen.has_data() ? recover_after_power_loss(chosen) : start(chosen);
     if (what == 0) {
       chosen.mounted = new_volume(chosen.self().name);
       chosen.flags.restore = restore_mode::now;
