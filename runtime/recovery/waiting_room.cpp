@@ -8,12 +8,24 @@
 
 namespace quorate {
 
-waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams,
-                           std::string reason)
-    : facts_(std::move(facts)), reason_(std::move(reason)) {
+namespace {
+
+http_options options_with_streams(stream_factory streams) {
   http_options options;
-  options.node = facts_.name;
   options.streams = std::move(streams);
+  return options;
+}
+
+}  // namespace
+
+waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
+    : waiting_room(std::move(socket), std::move(facts), "this node is waiting to join",
+                   options_with_streams(std::move(streams))) {}
+
+waiting_room::waiting_room(listening_socket socket, page_facts facts, std::string reason,
+                           http_options options)
+    : facts_(std::move(facts)), reason_(std::move(reason)) {
+  options.node = facts_.name;
   options.pages = http_pages();
   edge_backend backend;
   backend.submit = [this](std::vector<client_request> requests) {

@@ -16,8 +16,9 @@ namespace quorate {
 class waiting_room : private admin_backend {
 public:
   /// `facts`: of the node, as its page shows them.
-  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams,
-               std::string reason = "this node is waiting to join");
+  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
+  /// `options` has the streams and the limits.
+  waiting_room(listening_socket socket, page_facts facts, std::string reason, http_options options);
   ~waiting_room() override;
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;

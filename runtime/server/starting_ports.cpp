@@ -28,8 +28,7 @@ void add_probes_of_start(grpc_server& server) {
 }  // namespace
 
 starting_ports::starting_ports(const booted_node& node, page_facts facts, std::string reason)
-    : node_(node), etcd_connections_max_(node.files.etcd_connections), facts_(std::move(facts)),
-      reason_(std::move(reason)),
+    : node_(node), files_(node.files), facts_(std::move(facts)), reason_(std::move(reason)),
       opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) -> duration {
         const std::lock_guard lock{mutex_};
         // Only a node that waits for its peers needs the ports.
@@ -59,13 +58,16 @@ status starting_ports::open() {
     return failed_;
   try {
     if (node_.http_port.is_open()) {
-      const auto streams =
-          node_.client_tls ? node_.client_tls->streams_for_anybody(ignore_refusal) : plain_streams;
-      failed_ = http_.emplace(node_.http_port.share(), facts_, streams, reason_).failed();
+      http_options options;
+      options.connections_max = files_.connections;
+      options.turned_away_max = files_.turned_away;
+      if (node_.client_tls)
+        options.streams = node_.client_tls->streams_for_anybody(ignore_refusal);
+      failed_ = http_.emplace(node_.http_port.share(), facts_, reason_, std::move(options)).failed();
     }
     if (auto listeners = share_etcd_listeners(node_, ignore_refusal); !failed_ && !listeners.empty()) {
       add_probes_of_start(
-          etcd_.emplace(grpc_options{.connections_max = etcd_connections_max_, .is_stand_in = true}));
+          etcd_.emplace(grpc_options{.connections_max = files_.etcd_connections, .is_stand_in = true}));
       failed_ = etcd_->start_on(std::move(listeners));
     }
   } catch (const std::system_error& e) {

@@ -30,7 +30,8 @@ private:
   [[nodiscard]] status open();
 
   const booted_node& node_;
-  const std::size_t etcd_connections_max_;
+  const file_budget
+      files_;  ///< a copy, because the start changes it. Clients must leave descriptors for the stores.
   std::mutex mutex_;
   page_facts facts_;
   std::string reason_;
