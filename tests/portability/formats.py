@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two builds with different libraries take turns on one data directory. Usage: formats.py BUILD_DIR BUILD_DIR"""
+"""Builds with different libraries take turns on one directory. Usage: formats.py BUILD_DIR BUILD_DIR"""
 import os
 import random
 import sys

@@ -22,7 +22,7 @@ SETTLED_SECONDS = 6
 
 
 class HeldDisk:
-    """Reads of tables (".sst") hold up the opening of the data, and reads of long values (".blob") its replay."""
+    """Holds up the opening of the data with ".sst", and a replay that reads long values with ".blob"."""
 
     def __init__(self, cluster, suffix):
         self.flag = cluster.path / "held"
@@ -55,8 +55,8 @@ class Histories(unittest.TestCase):
             store_long_value(nodes)
             cluster.start()
             with Gateway(n1) as gateway:
-                gateway("kv/txn", compare=[{"key": b"long", "target": "VALUE", "result": "NOT_EQUAL", "value": b"-"}],
-                        success=[{"request_put": {"key": b"compared"}}])
+                differs = {"key": b"long", "target": "VALUE", "result": "NOT_EQUAL", "value": b"-"}
+                gateway("kv/txn", compare=[differs], success=[{"request_put": {"key": b"compared"}}])
             # The next writes take the transaction into the journal's log, from which a start replays it.
             for node in 2 * old:
                 put(node, "old")
@@ -98,7 +98,8 @@ class Histories(unittest.TestCase):
     def assert_clients_can_retry(self, node):
         for method, path in ("GET", "/kv/k"), ("PUT", "/kv/k"), ("GET", "/watch"), ("GET", "/readyz"):
             self.assertEqual(node.request(method, path).status, 503, path)
-        for path, status in ("/livez", 200), ("/health?serializable=true", 200), ("/health", 503), ("/readyz", 503):
+        probes = {"/livez": 200, "/health?serializable=true": 200, "/health": 503, "/readyz": 503}
+        for path, status in probes.items():
             self.assertEqual(node.request("GET", path, etcd=True).status, status, path)
         node.ok("GET", "/livez")
         with Gateway(node) as gateway:

@@ -24,6 +24,9 @@ class ShiftedClock:
         with open(self.file, "r+b") as file:
             file.write(seconds.to_bytes(8, sys.byteorder, signed=True))
 
+    def start_member(self, node, *options):
+        return node.launch(*as_arguments(node.initial_flags() | node.flags()), *options, **self.variables)
+
 
 def log_in(node):
     credentials = {"user": "app", "password": "correct horse"}
@@ -31,7 +34,8 @@ def log_in(node):
 
 
 def status_with(token, node):
-    return node.request("PUT", "/kv/k" + WAIT, "v", {"Authorization": "Bearer " + token}, identity=None).status
+    headers = {"Authorization": "Bearer " + token}
+    return node.request("PUT", "/kv/k" + WAIT, "v", headers, identity=None).status
 
 
 def clock_findings(cluster):
@@ -58,7 +62,8 @@ class WrongClock(unittest.TestCase):
             self.assertAlmostEqual(n1.gauge("clock_offset_seconds"), 0, delta=60)
             created = cluster.cli("--json", "backup", "create", "backups", QUORATE_ENDPOINTS=n3.address)
             manifest = cluster.path / "backups" / json.loads(created.stdout)["name"] / "manifest.json"
-            self.assertAlmostEqual(json.loads(manifest.read_text())["cut"]["taken_ms"] / 1000, time.time(), delta=600)
+            taken_ms = json.loads(manifest.read_text())["cut"]["taken_ms"]
+            self.assertAlmostEqual(taken_ms / 1000, time.time(), delta=600)
             saved = wait_until("the backup's date", lambda: n1.ok("GET", "/cluster").json().get("backup"))
             self.assertAlmostEqual(saved["saved_ms"] / 1000, time.time(), delta=600)
 
@@ -67,8 +72,8 @@ class WrongClock(unittest.TestCase):
             n3.stop().start(**clock.variables).wait_until_ready()
             log_in(n3)
             self.assertEqual({status_with(token, n1) for token in tokens}, {200})
-            self.assertIn("the clock of n3 is 13 hours ahead of another member's, and no majority agrees on the time",
-                          clock_findings(cluster))
+            self.assertIn("the clock of n3 is 13 hours ahead of another member's, "
+                          "and no majority agrees on the time", clock_findings(cluster))
             clock.set(0)
             wait_until("the warning to end", lambda: not clock_findings(cluster))
 
@@ -76,8 +81,7 @@ class WrongClock(unittest.TestCase):
         with EtcdCluster(2) as cluster:
             clock = ShiftedClock(cluster)
             for node in cluster.nodes:
-                node.launch(*as_arguments(node.initial_flags() | node.flags()), *NO_CERTIFICATES, "--auto-tls",
-                            "--peer-auto-tls", **clock.variables)
+                clock.start_member(node, *NO_CERTIFICATES, "--auto-tls", "--peer-auto-tls")
             wait_for_probe(node)
             # The CA file, which has no effect either, has expired too by then.
             clock.set(400 * 24 * HOUR)
@@ -90,6 +94,6 @@ class WrongClock(unittest.TestCase):
                 [node] = cluster.nodes
                 clock = ShiftedClock(cluster)
                 node.url = f"{scheme}://{node.etcd_address}"
-                wait_for_probe(node.launch(*as_arguments(node.initial_flags() | node.flags()), **clock.variables))
+                wait_for_probe(clock.start_member(node))
                 clock.set(400 * 24 * HOUR)
                 self.assertEqual(plain_status(node.metrics_address, "GET", "/readyz"), status)
