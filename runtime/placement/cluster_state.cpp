@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/placement/cluster_state.hpp"
 
+#include "actors/ensure.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/shards/shard_room.hpp"
@@ -47,21 +48,46 @@ bool is_room_awaited(const node_state& node, const shard_view& view, node_id sel
   return reports && is_member(*view.record, self) && !node.room().replicas_max;
 }
 
-/// Whether no member has reported the shard's size yet, but one will, as after a restart of this node. Until then, the shard
-/// would seem to fit on any disk.
+/// False if the node's program is too old to report sizes, or if it has no disk to measure.
+bool reports_sizes(const node_state& node) {
+  const auto room = node.room();
+  return node.described->level() >= room_reported_from_level && (room.free_bytes || !room.replicas_max);
+}
+
+/// Whether a shard of unknown size should wait for a report. It does unless the only members that it could be copied
+/// from will never send one. A member in any state may lack a size, because stores are measured periodically.
 bool is_size_awaited(const shards::Shard& row, std::span<const node_state> nodes,
                      const reports_by_node& reports) {
-  auto awaited = false;
+  auto has_unmeasured_source = false;
   for (const auto id : row.stable_members()) {
-    const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
-    if (report != nullptr && report->state != replica_state::starting)
-      return false;
     const auto* node = find_node_state(nodes, node_id{id});
-    if (node != nullptr && !node->unheard && !node->report &&
-        node->described->level() >= room_reported_from_level)
-      awaited = true;
+    if (node == nullptr || node->unheard || is_stopped(reports, node->id, group_id{row.group()}))
+      continue;
+    if (reports_sizes(*node))
+      return true;
+    has_unmeasured_source = true;
   }
-  return awaited && !reports.empty();
+  return !has_unmeasured_source;
+}
+
+/// Keeps the keyspace's shards of unknown size, which would seem to fit anywhere, from starting a copy to a limited disk.
+/// A copy that has begun goes on, and counts with the size of the keyspace's largest shard, or its own last one if that
+/// is larger. Closing its destination instead would let one unavailable shard block the repair of the others.
+void await_sizes(placement_keyspace& keyspace, std::span<const shard_row> rows,
+                 std::span<const node_state> nodes, const reports_by_node& reports) {
+  ENSURE(rows.size() == keyspace.shards.size(), "the placement of " + keyspace.name + " lacks shards");
+  std::uint64_t largest = 0;
+  for (const auto& shard : keyspace.shards)
+    largest = std::max(largest, shard.bytes);
+  for (const auto& row : rows) {
+    auto& shard = keyspace.shards[row->shard()];
+    if (shard.bytes > 0 || shard.fixed || shard.members.empty() || !is_size_awaited(*row, nodes, reports))
+      continue;
+    shard.bytes = std::max(largest, shard_bytes(*row, reports));
+    for (const auto& node : nodes)
+      if (node.room().free_bytes && !is_target(*row, node.id))
+        shard.barred.insert(node.id);
+  }
 }
 
 /// `replacing`: nodes that are unheard for `replace_after` lose their replicas.
@@ -217,7 +243,6 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   for (auto& keyspace : placed)
     for (const auto& row : map.find(keyspace.name)->shards) {
       auto& shard = keyspace.shards[row->shard()];
-      shard.fixed = shard.fixed || is_size_awaited(*row, nodes, view.reports);
       shard.barred = history.barred(group_id{row->group()});
       shard.bytes = std::max(shard.bytes, history.bytes_before_move(group_id{row->group()}));
       for (const auto node : shard.members)
@@ -227,6 +252,8 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
           unmeasured[node] += history.bytes_before_move(group_id{row->group()});
       std::erase_if(shard.outdated, [&](const auto& one) { return history.has_just_filled(one.first); });
     }
+  for (auto& keyspace : placed)
+    await_sizes(keyspace, map.find(keyspace.name)->shards, nodes, view.reports);
   auto candidates = placement_nodes(nodes);
   for (auto& node : candidates) {
     if (history.is_erasing(node.id))

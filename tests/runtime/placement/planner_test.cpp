@@ -166,6 +166,45 @@ struct cluster : stored_map {
   std::map<std::uint32_t, std::size_t> writes;
 };
 
+/// The keyspace "k" on n4 to n6, whose programs report sizes. Only n7 can take further replicas, and it has 1,000 bytes
+/// for them. It is unheard at first.
+struct measured_cluster : cluster {
+  measured_cluster(std::uint32_t shards, std::uint32_t replicas) : cluster(7) {
+    for (auto& member : *record.mutable_members())
+      member.set_level(6);
+    for (auto& observer : *record.mutable_observers())
+      observer.mutable_node()->set_level(6);
+    adjust_view = [this](shard_view& view) {
+      for (const std::uint32_t id : {1, 2, 3})
+        view.reports[node_id{id}] = std::make_shared<const node_report>(node_report{{}, {0, 0}});
+      view.reports[node_id{7}] = std::make_shared<const node_report>(node_report{{}, {1'000, 10}});
+      for (const auto& [id, one] : reports)
+        view.reports[node_id{id}] = std::make_shared<const node_report>(one);
+    };
+    dead = {7};
+    for (const std::uint32_t id : {4, 5, 6})
+      reports[id] = {{}, {1'000'000, 10}};
+    publish();
+    REQUIRE(put("k", shards, replicas).code == errc::ok);
+    finish_moves();
+  }
+
+  /// Lets the node report all its replicas like this. A size of 0 has not been measured.
+  void report(std::uint32_t id, replica_state state, std::uint64_t bytes) {
+    for (const auto& one : map->held_by(node_id{id}))
+      reports[id].replicas[group_id{one->group()}] = {state, {}, {}, {bytes}};
+  }
+  /// The number of replicas that are planned for n7 after a moment in which these nodes are unheard.
+  std::size_t copies_without(std::set<std::uint32_t> unheard) {
+    dead = std::move(unheard);
+    publish();
+    pass(100ms);
+    return targets_on(7);
+  }
+
+  std::map<std::uint32_t, node_report> reports;
+};
+
 bool fails(const client_reply& reply, errc code, std::string_view words) {
   const std::string body{reply.body.view()};
   CHECK_MESSAGE(has(body, words), body);
@@ -227,6 +266,67 @@ TEST_CASE("a shard is not copied before one of its members has reported its size
   CHECK(copies_with(std::nullopt) == 0);
   CHECK(copies_with(5'000) == 0);
   CHECK(copies_with(100) > 0);
+}
+
+TEST_CASE("the repair of a shard waits for its size, and begins as soon as one member reports it") {
+  measured_cluster c{1, 3};
+  std::set<std::uint32_t> unheard{6};
+  SUBCASE("all members are unheard") {
+    unheard = {4, 5, 6};
+  }
+  SUBCASE("all members are unheard, and were small when they last reported") {
+    c.report(4, replica_state::serving, 100);
+    unheard = {4, 5, 6};
+  }
+  SUBCASE("the members have restarted, and their reports are empty") {
+    c.reports[4] = c.reports[5] = {};
+  }
+  for (const auto state : {replica_state::starting, replica_state::serving, replica_state::stopped})
+    SUBCASE(("the members are " + std::string{to_string(state)} + " without a size").c_str()) {
+      c.report(4, state, 0);
+      c.report(5, state, 0);
+    }
+  REQUIRE(c.drain("n6", true).code == errc::ok);
+  CHECK(c.copies_without(unheard) == 0);
+  c.report(4, replica_state::starting, 5'000);
+  CHECK(c.copies_without({6}) == 0);
+  c.report(4, replica_state::starting, 100);
+  CHECK(c.copies_without({6}) == 1);
+}
+
+TEST_CASE("a shard is repaired without a size if none will be reported, or if the destination has no limit") {
+  measured_cluster c{1, 3};
+  SUBCASE("the members that are left run an older program") {
+    for (auto& observer : *c.record.mutable_observers())
+      if (const auto id = observer.node().id(); id == 4 || id == 5) {
+        observer.mutable_node()->set_level(5);
+        c.reports.erase(id);
+      }
+  }
+  SUBCASE("the members that are left have no disks") {
+    c.reports[4].room.free_bytes = c.reports[5].room.free_bytes = std::nullopt;
+  }
+  SUBCASE("the destination has no disk") {
+    c.reports[7] = {{}, {std::nullopt, 10}};
+  }
+  REQUIRE(c.drain("n6", true).code == errc::ok);
+  CHECK(c.copies_without({6}) == 1);
+}
+
+TEST_CASE("a copy of unknown size goes on, and takes as much room as the largest shard of its keyspace") {
+  measured_cluster c{3, 1};
+  const auto copied = c.map->held_by(node_id{6}).at(0);
+  c.dead.clear();
+  c.publish();
+  REQUIRE(c.run(moving(*c.map, *copied, {7})) == errc::ok);
+  // n4 must give up its replica, and n5 and n6 have no room for it.
+  c.reports[4].room.replicas_max = 0;
+  c.reports[5].room.free_bytes = c.reports[6].room.free_bytes = 0;
+  c.report(4, replica_state::serving, 500);
+  CHECK(c.copies_without({6}) == 1);
+  CHECK(is_target(*c.map->find(group_id{copied->group()}), node_id{7}));
+  c.report(4, replica_state::serving, 400);
+  CHECK(c.copies_without({6}) == 2);
 }
 
 TEST_CASE("a paused replica is not erased because the others' sizes are out of date") {
