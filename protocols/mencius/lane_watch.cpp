@@ -1,12 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "protocols/mencius/lane_watch.hpp"
 
+#include "actors/ensure.hpp"
 #include "protocols/quorum.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace quorate::mencius {
+
+namespace {
+
+/// A short message waits on a busy link for the two pieces of a long one that the transport keeps in flight.
+constexpr std::int64_t bytes_ahead_of_short_message = 64 * 1024;
+/// A revocation takes four short messages in a row, and a live owner needs no more to move its lane.
+constexpr std::int64_t short_messages_per_move = 4;
+
+}  // namespace
 
 lane_watch::lane_watch(lanes all, node_id self, duration shortest, timer_policy timers)
     : lanes_(std::move(all)), self_(lanes_.of(self)), others_needed_(majority{lanes_.size()}.size() - 1),
@@ -67,6 +77,13 @@ void lane_watch::note_local_pause(duration time, time_point now) {
   }
 }
 
+void lane_watch::note_transfer(std::size_t bytes, duration time, time_point now) {
+  ENSURE(bytes > 0, "mencius: a long batch has no bytes");
+  const auto per_message = time * bytes_ahead_of_short_message / static_cast<std::int64_t>(bytes);
+  queueing_ = std::min(short_messages_per_move * per_message, silent_after);
+  queueing_until_ = now + retry_max;
+}
+
 bool lane_watch::silent(lane l, time_point now) const {
   return l != self_ && now - std::max(by_lane_[l].heard, by_lane_[l].moved) > silent_after + trips_.to(l);
 }
@@ -115,8 +132,8 @@ lane_watch::turn lane_watch::due(lane l, slot front, slot need, bool at_once, ti
     s.attempts = 0;
     s.revoke_at = at_once ? now : now + timeout(l, now);
   }
-  const auto is_postponed = is_sending && !at_once && !silent(l, now);
-  if (now < *s.revoke_at + (is_postponed ? retry_max : duration{0}))
+  const auto postponed_by = is_sending ? retry_max : now < queueing_until_ ? queueing_ : duration{0};
+  if (now < *s.revoke_at + (at_once || silent(l, now) ? duration{0} : postponed_by))
     return turn::no;
   // A member that orders nothing hears of each lane a little later than it happens, and of one sooner than of the other: up to a quarter of the
   // patience. So a lane may have been in the way for all of it although everybody went silent only since.

@@ -54,6 +54,9 @@ public:
   /// A batch took so long to its majority, from its first vote or from when its bytes came. A wide
   /// member passes only what exceeds the network's round trip.
   void took(duration round) { round_ = timers_.next_round(round_, round); }
+  /// A long batch of `bytes` has arrived, and its transfer took `time`. While links are that busy, short messages
+  /// are late too, so a lane gets more time for a while, until its owner is `silent`.
+  void note_transfer(std::size_t bytes, duration time, time_point now);
   /// Nothing has been heard of the owner for long, from itself or from others.
   [[nodiscard]] bool silent(lane l, time_point now) const;
   [[nodiscard]] bool heard_within(lane l, duration time, time_point now) const {
@@ -115,6 +118,8 @@ private:
   round_trips trips_;
   bool wide_ = false;
   time_point started_{};
+  duration queueing_{};          ///< by how much long batches can delay the news that a lane has moved
+  time_point queueing_until_{};  ///< until when they count as being sent
 };
 
 }  // namespace quorate::mencius

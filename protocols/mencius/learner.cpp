@@ -311,6 +311,8 @@ void learner::on(node_id from, const with_payload<Body>& msg, out& o) {
     const auto copies = static_cast<duration::rep>(quorum_.size() - 1);
     const auto took = std::min<duration>(account_->transfer(lanes_.owner(lanes_.of(s))), transfer_max);
     came = {s + 1, came.end, o.now() + took * copies};
+    if (lanes_.of(s) != own_)
+      watch_.note_transfer(msg.body.size(), took, o.now());
   }
   if (from == self_) {
     // Its owner has just suggested it.

@@ -205,11 +205,30 @@ void proposer::send_suggestion(slot s, const suggestion& x, const std::vector<no
   o.send_now(to, std::move(msg));
 }
 
+bool proposer::awaits_first_copies(suggestion& x) const {
+  if (x.has_reached_majority || x.body.size() <= link_account::short_bytes_max)
+    return false;
+  const auto& members = lanes_.members();
+  const auto is_first_check = x.first_copies.empty();
+  if (is_first_check)
+    for (const auto member : members)
+      x.first_copies.push_back(account_->handed(member));
+  ENSURE(x.first_copies.size() == members.size(), "mencius proposer: a batch lacks the mark of a link");
+  std::size_t holders = 0;
+  for (std::size_t i = 0; i < members.size(); ++i)
+    holders += members[i] == self_ || account_->taken(members[i], x.first_copies[i]) ? 1 : 0;
+  x.has_reached_majority = quorum_.reached(holders);
+  return !x.has_reached_majority || !is_first_check;
+}
+
 /// To those who have taken what was sent before: to others it is still on its way.
 void proposer::suggest_again(slot s, suggestion& x, out& o) {
   const auto waited = std::max(o.now() - std::exchange(x.sent_at, o.now()), duration{0});
   auto overdue = lanes_.members();
   std::erase_if(overdue, [&](node_id member) { return waited < account_->repeat_after({}, member); });
+  // Votes go to the learner, so this role would send the batch again to members that have long voted for it.
+  if (awaits_first_copies(x))
+    overdue = {self_};
   if (const auto to = x.gate.open_to(*account_, overdue); !to.empty())
     send_suggestion(s, x, to, o);
 }

@@ -120,6 +120,9 @@ private:
     duration silence{};    ///< to wait before the next repeat
     time_point repeat_at{};
     repeat_gate gate;
+    /// Of a long batch: where its first copy ends on the link to each member. Set when a repeat is first due.
+    std::vector<link_account::mark> first_copies;
+    bool has_reached_majority = false;  ///< so many members have taken their first copies
   };
   /// Commands that another member is to order.
   struct handed {
@@ -137,6 +140,9 @@ private:
   void suggest(suggestion x, out& o);
   [[nodiscard]] bool slow(time_point now) const { return now < slow_until_ && faster_ != self_; }
   void send_suggestion(slot s, const suggestion& x, const std::vector<node_id>& to, out& o);
+  /// Whether the votes for a long batch cannot be overdue yet, because its first copies have not reached a majority,
+  /// or have done so only since the last call.
+  [[nodiscard]] bool awaits_first_copies(suggestion& x) const;
   void suggest_again(slot s, suggestion& x, out& o);
   void move_on(out& o);
   void send_claim(own_lane::claim skipped, out& o);

@@ -104,6 +104,37 @@ TEST_CASE("a proposer of mencius repeats nothing that is on its way") {
   CHECK(has(for_so_long(p, 1s, 10ms), "n2"));
 }
 
+TEST_CASE("a proposer of mencius repeats a long batch only after a majority has had time to vote for it") {
+  constexpr node_id n4{4};
+  constexpr node_id n5{5};
+  memory_journal disk;
+  const auto account = std::make_shared<slow_account>();
+  auto context = context_of(5);
+  context.account = account;
+  role_fixture<mencius::proposer> p{disk, context};
+  p.start();
+  me::Reserved durable;
+  durable.set_ceiling(1'000'000);
+  p.on(n1, durable);
+  CHECK(has(p.on(n1, one_command()), "send_now n1,n2,n3,n4,n5 Suggest{"));
+  for (const auto member : {n2, n3, n4, n5})
+    account->given[member] = long_body.size();
+  account->took[n2] = long_body.size();
+  CHECK(!has(for_so_long(p, 2s, 10ms), "n2"));
+  SUBCASE("the next copy arrives") {
+    account->took[n3] = long_body.size();
+  }
+  SUBCASE("the next copy arrives, and later batches keep its link busy") {
+    account->took[n3] = long_body.size();
+    account->given[n3] *= 10;
+  }
+  SUBCASE("the other copies are lost with their connections") {
+    account->connection = 2;
+  }
+  CHECK(!has(for_so_long(p, 320ms, 10ms), "n2"));
+  CHECK(has(for_so_long(p, 320ms, 10ms), "send_now n1,n2"));
+}
+
 TEST_CASE(
     "a learner of mencius neither asks for what arrives nor revokes its owner, and does when nothing comes") {
   for (const auto arrives : {true, false}) {

@@ -36,9 +36,10 @@ constexpr std::size_t value_bytes = 500'000;
 constexpr std::uint64_t many = 16;
 constexpr time_point flood_at = 1s;
 
-cost measure(const protocol& ordering, std::uint64_t rate, std::size_t members, load where) {
+cost measure(const protocol& ordering, std::uint64_t rate, std::size_t members, load where,
+             std::uint64_t seed) {
   scenario s;
-  s.seed = 1;
+  s.seed = seed;
   s.members = members;
   s.faults_for = 100s;
   s.network.bytes_per_second = rate;
@@ -79,11 +80,12 @@ cost measure(const protocol& ordering, std::uint64_t rate, std::size_t members, 
 }
 
 void judge(const char* name, std::size_t members, load where,
-           const std::vector<std::uint64_t>& rates = {1'000 * mbit, 100 * mbit, 10 * mbit}) {
+           const std::vector<std::uint64_t>& rates = {1'000 * mbit, 100 * mbit, 10 * mbit},
+           std::uint64_t seed = 1) {
   const auto& ordering = *find_protocol(name);
   // The default run tries only the slowest link.
   for (const auto rate : full_run() ? rates : std::vector{rates.back()}) {
-    const auto c = measure(ordering, rate, members, where);
+    const auto c = measure(ordering, rate, members, where, seed);
     // What is sent to the one that is down counts too.
     const auto needed = static_cast<double>(where == load::while_one_is_down ? members : members - 1);
     // Each member sends the copies of its own appends over its own link.
@@ -104,6 +106,22 @@ void judge(const char* name, std::size_t members, load where,
 TEST_CASE("on slow links mencius sends each body to each other member once") {
   judge("mencius", 3, load::everywhere);
   judge("mencius", 5, load::everywhere);
+}
+
+// With these seeds, a batch takes so long to reach a majority that a repeat is due for its first receiver.
+TEST_CASE("mencius does not repeat a body to one member while the others still receive it") {
+  for (const std::uint64_t seed : {17, 18}) {
+    CAPTURE(seed);
+    judge("mencius", 5, load::everywhere, {10 * mbit}, seed);
+  }
+}
+
+// With these seeds, votes wait so long behind bodies that a live lane seems to stand still.
+TEST_CASE("mencius does not send bodies again because slow links delay its votes") {
+  for (const std::uint64_t seed : {78, 83}) {
+    CAPTURE(seed);
+    judge("mencius", 5, load::everywhere, {10 * mbit}, seed);
+  }
 }
 
 TEST_CASE("who comes back over a slow link is sent what it has missed once") {

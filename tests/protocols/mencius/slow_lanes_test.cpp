@@ -117,6 +117,28 @@ TEST_CASE("a member that is sending large batches postpones a revocation, for a 
   CHECK(revokes_after(10s, false) == lane_watch::silent_after + 5ms);
 }
 
+TEST_CASE("a lane gets more time after a slow transfer, in proportion and for a while") {
+  const auto revokes_after = [](duration transfer, duration ago, bool at_once = false) {
+    lane_watch watch{three(), node_id{1}, 20ms};
+    prng random{1};
+    watch.start(10s);
+    watch.note_transfer(256 * 1024, transfer, 10s - ago);
+    duration waited{};
+    for (; waited < 10s; waited += 1ms) {
+      watch.heard(node_id{2}, 10s + waited);
+      if (watch.due(1, 10, 20, at_once, 10s + waited, random) == turn::yes)
+        break;
+    }
+    return waited;
+  };
+  const auto usual = revokes_after(0ms, 0ms);
+  CHECK(revokes_after(2ms, 0ms) == usual + 2ms);      // 1 Gbit/s
+  CHECK(revokes_after(200ms, 0ms) == usual + 200ms);  // 10 Mbit/s
+  CHECK(revokes_after(1s, 0ms) == usual + lane_watch::silent_after);
+  CHECK(revokes_after(200ms, lane_watch::retry_max) == usual);
+  CHECK(revokes_after(200ms, 0ms, true) == 0ms);
+}
+
 TEST_CASE("who hears no majority revokes nothing, and has patience again once it does") {
   lane_watch watch{three(), node_id{1}, 20ms};
   prng random{1};
