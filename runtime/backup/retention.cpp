@@ -22,6 +22,21 @@ bool has_all_shards_of(const catalog_entry& partial, const catalog_entry& other)
   });
 }
 
+/// Whether `later` was taken while a keyspace's restore lacked a shard that `earlier` has. That may be the only copy.
+bool can_finish_restore(const catalog_entry& earlier, const catalog_entry& later) {
+  const auto& sources = earlier.contents->cut.keyspaces;
+  for (const auto& keyspace : later.contents->cut.keyspaces) {
+    const auto source = std::ranges::find(sources, keyspace.name, &cut_description::keyspace::name);
+    if (source == sources.end() || source->shards.size() != keyspace.shards.size())
+      continue;
+    for (std::size_t shard = 0; shard < keyspace.shards.size(); ++shard)
+      if (keyspace.shards[shard].missing == "its restore is unfinished" &&
+          source->shards[shard].missing.empty())
+        return true;
+  }
+  return false;
+}
+
 /// Applies one rule to a catalog. Reads each backup at most once, and only if another would be removed in its favour.
 class retention_judge {
 public:
@@ -65,7 +80,7 @@ private:
       return false;
     if (rule_.keep == 0)
       return other.contents->cluster_id == rule_.cluster_id && !is_own(other);
-    return is_own(other) && &other > &entry &&
+    return is_own(other) && &other > &entry && !can_finish_restore(entry, other) &&
            (entry.contents->lineage || is_older_by_index_and_time(entry, other));
   }
 

@@ -159,8 +159,10 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
                " reach the live ones");
   if (lacking == 0)
     return done;
-  print_note("still unavailable, because the backup lacks them: " + count_text(lacking, "shard") +
-             "; if no copy is left, run quorate keyspace recover " + args.text("name") + " --empty");
+  print_note(
+      "still unavailable, because the backup lacks them: " + count_text(lacking, "shard") +
+      "; repeat the command with another backup, or, if no copy is left, run quorate keyspace recover " +
+      args.text("name") + " --empty");
   return failed;
 }
 

@@ -131,6 +131,22 @@ class Restore(BackupCase):
         self.assertEqual(node.wipe().start(f"--restore={folder}").process.wait(TIMEOUT_SECONDS), 2)
         self.assertIn("backup restore --keyspace can still", node.log())
 
+    def test_the_backup_that_can_finish_a_restore_is_not_pruned(self) -> None:
+        [node] = self.start(1)
+        create_keyspace(node, "users")
+        path = f"/keyspaces/users/kv/{KEYS[0]}{WAIT}"
+        node.ok("PUT", path, "v")
+        intact, damaged = (self.target / self.create(self.target) for _ in range(2))
+        flip_byte(damaged / "keyspaces/users/shard-0.snapshot")
+        self.run_cli("keyspace", "drop", "users", "--wait=60s")
+        self.fails("repeat the command with another backup", "restore", damaged, "--keyspace=users")
+        wait_until("the intact shards", lambda: not any(
+            shard.get("restoring") for shard in node.ok("GET", "/keyspaces/users").json()["shards"]))
+        self.assertEqual([self.backup("create", self.target, "--keep=1")["pruned"] for _ in range(2)], [0, 1])
+        self.backup("restore", intact, "--keyspace=users")
+        self.assertEqual(node.ok("GET", path).body, b"v")
+        self.assertEqual(self.backup("create", self.target, "--keep=1")["pruned"], 3)
+
     def test_a_restore_checks_first_resumes_and_never_mixes_backups(self) -> None:
         [node] = self.start(1)
         create_keyspace(node, "users")
