@@ -57,6 +57,8 @@ class WrongClock(unittest.TestCase):
             clock.set(13 * HOUR + 600)
             tokens.append(log_in(n3))
             self.assertEqual({status_with(token, node) for token in tokens for node in (n1, n3)}, {200})
+            for listed in n3.ok("GET", "/access/tokens" + WAIT).json()["tokens"]:
+                self.assertAlmostEqual(listed["expires_in_s"], 12 * HOUR, delta=600)
             self.assertEqual(clock_findings(cluster), ["the clock of n3 is 13 hours ahead of the majority's"])
             self.assertAlmostEqual(n3.gauge("clock_offset_seconds"), 13 * HOUR + 600, delta=60)
             self.assertAlmostEqual(n1.gauge("clock_offset_seconds"), 0, delta=60)

@@ -210,14 +210,13 @@ ordered_json role_json(const access::Page::NamedRole& one) {
   return out;
 }
 
-ordered_json token_json(const access::Token& one) {
+ordered_json token_json(const access::Token& one, std::uint64_t now) {
   ordered_json out;
   out["number"] = one.number();
   out["user"] = one.user();
   if (!one.label().empty())
     out["label"] = one.label();
   out["login"] = one.login();
-  const auto now = wall_clock_ms();
   out["expires_in_s"] = one.expires_ms() > now ? (one.expires_ms() - now) / 1'000 : 0;
   return out;
 }
@@ -233,6 +232,11 @@ http_answer list_answer(std::string_view body, std::string_view name,
   for (const auto& one : ((*page).*list)())
     out[std::string{name}].push_back(make(one));
   return answer_with(out);
+}
+
+http_answer token_list(std::string_view body, std::uint64_t now_ms) {
+  return list_answer(body, "tokens", &access::Page::tokens,
+                     [now_ms](const access::Token& one) { return token_json(one, now_ms); });
 }
 
 std::vector<std::string> warnings_of(const access::Page& page) {
@@ -425,7 +429,14 @@ page_result delete_role(const page_request& asked, const edge_backend&) {
 }
 
 http_answer tokens_answer(std::string_view body, std::string_view) {
-  return list_answer(body, "tokens", &access::Page::tokens, token_json);
+  return token_list(body, wall_clock_ms());
+}
+
+page_result get_tokens(const page_request&, const edge_backend& node) {
+  return own_request{query_for(access::Query::ALL), [&node](std::string_view body) {
+                       return token_list(body,
+                                         node.access ? node.access->setup().clock.now_ms() : wall_clock_ms());
+                     }};
 }
 
 page_result post_token(const page_request& asked, const edge_backend& node) {

@@ -361,7 +361,7 @@ constexpr auto table = std::to_array<http_page>({
      "/access/tokens",
      read,
      access_parameters,
-     get_users,
+     get_tokens,
      tokens_answer,
      nullptr,
      nullptr,

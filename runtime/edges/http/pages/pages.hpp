@@ -144,6 +144,7 @@ handler delete_user;
 answerer roles_answer;
 handler put_role;
 handler delete_role;
+handler get_tokens;
 answerer tokens_answer;
 handler post_token;
 handler delete_token;
