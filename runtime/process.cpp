@@ -16,6 +16,7 @@
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
 #include "runtime/storage/file_owner.hpp"
+#include "runtime/storage/job_thread.hpp"
 #include "runtime/supervision/self_restart.hpp"
 #include "runtime/supervision/start_report.hpp"
 #include "runtime/supervision/supervisor.hpp"
@@ -36,6 +37,7 @@ namespace {
 constexpr unsigned stop_within_seconds = 5;
 constexpr std::chrono::milliseconds log_written_within{500};
 constexpr timespec readiness_polled_every{0, 20'000'000};
+constexpr std::chrono::milliseconds stop_polled_every{250};
 constexpr std::chrono::seconds majority_awaited_for{5};
 constexpr std::chrono::seconds readiness_awaited_for{30};
 /// Restarts in a row that may end without verification finding anything.
@@ -143,7 +145,20 @@ status check_machine_runs_actors(const std::string& name, const std::string& sou
                                        quorate::quoted(actor_machine_name) + "; " + remedy};
 }
 
-status start_node(running_node& node, const std::string& data_dir) {
+void end_stop_in_time() {
+  end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
+}
+
+status start_node(running_node& node, const std::string& data_dir, start_report& report) {
+  // A slow disk can hold this thread for any time. A start may be cut short anywhere, as by a crash.
+  const job_thread::job stop_watch{std::make_shared<job_thread>(), stop_polled_every,
+                                   [&report](const std::stop_token&) -> duration {
+                                     if (!is_stop_pending())
+                                       return stop_polled_every;
+                                     report.stopping();
+                                     end_stop_in_time();
+                                     return std::chrono::hours{24};
+                                   }};
   auto failed = node.open();
   // A data directory, a cluster that is joined or a backup overrides the config file.
   if (!failed)
@@ -160,7 +175,7 @@ std::optional<int> run_once(const running_node_setup& setup) {
   // As with etcd, a member in etcd mode reports only that it serves.
   start_report report{setup.etcd ? std::nullopt : std::optional{readiness_awaited_for}};
   running_node node{setup, process_hooks(stopping, report)};
-  if (const auto failed = start_node(node, setup.data_dir)) {
+  if (const auto failed = start_node(node, setup.data_dir, report)) {
     node.stop();
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
@@ -169,7 +184,7 @@ std::optional<int> run_once(const running_node_setup& setup) {
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
   if (!again)
-    tell_supervisor("STOPPING=1");
+    report.stopping();
   stopping = true;
   node.announce_stop();
   // Whoever sends clients here has to notice first.
@@ -188,7 +203,7 @@ std::optional<int> run_once(const running_node_setup& setup) {
     end_after(stop_within_seconds, "shutdown timed out during a restart; exiting now, to be started again",
               static_cast<int>(exit_code::could_not_start));
   else
-    end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
+    end_stop_in_time();
   node.stop();
   if (!again)
     return static_cast<int>(exit_code::stopped);

@@ -91,6 +91,9 @@ private:
         const auto end = std::min(reason.find(". "), reason.size());
         add({"fenced", name, name + " is fenced: " + reason.substr(0, end),
              reason.substr(std::min(end + 2, reason.size())) + "."});
+      } else if (const auto why = text_of(report.view, "reason");
+                 why.find("is loading its data") != std::string::npos) {
+        add({"membership", name, name + " is starting: " + why, "Wait until that node has loaded its data."});
       } else if (reference_ == nullptr || !report.view.value("founded", false)) {
         const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),

@@ -81,6 +81,10 @@ void adapt_to_etcd_mode(finding& found) {
   auto& remedy = found.remedy;
   if (found.check == "certificate")
     remedy = "Renew it with the tool that issued it, such as kubeadm certs renew.";
+  else if (found.check == "history" && remedy.starts_with("To keep"))
+    remedy =
+        "To keep this history, stop the members of the others. If it has no majority, start one member with "
+        "--force-new-cluster. Then add the others with etcdctl member add, on empty directories.";
   else if (found.check == "access" && found.message.starts_with("access is open"))
     remedy = "Use --client-cert-auth, run etcdctl user add root, and then etcdctl auth enable.";
   else if (remedy.find("--join=") != std::string::npos ||

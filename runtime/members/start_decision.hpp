@@ -63,7 +63,7 @@ struct peer_report {
   wire::Lineage lineage = {};
   wire::Epoch record = {};
   std::map<std::string, disk_id> voters_up = {};  ///< those that work as far as it can see, including itself
-  /// It is opening its data or replaying its log, which needs no other node. Releases up to 0.4.0 do not say so.
+  /// It is opening its data or replaying its log, which needs no other node. It is `silent` or `stopped` meanwhile. Releases up to 0.4.0 do not say so.
   bool is_loading = false;
 };
 

@@ -56,8 +56,7 @@ struct page_facts {
   std::string scale_down_blocked = {};  ///< why a lower cluster.nodes.count has not taken effect
   std::optional<history_facts> history = std::nullopt;
   std::size_t other_histories = 0;  ///< that the node has just met, without those that are fenced
-  /// The node has data and no fence, and is opening that data or replaying its log.
-  bool is_loading = false;
+  bool is_loading = false;          ///< the node has data and no fence, and its replica is replaying the log
   /// This node's clock minus the majority's, or minus the most distant member's if no majority agrees on the time.
   duration clock_offset{};
   bool has_agreed_clock = true;

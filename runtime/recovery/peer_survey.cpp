@@ -37,7 +37,7 @@ std::vector<peer_report> peer_survey::of_first(std::size_t count) const {
       report.is_join_target = next++ < targets_;
       // A target is usually a configured node too.
       if (std::ranges::count(reports, report.address, &peer_report::address) == 0 ||
-          report.what == peer_report::finding::silent)
+          (report.what == peer_report::finding::silent && !report.is_loading))
         reports.push_back(std::move(report));
     }
   }

@@ -19,12 +19,16 @@ http_options options_with_streams(stream_factory streams) {
 }  // namespace
 
 waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
-    : waiting_room(std::move(socket), std::move(facts), "this node is waiting to join",
+    : waiting_room(std::move(socket), std::move(facts), "this node is waiting to join", false,
                    options_with_streams(std::move(streams))) {}
 
-waiting_room::waiting_room(listening_socket socket, page_facts facts, std::string reason,
+waiting_room::waiting_room(listening_socket socket, page_facts facts, std::string refusal,
                            http_options options)
-    : facts_(std::move(facts)), reason_(std::move(reason)) {
+    : waiting_room(std::move(socket), std::move(facts), std::move(refusal), true, std::move(options)) {}
+
+waiting_room::waiting_room(listening_socket socket, page_facts facts, std::string reason, bool refuses_all,
+                           http_options options)
+    : facts_(std::move(facts)), reason_(std::move(reason)), refuses_all_(refuses_all) {
   options.node = facts_.name;
   options.pages = http_pages();
   edge_backend backend;
@@ -39,6 +43,10 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, std::strin
   };
   backend.credit = [](const feed_credit&) {};
   backend.admin = this;
+  backend.check_route = [this](std::string_view path) {
+    const std::lock_guard lock{mutex_};
+    return refuses_all_ && path != "/livez" ? status{failure{errc::not_founded, reason_}} : std::nullopt;
+  };
   backend.health = [this] {
     return this->facts().empty ? health_of(board(), {}) : health_state{false, refusal(), errc::not_founded};
   };
@@ -77,6 +85,13 @@ void waiting_room::say(const std::string& reason, page_facts facts) {
   const std::lock_guard lock{mutex_};
   reason_ = reason;
   facts_ = std::move(facts);
+  refuses_all_ = false;
+}
+
+void waiting_room::refuse_all(const std::string& refusal) {
+  const std::lock_guard lock{mutex_};
+  reason_ = refusal;
+  refuses_all_ = true;
 }
 
 page_facts waiting_room::facts() const {

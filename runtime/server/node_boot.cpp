@@ -147,11 +147,8 @@ start_flags start_flags_of(const booted_node& node, const running_node_setup& se
 }
 
 /// A node with a single address in --join is about to follow another, so a recovery must not wait for it.
-page_facts facts_while_opening(const booted_node& node, const running_node_setup& setup, bool is_empty) {
-  auto facts = static_facts(node.spec, node.self, *node.storage.disk);
-  facts.empty = is_empty;
-  facts.is_loading = !is_empty && (setup.join.empty() || setup.join.find(',') != std::string::npos);
-  return facts;
+bool may_run_own_history(const running_node_setup& setup) {
+  return setup.join.empty() || setup.join.find(',') != std::string::npos;
 }
 
 bool has_fence(const node_storage& storage) {
@@ -183,11 +180,9 @@ status join_or_restore(booted_node& node, const running_node_setup& setup, const
                      [&] { return replay_without_roles(node, setup, known); },
                      [&](member_to_ask later) { node.join_undecided = std::move(later); }};
   joining.facts.empty = !founded;
-  joining.serve_ports = std::bind_front(&starting_ports::wait_for_peers, &ports);
+  joining.serve_ports = std::bind_front(&starting_ports::wait_for_peers, &ports, joining.facts);
   joining.on_pause = hooks.awaits_peers;
-  auto facts = facts_while_opening(node, setup, !founded);
-  facts.is_loading = facts.is_loading && !has_fence(node.storage);
-  ports.describe(std::move(facts), "it is preparing to run");
+  ports.set_loading(founded && may_run_own_history(setup) && !has_fence(node.storage));
   return take_value(settle_start(node.storage, joining, start_flags_of(node, setup), restore, log),
                     node.start);
 }
@@ -270,7 +265,7 @@ status open_and_decide(booted_node& node, const running_node_setup& setup, const
   }
   if (failed)
     return failed;
-  ports.emplace(node, facts_while_opening(node, setup, node.storage.disk->fresh()), "it is opening its data");
+  ports.emplace(node, !node.storage.disk->fresh() && may_run_own_history(setup));
   failed = open_databases(node, setup.verify_state, hooks);
   if (failed)
     return failed;

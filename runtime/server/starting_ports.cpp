@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/starting_ports.hpp"
 
+#include "runtime/recovery/peer_survey.hpp"
 #include "runtime/server/etcd_ports.hpp"
 
 #include <utility>
@@ -8,6 +9,11 @@
 namespace quorate {
 
 namespace {
+
+std::string refusal_while_starting(bool is_loading) {
+  return std::string{is_loading ? loading_refusal : "This node is starting."} +
+         " Try another node, or again later.";
+}
 
 /// The node's own servers log refused connections.
 void ignore_refusal(const std::string& /*address*/, const std::string& /*why*/) {}
@@ -27,8 +33,8 @@ void add_probes_of_start(grpc_server& server) {
 
 }  // namespace
 
-starting_ports::starting_ports(const booted_node& node, page_facts facts, std::string reason)
-    : node_(node), files_(node.files), facts_(std::move(facts)), reason_(std::move(reason)),
+starting_ports::starting_ports(const booted_node& node, bool is_loading)
+    : node_(node), files_(node.files), name_(node.self.name), is_loading_(is_loading),
       opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) -> duration {
         const std::lock_guard lock{mutex_};
         // Only a node that waits for its peers needs the ports.
@@ -36,21 +42,21 @@ starting_ports::starting_ports(const booted_node& node, page_facts facts, std::s
         return std::chrono::hours{24};
       }) {}
 
-void starting_ports::describe(page_facts facts, const std::string& reason) {
+void starting_ports::set_loading(bool is_loading) {
   const std::lock_guard lock{mutex_};
-  facts_ = std::move(facts);
-  reason_ = reason;
+  is_loading_ = is_loading;
   if (http_)
-    http_->say(reason_, facts_);
+    http_->refuse_all(refusal_while_starting(is_loading));
 }
 
-status starting_ports::wait_for_peers(const std::string& reason) {
+status starting_ports::wait_for_peers(const page_facts& facts, const std::string& reason) {
   const std::lock_guard lock{mutex_};
-  facts_.is_loading = false;
-  reason_ = reason;
+  is_loading_ = false;
+  if (auto failed = open())
+    return failed;
   if (http_)
-    http_->say(reason_, facts_);
-  return open();
+    http_->say(reason, facts);
+  return std::nullopt;
 }
 
 status starting_ports::open() {
@@ -63,7 +69,12 @@ status starting_ports::open() {
       options.turned_away_max = files_.turned_away;
       if (node_.client_tls)
         options.streams = node_.client_tls->streams_for_anybody(ignore_refusal);
-      failed_ = http_.emplace(node_.http_port.share(), facts_, reason_, std::move(options)).failed();
+      page_facts facts;
+      facts.name = name_;
+      failed_ = http_
+                    .emplace(node_.http_port.share(), std::move(facts), refusal_while_starting(is_loading_),
+                             std::move(options))
+                    .failed();
     }
     if (auto listeners = share_etcd_listeners(node_, ignore_refusal); !failed_ && !listeners.empty()) {
       add_probes_of_start(

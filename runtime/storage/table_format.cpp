@@ -86,8 +86,10 @@ status check_table_formats(const std::filesystem::path& database) {
     const auto& table = it->path();
     const auto version = table.extension() == ".sst" ? version_in_footer(table) : 0;
     if (version > table_format_version && readable.insert(version).second && library_rejects_version(table))
-      return unsupported_format(table.string() + " has the table format_version " + std::to_string(version) +
-                                ", from a newer RocksDB");
+      return unsupported_format(
+          table.string() + " has the table format_version " + std::to_string(version) +
+          ", from a newer RocksDB (if the program has not changed, the file is damaged: move " +
+          database.string() + " aside)");
   }
   return std::nullopt;
 }

@@ -26,6 +26,12 @@ void start_report::not_serving_yet() {
     tell_supervisor("READY=1\nSTATUS=Not serving yet; see /readyz");
 }
 
+void start_report::stopping() {
+  const std::lock_guard lock{mutex_};
+  may_report_early_ = false;
+  tell_supervisor("STOPPING=1");
+}
+
 void start_report::ready() {
   const std::lock_guard lock{mutex_};
   may_report_early_ = false;

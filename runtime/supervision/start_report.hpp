@@ -22,6 +22,8 @@ public:
   void not_serving_yet();
   /// Sends READY=1 and clears the status.
   void ready();
+  /// Sends STOPPING=1, after which the limit no longer acts.
+  void stopping();
 
 private:
   std::mutex mutex_;

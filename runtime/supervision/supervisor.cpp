@@ -11,6 +11,12 @@
 
 namespace quorate {
 
+bool is_stop_pending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
 bool sleep_unless_stopped(std::chrono::nanoseconds time) {
   sigset_t signals;
   sigemptyset(&signals);

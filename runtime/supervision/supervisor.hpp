@@ -11,6 +11,9 @@ namespace quorate {
 /// Source: sd_notify(3).
 void tell_supervisor(std::string_view state);
 
+/// Whether SIGTERM or SIGINT is pending. It stays so. \pre these signals are blocked
+[[nodiscard]] bool is_stop_pending();
+
 /// Sleeps for `time`. Returns false at once on SIGTERM or SIGINT. \pre these signals are blocked
 [[nodiscard]] bool sleep_unless_stopped(std::chrono::nanoseconds time);
 

@@ -35,7 +35,7 @@ class HeldDisk:
 
 def wait_until_loading(*nodes):
     for node in nodes:
-        wait_until(f"{node.name} to load", lambda: node.request("GET", "/cluster").json().get("loading"))
+        wait_until(f"{node.name} to load", lambda: b"loading" in node.request("GET", "/cluster").body)
 
 
 def store_long_value(nodes):
@@ -86,10 +86,13 @@ class Histories(unittest.TestCase):
             disk = HeldDisk(cluster, ".sst")
             wait_until_loading(n2.start(**disk.variables), n3.start(**disk.variables))
             self.assert_clients_can_retry(n2)
+            for path in "/cluster", "/metrics":
+                self.assertEqual(n2.request("GET", path, identity=None).json()["error"], "not_founded")
 
             n1.start()
             wait_until("the reason", lambda: b"waits for n2" in n1.request("GET", "/readyz").body)
             self.assert_clients_can_retry(n1)
+            self.assertRegex(cluster.cli("doctor").stdout, b"n1 is starting: .*waits for n2.*\tWait")
             disk.release()
             wait_until_fenced(n1, "serving majority")
             put(n2, "of the majority")
@@ -180,6 +183,15 @@ class Systemd(unittest.TestCase):
                 node.start(*options, **systemd.variables)
                 # Sooner than the limit for any start.
                 self.assertTrue(systemd.hears_ready(25), node.log())
+
+    def test_a_node_that_is_opening_its_data_can_be_stopped(self):
+        with Cluster(1, tls=False) as cluster:
+            [node] = cluster.start()
+            store_long_value([node])
+            systemd = Supervisor(cluster, "socket")
+            wait_until_loading(node.start(**HeldDisk(cluster, ".sst").variables, **systemd.variables))
+            node.stop()
+            self.assertEqual(systemd.socket.recv(999), b"STOPPING=1")
 
     def test_a_restart_that_times_out_is_a_failure(self):
         with Cluster(2, tls=False) as cluster:

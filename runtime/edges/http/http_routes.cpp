@@ -104,7 +104,9 @@ std::variant<patience, http_answer> read_patience(const http_query& query,
 std::variant<http_call, http_answer> call(const http_page& page, const page_request& asked,
                                           const edge_backend& backend, std::chrono::milliseconds timeout) {
   if (const auto unsupported = backend.check_route ? backend.check_route(page.path) : std::nullopt)
-    return error_answer(http_error::not_spoken, unsupported->message);
+    return error_answer(unsupported->code == errc::not_founded ? http_error::not_founded
+                                                               : http_error::not_spoken,
+                        unsupported->message);
   auto read = read_patience(asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);

@@ -391,6 +391,8 @@ private:
       return report;
     const auto is_listed = peer.works() && find_disk(peer.self().record, peer.self().disk) != nullptr;
     report.what = is_listed ? finding::running : peer.has_data() ? finding::stopped : finding::empty;
+    if (peer.is_loading() && peer.at != host::stage::running)
+      report.what = finding::silent;
     report.is_loading = peer.says_loading() && fault_ != mutant::loading_peers_count_as_lost;
     report.lineage = peer.self().lineage;
     report.record = peer.self().record;
