@@ -2,6 +2,7 @@
 #include "runtime/members/peer_clocks.hpp"
 
 #include "actors/ensure.hpp"
+#include "protocols/quorum.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -35,17 +36,17 @@ peer_clocks::verdict peer_clocks::judge(duration own_calendar, time_point now) c
     return {.passed = has_witness ? own_calendar : duration{}};
 
   std::ranges::sort(clocks, std::greater{});
-  const auto majority = voters_.size() / 2 + 1;
+  const majority needed{voters_.size()};
   // If a majority agrees, the median is one of its clocks.
   const auto median = clocks[clocks.size() / 2];
   const auto is_near_median = [&](duration clock) { return std::chrono::abs(clock - median) <= tolerance; };
   const auto distance = [&](duration clock) { return std::chrono::abs(own_calendar - clock); };
   verdict out;
-  if (static_cast<std::size_t>(std::ranges::count_if(clocks, is_near_median)) >= majority)
+  if (needed.reached(static_cast<std::size_t>(std::ranges::count_if(clocks, is_near_median))))
     out.agreed = median;
   out.offset = own_calendar - out.agreed.value_or(std::ranges::max(clocks, {}, distance));
-  if (clocks.size() >= majority)
-    out.passed = clocks[majority - 1];
+  if (needed.reached(clocks.size()))
+    out.passed = clocks[needed.size() - 1];
   else if (has_witness)
     out.passed = std::min(own_calendar, clocks.back());
   ENSURE(!out.agreed || out.passed <= *out.agreed, "a time that has passed is after the agreed one");
