@@ -24,8 +24,8 @@ struct join_setup {
   /// Called if the node starts without knowing whether it has to join. Optional.
   std::function<void(member_to_ask)> ask_later = {};
   bool discovered = false;  ///< `member` comes from the config file, and not from --join
-  /// Optional, in place of a waiting room on `http_port`: serves the client ports, and has them show this reason.
-  std::function<status(const std::string& reason)> serve_ports = {};
+  /// Optional: called once, before a waiting room takes over `http_port`.
+  std::function<void()> before_waiting = {};
   /// Optional: called before each pause. `for_bootstrap`: the node is empty, and has found no cluster to join.
   std::function<void(bool for_bootstrap, duration waited)> on_pause = {};
 };

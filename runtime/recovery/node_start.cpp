@@ -56,7 +56,7 @@ public:
     while (!failed && !is_done_) {
       const auto decision = decide();
       // Most starts need neither the waiting room nor a survey of all nodes.
-      failed = decision.what == action::run || is_waiting_ ? carry_out(decision, restore) : open_room();
+      failed = decision.what == action::run || room_ ? carry_out(decision, restore) : open_room();
     }
     if (failed)
       return std::move(*failed);
@@ -80,9 +80,8 @@ private:
 
   /// The room answers probes, and the surveys of other nodes.
   [[nodiscard]] status open_room() {
-    is_waiting_ = true;
-    if (setup_.serve_ports)
-      return setup_.serve_ports("this node is waiting to join");
+    if (setup_.before_waiting)
+      setup_.before_waiting();
     return room_.emplace(setup_.http_port.share(), setup_.facts, streams_while_waiting(setup_)).failed();
   }
 
@@ -92,9 +91,9 @@ private:
     if (!needs_survey(flags_, self))
       return decide_start(flags_, self, {});
     // Empty nodes wait for one another's responses.
-    if (!is_waiting_ && self.phase == wire::Hello::BLANK)
+    if (!room_ && self.phase == wire::Hello::BLANK)
       return {action::wait};
-    const auto targets_suffice = !is_waiting_ && !flags_.join.empty() && flags_.force_once.empty();
+    const auto targets_suffice = !room_ && !flags_.join.empty() && flags_.force_once.empty();
     return decide_start(flags_, self, targets_suffice ? survey_.of_join_targets() : survey_.of_all());
   }
 
@@ -153,8 +152,6 @@ private:
     reason_ = reason;
     if (room_)
       room_->say(reason);
-    else if (is_waiting_)
-      static_cast<void>(setup_.serve_ports(reason));  // `open_room` has reported a failure
   }
 
   void tell(severity level, const std::string& reason) {
@@ -308,7 +305,6 @@ private:
   std::optional<waiting_room> room_;
   std::string reason_;
   std::set<std::string> logged_;
-  bool is_waiting_ = false;  ///< the ports are being served
   bool has_asked_ = false;
   bool is_done_ = false;
   start_outcome outcome_;

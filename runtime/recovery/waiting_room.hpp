@@ -17,24 +17,16 @@ class waiting_room : private admin_backend {
 public:
   /// `facts`: of the node, as its page shows them.
   waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
-  /// `options` has the streams and the limits. Until `say` is given facts, only /livez passes, and all else gets 503 with `refusal`.
-  waiting_room(listening_socket socket, page_facts facts, std::string refusal, http_options options);
   ~waiting_room() override;
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;
 
   /// What the node waits for, from now on.
   void say(const std::string& reason);
-  void say(const std::string& reason, page_facts facts);
-  /// From now on as after the second constructor.
-  void refuse_all(const std::string& refusal);
   /// Why the port is not being served, if it is not.
   [[nodiscard]] const status& failed() const { return failed_; }
 
 private:
-  waiting_room(listening_socket socket, page_facts facts, std::string reason, bool refuses_all,
-               http_options options);
-
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
@@ -44,14 +36,11 @@ private:
   [[nodiscard]] std::string log_levels() const override { return "{}"; }
 
   [[nodiscard]] status_board::contents board() const;
-  [[nodiscard]] page_facts facts() const;
-  [[nodiscard]] std::string refusal() const;
 
+  page_facts facts_;
   status failed_;
   mutable std::mutex mutex_;
-  page_facts facts_;
-  std::string reason_;
-  bool refuses_all_;
+  std::string reason_ = "this node is waiting to join";
   std::unique_ptr<http_gateway> http_;
 };
 

@@ -180,11 +180,12 @@ status join_or_restore(booted_node& node, const running_node_setup& setup, const
                      [&] { return replay_without_roles(node, setup, known); },
                      [&](member_to_ask later) { node.join_undecided = std::move(later); }};
   joining.facts.empty = !founded;
-  joining.serve_ports = std::bind_front(&starting_ports::wait_for_peers, &ports, joining.facts);
+  joining.before_waiting = [&ports] { ports.wait_for_peers(); };
   joining.on_pause = hooks.awaits_peers;
   ports.set_loading(founded && may_run_own_history(setup) && !has_fence(node.storage));
-  return take_value(settle_start(node.storage, joining, start_flags_of(node, setup), restore, log),
-                    node.start);
+  auto settled = settle_start(node.storage, joining, start_flags_of(node, setup), restore, log);
+  ports.resume();
+  return take_value(std::move(settled), node.start);
 }
 
 /// Replaces the settings of the config file with those that were fixed at bootstrap.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/starting_ports.hpp"
 
+#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/recovery/peer_survey.hpp"
 #include "runtime/server/etcd_ports.hpp"
 
@@ -34,57 +35,62 @@ void add_probes_of_start(grpc_server& server) {
 }  // namespace
 
 starting_ports::starting_ports(const booted_node& node, bool is_loading)
-    : node_(node), files_(node.files), name_(node.self.name), is_loading_(is_loading),
-      opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) -> duration {
+    : node_(node), files_(node.files), is_loading_(is_loading),
+      opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) {
         const std::lock_guard lock{mutex_};
-        // Only a node that waits for its peers needs the ports.
-        static_cast<void>(open());
-        return std::chrono::hours{24};
+        open_http();
+        open_etcd();
+        return opened_after;
       }) {}
 
-void starting_ports::set_loading(bool is_loading) {
+void starting_ports::wait_for_peers() {
   const std::lock_guard lock{mutex_};
-  is_loading_ = is_loading;
-  if (http_)
-    http_->refuse_all(refusal_while_starting(is_loading));
+  has_waiting_room_ = true;
+  http_.reset();
+  open_etcd();
 }
 
-status starting_ports::wait_for_peers(const page_facts& facts, const std::string& reason) {
+void starting_ports::resume() {
   const std::lock_guard lock{mutex_};
-  is_loading_ = false;
-  if (auto failed = open())
-    return failed;
-  if (http_)
-    http_->say(reason, facts);
-  return std::nullopt;
+  has_waiting_room_ = false;
 }
 
-status starting_ports::open() {
-  if (std::exchange(is_open_, true))
-    return failed_;
-  try {
-    if (node_.http_port.is_open()) {
-      http_options options;
-      options.connections_max = files_.connections;
-      options.turned_away_max = files_.turned_away;
-      if (node_.client_tls)
-        options.streams = node_.client_tls->streams_for_anybody(ignore_refusal);
-      page_facts facts;
-      facts.name = name_;
-      failed_ = http_
-                    .emplace(node_.http_port.share(), std::move(facts), refusal_while_starting(is_loading_),
-                             std::move(options))
-                    .failed();
-    }
-    if (auto listeners = share_etcd_listeners(node_, ignore_refusal); !failed_ && !listeners.empty()) {
-      add_probes_of_start(
-          etcd_.emplace(grpc_options{.connections_max = files_.etcd_connections, .is_stand_in = true}));
-      failed_ = etcd_->start_on(std::move(listeners));
-    }
-  } catch (const std::system_error& e) {
-    failed_ = failure{errc::io_failed, std::string{"the client ports cannot be served: "} + e.what()};
-  }
-  return failed_;
+void starting_ports::open_http() try {
+  if (http_ || has_waiting_room_ || !node_.http_port.is_open())
+    return;
+  http_options options;
+  options.pages = http_pages();
+  options.connections_max = files_.connections;
+  options.turned_away_max = files_.turned_away;
+  if (node_.client_tls)
+    options.streams = node_.client_tls->streams_for_anybody(ignore_refusal);
+  edge_backend backend;
+  // No route gets that far, but the gateway requires it.
+  backend.submit = [](const std::vector<client_request>&) {};
+  backend.health = [this] {
+    return health_state{false, refusal_while_starting(is_loading_), errc::not_founded};
+  };
+  backend.check_route = [this](std::string_view path) -> status {
+    if (path == "/livez")
+      return std::nullopt;
+    return failure{errc::not_founded, refusal_while_starting(is_loading_)};
+  };
+  auto& server = http_.emplace(node_.http_port.address(), std::move(options), std::move(backend));
+  if (server.bind(node_.http_port.share()) || server.start())
+    http_.reset();
+} catch (const std::system_error&) {
+  http_.reset();
+}
+
+void starting_ports::open_etcd() try {
+  if (etcd_ || !node_.serves_etcd)
+    return;
+  add_probes_of_start(
+      etcd_.emplace(grpc_options{.connections_max = files_.etcd_connections, .is_stand_in = true}));
+  if (etcd_->start_on(share_etcd_listeners(node_, ignore_refusal)))
+    etcd_.reset();
+} catch (const std::system_error&) {
+  etcd_.reset();
 }
 
 }  // namespace quorate

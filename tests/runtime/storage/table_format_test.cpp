@@ -2,6 +2,7 @@
 // Every build writes the format of RocksDB 7.8, and takes no newer one for damage.
 #include "runtime/storage/table_format.hpp"
 
+#include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
