@@ -132,7 +132,7 @@ class ArchivedCluster(Cluster):
         self.launch(node, "--join", self.http_address(self.members[0]))
         self.members.append(node)
         self.wait_until_healthy()
-        self.wait_until("the join", lambda: self.request(node, "/cluster")[1]["member"])
+        self.wait_until("the join", lambda: self.request(node, "/cluster")[1].get("member", False))
 
     def kill(self) -> None:
         for process in self.running.values():

@@ -367,6 +367,7 @@ class ReleasedData(unittest.TestCase):
             with self.subTest(name), ArchivedCluster(self.build, name) as cluster:
                 for node, expected in cluster.expected["started_alone"].items():
                     cluster.launch(node)
+                    cluster.wait_until("the start", lambda: cluster.request(node, "/cluster")[0] == 200)
                     cluster.wait_until(
                         "the replay", lambda: cluster.request(node, "/cluster")[1]["log"]["applied"])
                     self.assert_includes(cluster.request(node, "/cluster")[1]["log"], expected, node)

@@ -23,6 +23,7 @@ FULL_RUN = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
 TIMEOUT_SECONDS = 90
 # By default, a node rejects requests once the peers that it needs for a majority have stalled for 2 s.
 STALL_TOLERANT = "timeouts { request = 60s, suspect = 5s }"
+STILL_STARTING = b"Try another node, or again later."
 
 
 def full_run_only(test):
@@ -127,7 +128,18 @@ class Node:
         return http.client.HTTPSConnection(address, timeout=TIMEOUT_SECONDS, context=context)
 
     def request(self, method, path, body=None, headers=None, identity="admin", etcd=False):
-        """Sends one request, to the etcd port if `etcd`. A dictionary as `body` is sent as JSON."""
+        """Sends a request, to the etcd port if `etcd`. A dictionary as `body` is sent as JSON.
+
+        It waits for a node that is still opening its data, so that no test depends on how long that takes.
+        """
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        response = self.request_once(method, path, body, headers, identity, etcd)
+        while response.status == 503 and STILL_STARTING in response.body and time.monotonic() < deadline:
+            time.sleep(0.1)
+            response = self.request_once(method, path, body, headers, identity, etcd)
+        return response
+
+    def request_once(self, method, path, body=None, headers=None, identity="admin", etcd=False):
         content = json.dumps(body) if isinstance(body, dict) else body
         with contextlib.closing(self.connect(identity, etcd)) as connection:
             connection.request(method, path, content, headers or {})

@@ -35,7 +35,7 @@ class HeldDisk:
 
 def wait_until_loading(*nodes):
     for node in nodes:
-        wait_until(f"{node.name} to load", lambda: b"loading" in node.request("GET", "/cluster").body)
+        wait_until(f"{node.name} to load", lambda: b"loading" in node.request_once("GET", "/cluster").body)
 
 
 def store_long_value(nodes):
@@ -87,10 +87,10 @@ class Histories(unittest.TestCase):
             wait_until_loading(n2.start(**disk.variables), n3.start(**disk.variables))
             self.assert_clients_can_retry(n2)
             for path in "/cluster", "/metrics":
-                self.assertEqual(n2.request("GET", path, identity=None).json()["error"], "not_founded")
+                self.assertEqual(n2.request_once("GET", path, identity=None).status, 503)
 
             n1.start()
-            wait_until("the reason", lambda: b"waits for n2" in n1.request("GET", "/readyz").body)
+            wait_until("the reason", lambda: b"waits for n2" in n1.request_once("GET", "/readyz").body)
             self.assert_clients_can_retry(n1)
             self.assertRegex(cluster.cli("doctor").stdout, b"n1 is starting: .*waits for n2.*\tWait")
             disk.release()
@@ -100,7 +100,7 @@ class Histories(unittest.TestCase):
 
     def assert_clients_can_retry(self, node):
         for method, path in ("GET", "/kv/k"), ("PUT", "/kv/k"), ("GET", "/watch"), ("GET", "/readyz"):
-            self.assertEqual(node.request(method, path).status, 503, path)
+            self.assertEqual(node.request_once(method, path).status, 503, path)
         probes = {"/livez": 200, "/health?serializable=true": 200, "/health": 503, "/readyz": 503}
         for path, status in probes.items():
             self.assertEqual(node.request("GET", path, etcd=True).status, status, path)
