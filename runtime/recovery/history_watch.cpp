@@ -82,7 +82,7 @@ std::map<std::string, std::uint64_t> history_watch::rivals() const {
 
 std::size_t history_watch::unfenced_rivals() const {
   const std::lock_guard lock{mutex_};
-  return arbiter_.unfenced_rivals(running_time());
+  return fenced_ ? 0 : arbiter_.unfenced_rivals(running_time());
 }
 
 void history_watch::note_rival(const std::string& name, const std::string& history) {

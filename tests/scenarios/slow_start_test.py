@@ -76,7 +76,9 @@ class Histories(unittest.TestCase):
             for node in old:
                 wait_until_fenced(node, "forcibly reconfigured")
             self.assertEqual(n1.ok("GET", "/kv/k" + WAIT).body, b"recovered")
-            wait_until("fenced nodes not to count", lambda: n1.gauge("other_histories") == 0)
+            wait_until("the meeting", lambda: old[0].ok("GET", "/cluster").json()["history"].get("others"))
+            for node in nodes:
+                wait_until("fenced nodes not to count", lambda: node.gauge("other_histories") == 0)
 
     def test_a_recovered_node_waits_for_a_majority_that_is_opening_its_data(self):
         with Cluster(etcd=True) as cluster:
