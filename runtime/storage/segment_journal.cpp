@@ -3,7 +3,6 @@
 
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
-#include "actors/ensure.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -68,18 +67,9 @@ void put_row(std::string& out, std::string_view key, std::string_view value,
     put_id(out, *batch);
 }
 
-std::string batch_name(const group_batch_id& id) {
-  return "batch " + text(id.batch) +
-         (id.group == group_id{0} ? "" : " of group " + std::to_string(id.group.value));
-}
-
 // At the most: a batch's bytes may be known already.
 std::size_t encoded_size(const journal_op& op) {
   return 9 + op.key.size() + op.value.size() + (op.batch ? id_bytes * 2 + 9 + op.batch->body.size() : 0);
-}
-
-std::uint64_t row_bytes(std::string_view key, std::string_view value) {
-  return 9 + key.size() + value.size();
 }
 
 }  // namespace
@@ -99,7 +89,6 @@ status segment_journal::load(database presence) {
     return failed;
   const auto& files = directory_.files();
   segment_file::replayed last;
-  replaying_ = true;
   for (auto it = files.begin(); it != files.end(); ++it) {
     const auto next = std::next(it);
     auto found = replay(it->second, next == files.end() ? to_the_end : next->second->current().first_seq);
@@ -107,14 +96,9 @@ status segment_journal::load(database presence) {
       return std::move(*failed);
     last = std::get<segment_file::replayed>(found);
   }
-  replaying_ = false;
   if (auto failed = check_replayed())
     return directory_.unreadable() ? directory_.unreadable() : failed;
-  std::erase_if(batches_, [](const auto& entry) { return entry.second.rows == 0; });
-  for (const auto& [key, row] : rows_)
-    row.home->live_bytes += row_bytes(key, row.value);
-  for (const auto& [id, b] : batches_)
-    b.home->live_bytes += b.size;
+  index_.end_replay();
   if (presence == database::read_only) {
     head_ = directory_.newest();
     failed_ = failure{errc::io_failed, directory_.path().string() + " is open read-only"};
@@ -173,30 +157,28 @@ bool segment_journal::apply(const file& from, std::size_t at, std::string_view b
     switch (const auto kind = in.little<std::uint8_t>()) {
     case row_op: {
       std::string key{take_text(in)};
-      put(std::move(key), {std::string{take_text(in)}, std::nullopt, from.get()});
+      index_.put(std::move(key), {std::string{take_text(in)}, std::nullopt, from.get()});
       break;
     }
     case batch_row_op:
     case shard_batch_row_op: {
       std::string key{take_text(in)};
       std::string value{take_text(in)};
-      put(std::move(key), {std::move(value), take_id(in, kind == shard_batch_row_op), from.get()});
+      index_.put(std::move(key), {std::move(value), take_id(in, kind == shard_batch_row_op), from.get()});
       break;
     }
     case bytes_op:
     case shard_bytes_op: {
       const auto id = take_id(in, kind == shard_bytes_op);
       const auto bytes = take_text(in);
-      auto& b = batches_[id];
-      b.home = from;
-      b.at = at + body.size() - in.left() - bytes.size();
-      b.size = static_cast<std::uint32_t>(bytes.size());
+      auto& b = index_.find_or_add(id).first;
+      index_.locate(b, from, at + body.size() - in.left() - bytes.size(), bytes.size());
       b.sum = crc32c(bytes);
       break;
     }
     case erase_op: {
       const std::string begin{take_text(in)};
-      erase(begin, std::string{take_text(in)});
+      index_.erase(begin, std::string{take_text(in)});
       break;
     }
     case oldest_op:
@@ -217,55 +199,10 @@ status segment_journal::check_replayed() const {
   if (!files.empty() && files.begin()->first > oldest_)
     return damaged_journal("its file of generation " + std::to_string(oldest_) + " is missing from " +
                            directory_.path().string());
-  for (const auto& [key, row] : rows_)
-    if (row.batch && !batches_.at(*row.batch).home)
+  for (const auto& [key, row] : index_.rows())
+    if (row.batch && !index_.batches().at(*row.batch).home)
       return damaged_journal("the bytes of " + batch_name(*row.batch) + " are missing");
   return std::nullopt;
-}
-
-// --- what is in memory ---------------------------------------------------------------------------
-
-void segment_journal::put(std::string key, stored_row row) {
-  if (row.batch)
-    ++batches_[*row.batch].rows;
-  if (!replaying_)
-    row.home->live_bytes += row_bytes(key, row.value);
-  const auto kind = std::string_view{key}.substr(0, key_prefix_bytes + 1);
-  auto& known = hints_[std::hash<std::string_view>{}(kind) % hints_.size()];
-  known = rows_.try_emplace(known, std::move(key));
-  if (known->second.home != nullptr) {
-    if (!replaying_)
-      known->second.home->live_bytes -= row_bytes(known->first, known->second.value);
-    release(known->second);
-  }
-  known->second = std::move(row);
-}
-
-void segment_journal::erase(const std::string& from, const std::string& to) {
-  if (from >= to)
-    return;
-  std::ranges::fill(hints_, rows_.end());
-  auto it = rows_.lower_bound(from);
-  while (it != rows_.end() && it->first < to) {
-    if (!replaying_)
-      it->second.home->live_bytes -= row_bytes(it->first, it->second.value);
-    release(it->second);
-    it = rows_.erase(it);
-  }
-}
-
-void segment_journal::release(const stored_row& row) {
-  if (!row.batch)
-    return;
-  const auto found = batches_.find(*row.batch);
-  ENSURE(found != batches_.end() && found->second.rows > 0,
-         batch_name(*row.batch) + " is released more often than it was referred to");
-  --found->second.rows;
-  // A replay may still come to a row that refers to it.
-  if (found->second.rows > 0 || replaying_)
-    return;
-  found->second.home->live_bytes -= found->second.size;
-  batches_.erase(found);
 }
 
 // --- writing -------------------------------------------------------------------------------------
@@ -274,10 +211,8 @@ void segment_journal::encode_batch(const group_batch_id& id, std::string_view by
   put_little(buffer_, static_cast<std::uint8_t>(id.group == group_id{0} ? bytes_op : shard_bytes_op));
   put_id(buffer_, id);
   put_text(buffer_, bytes);
-  place.home = head_;
-  place.size = static_cast<std::uint32_t>(bytes.size());
-  place.at = head_->end() + segment_file::record_head_bytes + buffer_.size() - bytes.size();
-  head_->live_bytes += place.size;
+  const auto at = head_->end() + segment_file::record_head_bytes + buffer_.size() - bytes.size();
+  index_.locate(place, head_, at, bytes.size());
 }
 
 status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
@@ -299,15 +234,14 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
         put_little(buffer_, static_cast<std::uint8_t>(erase_op));
         put_text(buffer_, op.key);
         put_text(buffer_, op.value);
-        erase(op.key, op.value);
+        index_.erase(op.key, op.value);
         continue;
       }
       std::optional<group_batch_id> batch;
       if (op.batch) {
         batch = {group_of_key(op.key), op.batch->id};
         const auto bytes = op.batch->body.view();
-        const auto [entry, fresh] = batches_.try_emplace(*batch);
-        auto& stored = entry->second;
+        const auto [stored, fresh] = index_.find_or_add(*batch);
         // The replica logs every batch after its vote. That save compares only the size, which spares a pass over the bytes.
         const auto is_vote = !op.key.empty() && lives_in_epoch(static_cast<role_kind>(op.key.front()));
         const auto follows_vote = std::exchange(stored.is_vote, is_vote) && !is_vote;
@@ -324,7 +258,7 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
         }
       }
       put_row(buffer_, op.key, op.value, batch);
-      put(std::move(op.key), {std::move(op.value), batch, head_.get()});
+      index_.put(std::move(op.key), {std::move(op.value), batch, head_.get()});
     }
     failed_ = write(buffer_, false);
   }
@@ -421,14 +355,14 @@ status segment_journal::give_up_old(bool early) {
 
 status segment_journal::move_on(const segment_file& oldest) {
   std::vector<std::pair<std::string, stored_row>> rows;
-  for (const auto& [key, row] : rows_)
+  for (const auto& [key, row] : index_.rows())
     if (row.home == &oldest)
       rows.emplace_back(key, row);
   std::vector<std::pair<group_batch_id, std::string>> bodies;
   std::size_t most = 16;
   for (const auto& [key, row] : rows)
     most += 9 + key.size() + row.value.size() + id_bytes;
-  for (const auto& [id, b] : batches_) {
+  for (const auto& [id, b] : index_.batches()) {
     if (b.home.get() != &oldest)
       continue;
     auto body = body_of(b, id);
@@ -446,17 +380,16 @@ status segment_journal::move_on(const segment_file& oldest) {
   oldest_ = std::max(oldest_, oldest.current().number + 1);
   put_little(buffer_, oldest_);
   for (const auto& [id, bytes] : bodies)
-    encode_batch(id, bytes, batches_.at(id));
+    encode_batch(id, bytes, index_.find_or_add(id).first);
   for (auto& [key, row] : rows) {
     put_row(buffer_, key, row.value, row.batch);
-    rows_.at(key).home = head_.get();
-    head_->live_bytes += row_bytes(key, row.value);
+    index_.move_row(key, *head_);
   }
   return write(buffer_, true);
 }
 
 void segment_journal::count() {
-  batches_count_.store(batches_.size(), std::memory_order_relaxed);
+  batches_count_.store(index_.batches().size(), std::memory_order_relaxed);
   disk_bytes_.store(directory_.bytes(), std::memory_order_relaxed);
 }
 
@@ -484,10 +417,11 @@ status segment_journal::scan(std::string_view from, std::string_view to,
   std::vector<found_row> found;
   {
     const std::lock_guard guard{mutex_};
-    for (auto it = rows_.lower_bound(from); it != rows_.end() && (to.empty() || it->first < to); ++it) {
+    const auto& rows = index_.rows();
+    for (auto it = rows.lower_bound(from); it != rows.end() && (to.empty() || it->first < to); ++it) {
       auto& one = found.emplace_back(found_row{it->first, it->second.value, it->second.batch, {}});
       if (one.batch)
-        one.place = batches_.at(*one.batch);
+        one.place = index_.batches().at(*one.batch);
     }
   }
   std::optional<group_batch_id> last_id;

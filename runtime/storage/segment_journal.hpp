@@ -6,6 +6,7 @@
 #include "actors/key_less.hpp"
 #include "actors/time_counts.hpp"
 #include "runtime/storage/segment_directory.hpp"
+#include "runtime/storage/segment_index.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -62,19 +63,8 @@ public:
 
 private:
   using file = segment_directory::file;
-  struct stored_row {
-    std::string value;
-    std::optional<group_batch_id> batch;
-    segment_file* home = nullptr;
-  };
-  struct stored_batch {
-    file home;
-    std::size_t at = 0;
-    std::uint32_t size = 0;
-    std::uint32_t sum = 0;
-    std::uint32_t rows = 0;  ///< that refer to it
-    bool is_vote = false;    ///< a protocol has saved it last, in this boot
-  };
+  using stored_row = segment_index::stored_row;
+  using stored_batch = segment_index::stored_batch;
 
   explicit segment_journal(std::filesystem::path directory, const tuning& sizes)
       : sizes_(sizes), directory_(std::move(directory), sizes) {}
@@ -85,9 +75,6 @@ private:
   [[nodiscard]] status check_replayed() const;
   [[nodiscard]] status go_on_behind(const segment_file::replayed& found);
 
-  void put(std::string key, stored_row row);
-  void erase(const std::string& from, const std::string& to);
-  void release(const stored_row& row);
   /// Appends a batch's bytes to `buffer_`, and records where they will be in the newest file.
   void encode_batch(const group_batch_id& id, std::string_view bytes, stored_batch& place);
   [[nodiscard]] status write(std::string_view body, bool sync);
@@ -106,19 +93,15 @@ private:
 
   // Changed by the writer, under the mutex; read by readers under it.
   mutable std::mutex mutex_;
-  std::map<std::string, stored_row, key_less> rows_;
-  std::unordered_map<group_batch_id, stored_batch, group_batch_id::hash> batches_;
+  segment_index index_;
 
   // The writer's.
-  /// The row put last, by a hash of its key's beginning: a role mostly overwrites that row or appends to it.
-  std::vector<decltype(rows_)::iterator> hints_{64, rows_.end()};
   segment_directory directory_;
   file head_;
   std::uint64_t next_seq_ = 1;
   std::atomic<std::uint64_t> synced_ = 1;  ///< records below this are durable
   std::uint64_t oldest_ = 1;               ///< generations below this were given up
   std::string buffer_;
-  bool replaying_ = false;
   std::atomic<std::size_t> batches_count_ = 0;
   std::atomic<std::uint64_t> disk_bytes_ = 0;
   status failed_;
