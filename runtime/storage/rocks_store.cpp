@@ -5,12 +5,10 @@
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "actors/no_rows.hpp"
-#include "runtime/storage/checkpoint_sink.hpp"
 #include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/flush_costs.hpp"
 #include "runtime/storage/generation_size.hpp"
 #include "runtime/storage/hashed_memtable.hpp"
-#include "runtime/storage/rocks_other.hpp"
 #include "runtime/storage/row_cache.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
 #include "runtime/storage/table_format.hpp"
@@ -97,16 +95,16 @@ private:
 
 }  // namespace
 
-rocks_store::rocks_store() : memtable_(std::make_shared<memtable_locator>()) {}
+rocks_store::rocks_store(const std::filesystem::path& directory, const tuning& sizes)
+    : memtable_(std::make_shared<memtable_locator>()), directory_(directory),
+      transfers_(directory, pacer_, sizes.keeps_staged, sizes.shared != nullptr) {}
 
 rocks_store::opened rocks_store::open(const std::filesystem::path& directory, database presence,
                                       const tuning& sizes, const damage_listener& on_damage) {
-  std::unique_ptr<rocks_store> result{new rocks_store};
+  std::unique_ptr<rocks_store> result{new rocks_store{directory, sizes}};
   result->rows_ = std::make_shared<row_cache>(
       sizes.rows != nullptr ? *sizes.rows : std::make_shared<row_cache_budget>(own_row_cache_bytes));
-  result->directory_ = directory;
   result->reserve_ = sizes.reserve;
-  result->keeps_staged_ = sizes.keeps_staged;
   result->journal_ = sizes.journal;
   result->on_damage_ = on_damage;
   if (sizes.shared == nullptr)
@@ -124,10 +122,8 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
   const auto* shared = sizes.shared;
   auto family = shared != nullptr ? state_family_options(sizes.memory, shared->cache(), sizes.scale)
                                   : state_family_options(sizes.memory, sizes.cache, sizes.scale);
-  if (shared != nullptr) {
+  if (shared != nullptr)
     shared->apply_to(options, family);
-    copy_prefix_ = directory_.filename().string() + ".";
-  }
   family.memtable_factory = make_hashed_memtable_factory(memtable_);
   costs_ = std::make_shared<flush_costs>(options.write_buffer_manager);
   options.listeners.push_back(costs_);
@@ -151,11 +147,9 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
       return database_->describe(s);
     flush_asked_ = db.GetLatestSequenceNumber();
   }
-  std::error_code ignored;
-  std::filesystem::remove_all(incoming(), ignored);  // of a process that has died
-  std::filesystem::remove_all(outgoing(), ignored);
+  transfers_.remove_leftovers();
   if (newest_)
-    std::filesystem::remove_all(arriving(), ignored);
+    transfers_.discard_received_files();
   auto tune = [this, tuner = tree_tuner{*database_, sizes.memory_max}](std::uint64_t free) mutable {
     const auto files = tuner.adjust(free - std::min(free, 2 * reserve_)).level_0_files;
     costs_->expect_level_0_files(files);
@@ -169,15 +163,9 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
     reclaimer_ = std::make_unique<space_reclaimer>(
         *database_, directory_, sizes.reserve, sizes.scale,
         shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>(), std::move(tune));
-  // An interrupted transfer may resume with these rows.
-  if (sizes.keeps_staged > duration{0})
-    if (auto failed =
-            generation_reader{*database_, other(generation_), nullptr}.try_scan({}, {}, [&](auto, auto) {
-              other_begun_ = true;
-              return false;
-            }))
-      return failed;
-  if (auto failed = other_begun_ ? std::nullopt : drop_other_generation())
+  if (auto failed = transfers_.find_staged_rows(*database_, other(generation_)))
+    return failed;
+  if (auto failed = transfers_.is_staging() ? std::nullopt : drop_other_generation())
     return failed;
   if (on_damage_)
     scrub_ = std::make_unique<table_scrub>(
@@ -297,7 +285,7 @@ void rocks_store::pin_view(const std::shared_ptr<const store_view>& view) {
   const std::lock_guard guard{switching_};
   ENSURE((view == nullptr) != (pinned_ == nullptr), "a view is pinned or released twice");
   pinned_ = view;
-  ++*pins_;
+  transfers_.count_pin_change();
 }
 
 bool rocks_store::may_stall() const {
@@ -442,7 +430,7 @@ status rocks_store::flush(bool wait) {
   const auto s = db.Flush(options, database_->family(0));
   if (!s.ok())
     return fail(s);
-  if (!other_begun_)
+  if (!transfers_.is_staging())
     pacer_->watch(&db);
   flush_asked_ = upto;
   writer_->flushed();
@@ -460,14 +448,14 @@ status rocks_store::flush_and_wait() {
 
 flush_advice rocks_store::advise_flush() const {
   // start_flush also frees the space of an abandoned transfer.
-  return other_is_abandoned() ? flush_advice::wanted : costs_->advice();
+  return transfers_.is_abandoned() ? flush_advice::wanted : costs_->advice();
 }
 
 void rocks_store::start_flush() {
   // A failure, here and below, comes back from the next write.
-  if (other_is_abandoned()) {
+  if (transfers_.is_abandoned()) {
     // The transfer was abandoned: free its space, and pace the background work again.
-    other_begun_ = false;
+    transfers_.end_staging();
     pacer_->watch(&database_->db());
     static_cast<void>(drop_other_generation());
   }
@@ -495,7 +483,7 @@ status rocks_store::drop_other_generation() {
 }
 
 status rocks_store::discard_other() {
-  other_begun_ = false;
+  transfers_.end_staging();
   const std::string first{other(generation_)};
   const std::string end{static_cast<char>(first[0] + 1)};
   const rocksdb::Slice from{first};
@@ -523,29 +511,7 @@ store::begun rocks_store::begin_other() {
 store::begun rocks_store::resume_other(std::uint64_t floor) {
   // A peer has offered a good state, so a damaged one is no longer the only copy.
   damaged_files{directory_}.discard_if_in_the_way(reserve_);
-  // A folder for each: one that is void may still be in somebody's hands.
-  const auto folder = incoming() / std::to_string(++others_);
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  if (error)
-    return failure{error == std::errc::no_space_on_device ? errc::disk_full : errc::io_failed,
-                   folder.string() + " cannot be created: " + error.message()};
-  // A node that is being brought up serves nobody, and waits for flushes.
-  pacer_->watch(nullptr);
-  other_begun_ = true;
-  std::shared_ptr<other_state> staged =
-      std::make_shared<rocks_other>(database_, other(generation_), order_, folder, floor);
-  other_ = staged;
-  other_unused_since_.reset();
-  return staged;
-}
-
-bool rocks_store::other_is_abandoned() const {
-  if (!other_begun_ || !other_.expired())
-    return false;
-  const auto now = std::chrono::steady_clock::now();
-  other_unused_since_ = other_unused_since_.value_or(now);
-  return now - *other_unused_since_ >= keeps_staged_;
+  return transfers_.stage_rows(database_, other(generation_), order_, floor);
 }
 
 disk_space rocks_store::space() const {
@@ -566,7 +532,7 @@ disk_space rocks_store::space() const {
   out.staged = std::min(files, table_bytes_of(*database_, other(generation_)));
   out.state = files - out.staged;
   if (is_blank_)
-    out.staged += checkpoint_bytes(arriving());
+    out.staged += transfers_.received_file_bytes();
   return out;
 }
 
@@ -578,8 +544,8 @@ state_size rocks_store::size() const {
 }
 
 status rocks_store::take_other(log_index index) {
-  ENSURE(other_begun_, "another state is taken over, and there is none");
-  other_begun_ = false;
+  ENSURE(transfers_.is_staging(), "another state is taken over, and there is none");
+  transfers_.end_staging();
   if (auto failed = release_for_write())
     return failed;
   end_blank();
@@ -611,11 +577,57 @@ status rocks_store::take_other(log_index index) {
 
 status rocks_store::keep_copy(const std::string& name) {
   release_for_read();
-  pacer_->watch(nullptr);  // until the next flush: a copy waits for one
-  const auto folder = directory_.parent_path() / (copy_prefix_ + name);
-  const auto s = database_->create_checkpoint(folder);
-  return s.ok() ? std::nullopt
-                : status{failure{errc::io_failed, folder.string() + " cannot be created: " + s.ToString()}};
+  return transfers_.keep_copy(*database_, name);
+}
+
+std::shared_ptr<file_source> rocks_store::offer_files() {
+  // The checkpoint keeps files that compactions replace meanwhile, in the worst case all of them.
+  const auto disk = space();
+  if (!own_sizes_ || is_blank_ || transfers_.is_staging() || disk.state < own_sizes_->sent_files_bytes_min ||
+      disk.free < disk_bytes() + 2 * disk.reserve + disk.headroom)
+    return nullptr;
+  return transfers_.send_files(database_);
+}
+
+std::shared_ptr<file_sink> rocks_store::expect_files(std::uint64_t floor) {
+  return own_sizes_ && is_blank_ ? transfers_.receive_files(floor) : nullptr;
+}
+
+bool rocks_store::take_files() {
+  // Even a blank database has a table, with tombstones, and its name may be among the new ones.
+  const auto drop_own_files = [this] {
+    rocksdb::CompactRangeOptions options;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+    return database_->db().CompactRange(options, nullptr, nullptr).ok() && database_->files().file_count == 0;
+  };
+  if (!own_sizes_ || !is_blank_ || failed_ || database_.use_count() > 1 || !drop_own_files()) {
+    own_sizes_.reset();  // the next attempt copies rows
+    transfers_.discard_received_files();
+    return false;
+  }
+  {
+    const std::scoped_lock guard{reopening_, switching_};
+    pacer_->watch(nullptr);
+    scrub_.reset();
+    reclaimer_.reset();
+    writer_.reset();
+    database_.reset();
+    empty_->clear();
+    transfers_.end_staging();
+    flush_asked_ = 0;
+    failed_ = transfers_.install_received_files();
+    if (!failed_)
+      failed_ = open_database(database::must_exist, *own_sizes_);
+  }
+  if (failed_)
+    fatal_storage_error("the copied state cannot be installed: " + failed_->message);
+  ENSURE(!is_blank_, "the copied files hold no state");
+  return true;
+}
+
+void rocks_store::end_blank() {
+  if (is_blank_ && !failed_ && is_blank_.exchange(false))
+    transfers_.discard_received_files();
 }
 
 rocks_figures rocks_store::figures() const {

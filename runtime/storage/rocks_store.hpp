@@ -10,6 +10,7 @@
 #include "runtime/storage/held_rows.hpp"
 #include "runtime/storage/rocks_generation.hpp"
 #include "runtime/storage/rocks_options.hpp"
+#include "runtime/storage/rocks_transfers.hpp"
 #include "runtime/storage/store_resources.hpp"
 #include "runtime/storage/table_pacer.hpp"
 #include "runtime/storage/table_scrub.hpp"
@@ -132,16 +133,12 @@ public:
   [[nodiscard]] std::uint64_t disk_bytes() const;
 
 private:
-  rocks_store();
+  rocks_store(const std::filesystem::path& directory, const tuning& sizes);
   [[nodiscard]] status open_database(database presence, const tuning& sizes);
   /// Call before the first row becomes visible.
   void end_blank();
-  [[nodiscard]] std::filesystem::path arriving() const { return directory_ / "arriving"; }
-  [[nodiscard]] std::filesystem::path outgoing() const { return directory_ / "outgoing"; }
   [[nodiscard]] status load();
   [[nodiscard]] status drop_other_generation();
-  /// Whether staged rows exist that no transfer has used for `keeps_staged`, counted from when that was first noticed.
-  [[nodiscard]] bool other_is_abandoned() const;
   void reclaim_generation(char generation);
   /// `index`: where these changes bring the store; nothing: they are not of its state.
   /// `put_keys`: the rows of the current generation that they put.
@@ -158,8 +155,6 @@ private:
   [[nodiscard]] status release_for_write();
   [[nodiscard]] std::shared_ptr<const store_view> pinned() const;
   [[nodiscard]] std::shared_ptr<const store_view> frozen() const;
-  /// For files on their way into the database.
-  [[nodiscard]] std::filesystem::path incoming() const { return directory_ / "incoming"; }
   [[nodiscard]] status flush(bool wait);
   [[nodiscard]] status fail(const rocksdb::Status& why);
 
@@ -175,8 +170,6 @@ private:
   std::atomic<bool> is_blank_ = true;  ///< never written; its views then do not keep the database open
   std::optional<tuning> own_sizes_;    ///< for `take_files`; nothing if the store exchanges no files
   damage_listener on_damage_;
-  std::shared_ptr<std::atomic<std::uint64_t>> pins_ =
-      std::make_shared<std::atomic<std::uint64_t>>(0);  ///< see checkpoint_setup
   std::shared_ptr<row_cache> rows_;
   std::shared_ptr<memtable_locator> memtable_;
   std::atomic<std::uint64_t> written_stamp_ = 0;            ///< of the last write; see row_cache
@@ -190,14 +183,9 @@ private:
   mutable std::mutex switching_;              ///< from one generation to the other
   std::shared_ptr<std::mutex> order_ = std::make_shared<std::mutex>();  ///< see rocks_other
   std::filesystem::path directory_;
-  std::string copy_prefix_;  ///< keeps the copies of stores with the same parent directory apart
+  rocks_transfers transfers_;
   std::uint64_t reserve_ = 0;
-  bool other_begun_ = false;
-  std::weak_ptr<other_state> other_;
-  duration keeps_staged_{};
-  mutable std::optional<std::chrono::steady_clock::time_point> other_unused_since_;
   std::filesystem::path journal_;
-  std::uint64_t others_ = 0;
   std::uint64_t flush_asked_ = 0;  ///< the sequence number that the last flush asked for goes up to
   status failed_;                  ///< the first one: from then on nothing is written
   std::function<void(const failure&)> told_;
