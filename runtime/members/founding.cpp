@@ -25,33 +25,9 @@ constexpr std::chrono::seconds absence_patience{2};
 constexpr std::chrono::seconds difference_patience{6};
 constexpr std::string_view key = "f";
 constexpr std::string_view fence_key = "x";
-constexpr std::string_view address_prefix = "a";  // + name: where the node was at the last start
-constexpr std::string_view address_end = "b";
 
 std::string bytes_of(const wire::Founding& list) {
   return list.SerializeAsString();
-}
-
-std::string options_text(const wire::Founding& f) {
-  std::string out;
-  for (const auto& option : f.options())
-    out += (out.empty() ? "" : ", ") + option.name() + " = " + option.value();
-  return out.empty() ? "none" : out;
-}
-
-std::string names_text(const wire::Founding& f) {
-  std::vector<std::string> names;
-  for (const auto& m : f.members())
-    names.push_back(m.name());
-  std::sort(names.begin(), names.end());
-  return listed(names);
-}
-
-bool numbered_alike(const wire::Founding& a, const wire::Founding& b) {
-  return std::all_of(a.members().begin(), a.members().end(), [&](const auto& m) {
-    return std::any_of(b.members().begin(), b.members().end(),
-                       [&](const auto& n) { return n.name() == m.name() && n.id() == m.id(); });
-  });
 }
 
 const wire::Member* find_id(const wire::Founding& list, node_id id) {
@@ -67,42 +43,10 @@ const wire::Member* find(const wire::Founding& list, const std::string& name) {
   return found == list.members().end() ? nullptr : &*found;
 }
 
-/// Why two nodes in etcd mode cannot bootstrap one cluster; empty if they can.
-std::string origin_difference(const wire::Founding& ours, const wire::Founding& theirs) {
-  const auto shown = [](const wire::Founding& list) {
-    return list.snapshot().empty() ? "none" : list.snapshot();
-  };
-  if (ours.snapshot() != theirs.snapshot())
-    return "has imported a different etcd snapshot: here " + shown(ours) + "; there " + shown(theirs) +
-           ". Restore the same snapshot file on every member";
-  return ours.token() == theirs.token() ? "" : "has a different --initial-cluster-token";
-}
-
 }  // namespace
 
 std::uint64_t cluster_hash(std::string_view name) {
   return hash_bytes(1, name);
-}
-
-std::string founding_difference(const wire::Founding& ours, const wire::Founding& theirs) {
-  auto differ = [](std::string_view what, const std::string& a, const std::string& b) {
-    return std::string{what} + " differs: here " + a + ", there " + b;
-  };
-  if (ours.cluster() != theirs.cluster())
-    return differ("cluster.name", ours.cluster(), theirs.cluster());
-  if (names_text(ours) != names_text(theirs))
-    return differ("cluster.nodes", names_text(ours), names_text(theirs));
-  if (!numbered_alike(ours, theirs))
-    return "cluster.nodes differs: the names match but the node IDs do not";
-  if (ours.protocol() != theirs.protocol())
-    return differ("cluster.protocol", ours.protocol(), theirs.protocol());
-  if (options_text(ours) != options_text(theirs))
-    return differ("cluster." + ours.protocol(), options_text(ours), options_text(theirs));
-  if (ours.machine() != theirs.machine())
-    return differ("cluster.machine", ours.machine(), theirs.machine());
-  if (ours.users() != theirs.users())
-    return differ("cluster.access", ours.users() ? "users" : "open", theirs.users() ? "users" : "open");
-  return {};
 }
 
 founding::founding(founding_setup setup) : setup_(std::move(setup)) {
@@ -159,24 +103,7 @@ void founding::recover(const journal_view& saved) {
   admitted_ = state->admitted();
   joined_ = state->epoch();
   fence_ = fence_in(saved);
-  saved.scan(address_prefix, address_end, [&](journal_row&& row) {
-    addresses_[row.key.substr(address_prefix.size())] = row.value;
-    return true;
-  });
-}
-
-void founding::mind_addresses(out& o) {
-  std::string moved;
-  for (const auto& [name, address] : setup_.addresses) {
-    const auto before = std::exchange(addresses_[name], address);
-    if (before == address)
-      continue;
-    if (!before.empty())
-      moved += (moved.empty() ? "" : ", ") + name + " at " + address + " (it was " + before + ")";
-    o.save_lazy(std::string{address_prefix} + name, address);
-  }
-  if (!moved.empty())
-    o.note(severity::info, "using addresses that changed in the spec since the last start: " + moved);
+  addresses_.recover(saved);
 }
 
 void founding::start(out& o) {
@@ -191,7 +118,7 @@ void founding::start(out& o) {
     if (const auto difference = founding_difference(setup_.spec, list_); !difference.empty())
       fatal_storage_error("this node's configuration conflicts with the settings fixed at bootstrap: " +
                           difference);
-  mind_addresses(o);
+  addresses_.update(setup_.addresses, o);
   if (phase_ == wire::Hello::FOUNDED) {
     announce(o);
     // Who was given up may come back, and has to be told.
@@ -254,26 +181,8 @@ bool founding::supports(const wire::Founding& list, out& o) {
 void founding::join(const wire::Hello& msg, out& o) {
   if (!supports(msg.founding(), o))
     return;
-  // This node would execute the cluster's log on a state that the cluster never had.
-  if (!setup_.spec.snapshot().empty() && setup_.spec.snapshot() != msg.founding().snapshot()) {
-    tell_why(setup_.self,
-             "this node has imported an etcd snapshot, and can join only with an empty data directory",
-             severity::error, o);
-    return;
-  }
-  if (msg.founding().machine() != setup_.spec.machine()) {
-    tell_why(setup_.self,
-             "this node runs the state machine " + quoted(setup_.spec.machine()) + ", but the cluster runs " +
-                 quoted(msg.founding().machine()) + " (cluster.machine)",
-             severity::error, o);
-    return;
-  }
-  if (msg.founding().users() != setup_.spec.users()) {
-    tell_why(setup_.self,
-             std::string{"this node's spec sets cluster.access = "} +
-                 (setup_.spec.users() ? "\"users\"" : "\"open\"") +
-                 ", but the cluster was bootstrapped with a different mode",
-             severity::error, o);
+  if (const auto difference = joining_difference(setup_.spec, msg.founding()); !difference.empty()) {
+    tell_why(setup_.self, difference, severity::error, o);
     return;
   }
   list_ = msg.founding();
@@ -361,7 +270,7 @@ void founding::hear_of_founded(const std::string& who, const wire::Founding& lis
              o);
   } else if (us == nullptr) {
     tell_why(setup_.self,
-             "the cluster was bootstrapped without " + self + " (its members: " + names_text(list) +
+             "the cluster was bootstrapped without " + self + " (its members: " + founder_names(list) +
                  "): this node cannot vote until it is added",
              severity::warning, o);
   } else if (is_absent(list, *us) && !has_same_origin(*number_of(who), who, list, o)) {
@@ -508,7 +417,7 @@ void founding::found(const wire::Founding& list, out& o) {
   save(o);
   o.cancel_timer(hello_timer);
   say_hello(others(), o);
-  o.note(severity::info, "the cluster \"" + list_.cluster() + "\" is bootstrapped: " + names_text(list_) +
+  o.note(severity::info, "the cluster \"" + list_.cluster() + "\" is bootstrapped: " + founder_names(list_) +
                              ", protocol " + list_.protocol());
   announce(o);
 }

@@ -8,6 +8,8 @@
 #include "actors/program_features.hpp"
 #include "actors/role.hpp"
 #include "actors/traffic.hpp"
+#include "runtime/members/address_history.hpp"
+#include "runtime/members/founding_difference.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 
@@ -101,7 +103,6 @@ private:
   void found(const wire::Founding& list, out& o);
   void save(out& o);
   void announce(out& o);
-  void mind_addresses(out& o);
   [[nodiscard]] bool stands_by(node_id node, const wire::Founding& list, out& o);
   void tell_why(node_id because_of, const std::string& reason, severity level, out& o);
   void hear_of_founded(const std::string& who, const wire::Founding& list, out& o);
@@ -120,7 +121,7 @@ private:
   epoch_view newest_;
   std::optional<time_point> majority_heard_at_;
   std::optional<time_point> exits_at_;
-  std::map<std::string, std::string> addresses_;  ///< of the last start
+  address_history addresses_;
   std::map<node_id, disk_id> disks_;
   std::map<node_id, std::uint32_t> levels_;   ///< the feature level in each member's latest hello
   std::map<node_id, feature_set> features_;   ///< the program features in each member's latest hello
@@ -128,10 +129,6 @@ private:
   std::map<node_id, disk_id> strangers_;      ///< disks that are no member's and have been warned of
   std::map<node_id, std::string> told_;       ///< why there is no cluster yet, by who gave the reason
 };
-
-/// The first difference between two specs that nodes of one cluster must agree on, as a sentence; empty where
-/// there is none.
-[[nodiscard]] std::string founding_difference(const wire::Founding& ours, const wire::Founding& theirs);
 
 /// Stamped on messages before the cluster is founded.
 [[nodiscard]] std::uint64_t cluster_hash(std::string_view name);
