@@ -454,15 +454,14 @@ int restore_one_keyspace(const invocation& args, const backups::target& place,
       if (!file.empty())
         through_outages(args,
                         [&] { save_content(content_in_backup(backup, *saved, shard), *directory, file); });
-    } catch (const backups::damaged_backup& e) {
-      if (!skips_shard(backup, name, e))
+    } catch (const std::runtime_error& e) {
+      if (skips_shard(backup, name, e))
+        file.clear();
+      else if (dynamic_cast<const backups::damaged_backup*>(&e) != nullptr)
         throw backups::damaged_backup{e.what() +
                                       ("; name " + backup.location() + " to restore the intact shards")};
-      file.clear();
-    } catch (const std::runtime_error& e) {
-      if (!skips_shard(backup, name, e))
+      else
         throw;
-      file.clear();
     }
   }
   return restore_keyspace(scoped, manifest, scratch.path());
