@@ -86,6 +86,7 @@ json parse_document(const std::string& text) {
 }
 
 cut_description cut_of(const placed_value& fields) {
+  constexpr std::string_view unfinished_restore = "its restore is unfinished";  // part of the stored format
   cut_description cut;
   cut.id = fields["id"].number();
   cut.cluster = fields["cluster"].text();
@@ -105,7 +106,8 @@ cut_description cut_of(const placed_value& fields) {
     for (const auto& shard : one["shards"].elements())
       keyspace.shards.push_back({shard["group"].number<std::uint32_t>(), shard["index"].number(),
                                  shard.has("missing") ? shard["missing"].text() : "",
-                                 shard.has("missing") && shard["gap"].boolean()});
+                                 shard.has("missing") && shard["gap"].boolean(),
+                                 shard.has("missing") && shard["missing"].text() == unfinished_restore});
   }
   return cut;
 }

@@ -27,8 +27,9 @@ struct cut_description {
   struct position {
     std::uint32_t group = 0;
     std::uint64_t index = 0;
-    std::string missing = {};  ///< why the shard was not saved; empty if it was
-    bool is_gap = false;       ///< it is missing, and may have had acknowledged writes
+    std::string missing = {};     ///< why the shard was not saved; empty if it was
+    bool is_gap = false;          ///< it is missing, and may have had acknowledged writes
+    bool awaits_restore = false;  ///< it is missing, because its restore is unfinished
   };
   struct keyspace {
     std::string name;

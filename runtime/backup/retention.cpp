@@ -30,8 +30,7 @@ bool can_finish_restore(const catalog_entry& earlier, const catalog_entry& later
     if (source == sources.end() || source->shards.size() != keyspace.shards.size())
       continue;
     for (std::size_t shard = 0; shard < keyspace.shards.size(); ++shard)
-      if (keyspace.shards[shard].missing == "its restore is unfinished" &&
-          source->shards[shard].missing.empty())
+      if (keyspace.shards[shard].awaits_restore && source->shards[shard].missing.empty())
         return true;
   }
   return false;
