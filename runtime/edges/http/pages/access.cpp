@@ -428,15 +428,17 @@ page_result delete_role(const page_request& asked, const edge_backend&) {
   return request_for(change);
 }
 
+token_clock calendar_of(const edge_backend& node) {
+  return node.access ? node.access->setup().clock : token_clock{};
+}
+
 http_answer tokens_answer(std::string_view body, std::string_view) {
   return token_list(body, wall_clock_ms());
 }
 
 page_result get_tokens(const page_request&, const edge_backend& node) {
-  return own_request{query_for(access::Query::ALL), [&node](std::string_view body) {
-                       return token_list(body,
-                                         node.access ? node.access->setup().clock.now_ms() : wall_clock_ms());
-                     }};
+  return own_request{query_for(access::Query::ALL),
+                     [&node](std::string_view body) { return token_list(body, calendar_of(node).now_ms()); }};
 }
 
 page_result post_token(const page_request& asked, const edge_backend& node) {
@@ -468,8 +470,7 @@ page_result post_token(const page_request& asked, const edge_backend& node) {
   const auto rules = node.rules && !seconds ? node.rules() : nullptr;
   const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
   return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
-                                   limit.value_or(UINT64_MAX), false,
-                                   node.access ? node.access->setup().clock : token_clock{}));
+                                   limit.value_or(UINT64_MAX), false, calendar_of(node)));
 }
 
 page_result delete_token(const page_request& asked, const edge_backend&) {

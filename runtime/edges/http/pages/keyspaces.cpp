@@ -205,8 +205,7 @@ page_result put_keyspace(const page_request& asked, const edge_backend& node) {
   keyspace_change change;
   change.request.what = keyspace_admin::action::put;
   change.request.keyspace.set_name(std::string{asked.keyspace});
-  change.request.keyspace.set_numbers_from(
-      revision_floor(node.access ? node.access->setup().clock.now_ms() : wall_clock_ms()));
+  change.request.keyspace.set_numbers_from(revision_floor(calendar_of(node).now_ms()));
   if (auto wrong = read_keyspace_body(asked.body, change.request.keyspace))
     return std::move(*wrong);
   change.answer = [name = std::string{asked.keyspace}, &node](const client_reply& reply) {

@@ -17,6 +17,8 @@ namespace quorate {
 /// where a page of that path takes one of its methods, or where nothing can answer it.
 [[nodiscard]] status add_page(const http_page& own);
 
+struct token_clock;
+
 namespace pages {
 
 using handler = page_result(const page_request&, const edge_backend&);
@@ -169,6 +171,8 @@ handler post_shard_restore;
 /// Returns the rows under /keyspaces/{keyspace}/ that correspond to the data routes among `rows`.
 [[nodiscard]] std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows);
 
+/// The clock of the node's access control, or the system's if it has none.
+[[nodiscard]] token_clock calendar_of(const edge_backend& node);
 [[nodiscard]] http_answer bad_parameter(std::string_view message);
 /// To what nobody but this node's own state machine can have said.
 [[nodiscard]] http_answer unreadable_answer();
