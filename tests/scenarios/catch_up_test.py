@@ -7,7 +7,7 @@ import subprocess
 import threading
 import unittest
 
-from cluster import BUILD, Cluster, full_run_only, wait_until
+from cluster import BUILD, Cluster, full_run_only, preloading, wait_until
 from full_disk_test import in_private_mounts, write
 
 SLOW_READS = BUILD / "tests/libslow_reads.so"
@@ -76,8 +76,7 @@ class CatchUp(unittest.TestCase):
         """Returns the values that n3, which is stopped, has missed."""
         if not SLOW_READS.exists():
             self.skipTest(f"{SLOW_READS} is not built")
-        slow = {"LD_PRELOAD": str(SLOW_READS), "QUORATE_SLOW_READS": str(cluster.path / "slow"),
-                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        slow = preloading("slow_reads", QUORATE_SLOW_READS=str(cluster.path / "slow"))
         n1, _, n3 = cluster.start(**slow)
         n1.ok("PUT", "/history", {"bytes_max": 1 << 20})
         n3.stop()

@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from cluster import BUILD, Cluster, wait_until
+from cluster import BUILD, Cluster, preloading, wait_until
 from full_disk_test import write
 
 SLOW_SYNC = BUILD / "tests/libslow_sync.so"
@@ -16,8 +16,7 @@ class HungDisk(unittest.TestCase):
         with Cluster(tls=False) as cluster:
             n1, _, n3 = cluster.start()
             control = cluster.path / "delay"
-            n3.stop().start(LD_PRELOAD=str(SLOW_SYNC), QUORATE_SLOW_SYNC=str(control),
-                            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+            n3.stop().start(**preloading("slow_sync", QUORATE_SLOW_SYNC=str(control)))
             n3.wait_until_ready()
             # Each sync opens this file, and now waits for a writer.
             os.mkfifo(control)
