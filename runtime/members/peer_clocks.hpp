@@ -19,7 +19,7 @@ class peer_clocks {
 public:
   /// Far above the delay of a hello, so that a slow link is not taken for a wrong clock.
   static constexpr duration tolerance = std::chrono::minutes{1};
-  /// A voter that has gone still counts for this long. After that, somebody may have set its clock.
+  /// A voter that has gone still counts for this long. After that, an operator may have set its clock.
   static constexpr duration report_lifetime = std::chrono::minutes{10};
 
   struct verdict {

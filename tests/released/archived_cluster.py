@@ -78,7 +78,7 @@ class ArchivedCluster(Cluster):
     def arguments(self, node: str) -> list[str]:
         if not self.in_etcd_mode:
             return ["--config-file", str(self.config), "--node", node]
-        # Nobody dials a single member, so it can listen on any port.
+        # A single member has no peer that dials it, so it can listen on any port.
         peers = self.expected.get("peer_urls") or {node: f"http://127.0.0.1:{self.peer_port(node)}"}
         url = f"http://{self.etcd_address(node)}"
         return ["etcd", f"--name={node}", f"--quorate-config={self.config}",

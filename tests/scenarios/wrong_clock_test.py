@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""One node's wrong clock harms no user of the others, and is reported. Nor does a date that nobody checks."""
+"""A wrong clock is reported and harms no other node's users. An unused certificate may expire."""
 import json
 import sys
 import time
@@ -90,7 +90,7 @@ class WrongClock(unittest.TestCase):
             for path in "/readyz", "/health":
                 self.assertEqual(plain_status(node.metrics_address, "GET", path), 200)
 
-    def test_only_certificates_that_somebody_can_see_fail_the_probes(self):
+    def test_only_certificates_that_a_client_can_see_fail_the_probes(self):
         for scheme, status in ("http", 200), ("https", 503):
             with self.subTest(scheme), EtcdCluster(1) as cluster:
                 [node] = cluster.nodes
