@@ -5,7 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/rows.hpp"
 #include "runtime/members/founding.hpp"
-#include "runtime/members/history_guard.hpp"
+#include "runtime/members/lineage.hpp"
 #include "runtime/members/revision_floor.hpp"
 #include "runtime/replica/log_rows.hpp"
 #include "runtime/shards/map_claims.hpp"
@@ -50,10 +50,7 @@ std::uint32_t first_node_after(const wire::Epoch& record, std::uint64_t lineage)
 }
 
 bool is_later_history(const wire::Founding& theirs, const wire::Founding& ours) {
-  if (bootstrap_hash(theirs) != bootstrap_hash(ours) || theirs.lineage() == ours.lineage())
-    return false;
-  // A restore counts on from its backup, which may be older than other recoveries.
-  return std::pair{theirs.forced_ms(), theirs.forced()} > std::pair{ours.forced_ms(), ours.forced()};
+  return is_later_lineage(lineage_of(theirs), lineage_of(ours));
 }
 
 std::vector<journal_op> rows_for_return(const wire::Hello& welcome) {

@@ -21,7 +21,8 @@ namespace quorate {
 /// given, because their nodes can return with them.
 [[nodiscard]] std::uint32_t first_node_after(const wire::Epoch& record, std::uint64_t lineage);
 
-/// Whether `theirs` is a history of the same cluster as `ours`, begun by a later restore or forced recovery.
+/// Whether `theirs` is a history of the same cluster as `ours`, begun by a later restore or forced recovery. The
+/// lineage ID breaks a tie.
 [[nodiscard]] bool is_later_history(const wire::Founding& theirs, const wire::Founding& ours);
 
 /// The changes of the journal that move a node to the history of `welcome`: it forgets its log and its votes in group 0, and
