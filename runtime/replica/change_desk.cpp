@@ -456,65 +456,39 @@ bool change_desk::have_caught_up(wish& w, const plan& p, const surroundings& aro
   return !late;
 }
 
-bool change_desk::move(wish& w, const surroundings& around, steps& out) {
-  if (w.asked.what.what == cluster_wish::kind::listing)
-    return move_listing(w, around, out);
-  const auto& record = around.record;
-  const epoch_id current{record.number()};
-  const auto is_new = !std::exchange(w.known, true);
-  if (is_new && w.asked.what.automatic && !may_begin_unasked(w, around))
-    return true;
-  if (is_new)
-    w.from = current;
+bool change_desk::take_result(wish& w, time_point now, steps& out) {
   w.begun = w.begun || (w.result && w.result->code == errc::ok);
-  if (w.result && w.result->code != errc::ok) {
-    const auto refused = *std::exchange(w.result, std::nullopt);
-    w.proposal.reset();
-    // Whoever is to be a member next time is asked anew.
-    enter(w, stage::admitting, around.now);
-    // Somebody else was first, it lay in a queue for too long, or nobody knows: it is planned anew, unless it was meant for
-    // one epoch.
-    constexpr errc again[] = {errc::epoch_changed, errc::not_caught_up, errc::unknown_outcome, errc::moved};
-    if (std::ranges::find(again, refused.code) == std::end(again)) {
-      reply(w, refused.code, std::string{refused.body.view()}, out);
-      return true;
-    }
-  }
-  // A copy may outlast this process. After a restart, only the map shows that the request resumes a replacement.
-  if (is_new && around.map && w.asked.what.what == cluster_wish::kind::replace)
-    if (const auto before = predecessor_in(*around.map, record, w.asked.what.node.name))
-      planner_.epoch_changed(*before, record);
-  auto decided = planner_.plan(w.asked.what, record, around.now);
-  // While the replicas are copied, that disk may be lost too. Only a further request accepts the next one.
-  if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying) {
-    const auto* again = std::get_if<plan>(&decided);
-    if (!repeated || again == nullptr || !again->newcomer)
-      return complete(w, around, out);
-    wish fresh;
-    fresh.asked = w.asked;
-    fresh.deadline = w.deadline;
-    fresh.began = fresh.since = around.now;
-    fresh.id = w.id;
-    w = std::move(fresh);
+  if (!w.result || w.result->code == errc::ok)
     return false;
-  }
-  if (const auto* why = std::get_if<failure>(&decided)) {
-    const auto refusal =
-        why->code == errc::name_in_use ? refusals_.find(w.asked.what.node.name) : refusals_.end();
-    reply(w, why->code,
-          refusal == refusals_.end() ? why->message : "it is not replaced automatically: " + refusal->second,
-          out);
-    return true;
-  }
-  const auto& p = std::get<plan>(decided);
-  const shard_conditions shards{around.map, record, around.beliefs};
-  if (const auto draining = is_new ? shards.check_not_draining(w.asked.what, p) : status{}) {
-    reply(w, draining->code, draining->message, out);
-    return true;
-  }
-  const auto is_so = p.is_reached(record);
+  const auto refused = *std::exchange(w.result, std::nullopt);
+  w.proposal.reset();
+  // Whoever is to be a member next time is asked anew.
+  enter(w, stage::admitting, now);
+  // Somebody else was first, it lay in a queue for too long, or nobody knows: it is planned anew, unless it was meant for
+  // one epoch.
+  constexpr errc again[] = {errc::epoch_changed, errc::not_caught_up, errc::unknown_outcome, errc::moved};
+  if (std::ranges::find(again, refused.code) != std::end(again))
+    return false;
+  reply(w, refused.code, std::string{refused.body.view()}, out);
+  return true;
+}
+
+bool change_desk::move_copying(wish& w, const plan* repeated, const surroundings& around, steps& out) {
+  // While the replicas are copied, that disk may be lost too. Only a further request accepts the next one.
+  if (repeated == nullptr || !repeated->newcomer)
+    return complete(w, around, out);
+  wish fresh;
+  fresh.asked = w.asked;
+  fresh.deadline = w.deadline;
+  fresh.began = fresh.since = around.now;
+  fresh.id = w.id;
+  w = std::move(fresh);
+  return false;
+}
+
+bool change_desk::move_reached(wish& w, const plan& p, const surroundings& around, steps& out) {
   // A disk that took the place of another may be lost in its turn: then the next one is meant, and has not come yet.
-  if (is_so && p.presumed && !w.seated) {
+  if (p.presumed && !w.seated) {
     const auto answers = holder_answers(w, p, around, out);
     if (!answers.value_or(false)) {
       if (answers)
@@ -523,54 +497,50 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return w.failed.has_value();
     }
   }
-  if (is_so)
-    return complete(w, around, out);
-  if (!is_member(record, self_)) {
-    reply(w, errc::moved, "this node is not a member; members are " + names_of(record), out);
-    return true;
-  }
-  if (w.asked.what.expect.value_or(w.from) != current &&
-      (w.asked.what.expect || w.asked.what.what == cluster_wish::kind::members)) {
-    reply(w, errc::epoch_changed,
-          "the cluster is in epoch " + std::to_string(current.value) + ", but this change expects epoch " +
-              std::to_string(w.asked.what.expect.value_or(w.from).value) + "; check GET /cluster and retry",
-          out);
-    return true;
-  }
+  return complete(w, around, out);
+}
+
+status change_desk::check_applicable(const wish& w, const plan& p, const wire::Epoch& record) const {
+  if (!is_member(record, self_))
+    return failure{errc::moved, "this node is not a member; members are " + names_of(record)};
+  const auto expected = w.asked.what.expect.value_or(w.from);
+  if (expected != epoch_id{record.number()} &&
+      (w.asked.what.expect || w.asked.what.what == cluster_wish::kind::members))
+    return failure{errc::epoch_changed, "the cluster is in epoch " + std::to_string(record.number()) +
+                                            ", but this change expects epoch " +
+                                            std::to_string(expected.value) +
+                                            "; check GET /cluster and retry"};
   // Somebody has removed it since: that was later, and counts.
-  if (p.newcomer && w.seated) {
-    reply(w, errc::no_such_node, p.newcomer->name + " was removed before it became a member", out);
+  if (p.newcomer && w.seated)
+    return failure{errc::no_such_node, p.newcomer->name + " was removed before it became a member"};
+  return std::nullopt;
+}
+
+bool change_desk::move_waiting(wish& w, shard_obstacle obstacle, time_point now, steps& out) {
+  // Nodes repeat their own requests, and must not queue them.
+  if (obstacle.lasting || w.asked.what.what != cluster_wish::kind::replace) {
+    reply(w, errc::no_majority, obstacle.why, out);
+    if (w.asked.what.what == cluster_wish::kind::relieve)
+      out.warnings.push_back("the standby does not replace " + w.asked.what.node.name + ": " + obstacle.why);
     return true;
   }
-  if (p.newcomer && w.asked.what.what == cluster_wish::kind::replace && !w.asked.what.force &&
-      !holder_is_gone(w, p, around, out))
-    return w.failed.has_value();
-  // A command that is on its way can no longer be held back.
-  if (auto obstacle = w.proposal && !w.result ? std::nullopt : shards.obstacle_to(w.asked.what, p)) {
-    // Nodes repeat their own requests, and must not queue them.
-    if (obstacle->lasting || w.asked.what.what != cluster_wish::kind::replace) {
-      reply(w, errc::no_majority, obstacle->why, out);
-      if (w.asked.what.what == cluster_wish::kind::relieve)
-        out.warnings.push_back("the standby does not replace " + w.asked.what.node.name + ": " +
-                               obstacle->why);
-      return true;
-    }
-    enter(w, stage::waiting, around.now, std::move(obstacle->why));
-    // The old disk may return meanwhile, so it is asked again.
-    w.doubted.reset();
-    return false;
-  }
+  enter(w, stage::waiting, now, std::move(obstacle.why));
+  // The old disk may return meanwhile, so it is asked again.
+  w.doubted.reset();
+  return false;
+}
+
+void change_desk::admit(wish& w, const plan& p, const surroundings& around, steps& out) {
   if (w.asked.what.automatic && p.newcomer && !w.proposal)
     out.warnings.push_back("replacing the silent disk of " + p.newcomer->name +
                            " with its new one (cluster.replace_empty)");
-  w.seated = w.seated || !p.newcomer;
   if (p.dismissed)
     planner_.dismissing(w.asked.what.node.name);
-  if (p.newcomer || p.dismissed) {
-    enter(w, stage::admitting, around.now, p.newcomer ? p.newcomer->name : "");
-    propose(w, p.next_change(current, around.peers), around, out);
-    return false;
-  }
+  enter(w, stage::admitting, around.now, p.newcomer ? p.newcomer->name : "");
+  propose(w, p.next_change(epoch_id{around.record.number()}, around.peers), around, out);
+}
+
+bool change_desk::move_to_proposed(wish& w, const plan& p, const surroundings& around, steps& out) {
   if (w.at != stage::proposed) {
     if (!have_caught_up(w, p, around, out))
       return false;
@@ -578,15 +548,68 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
       return w.failed.has_value();
     for (const auto& [id, answer] : w.answers)
       if (!answer.cannot().empty()) {
-        reply(w, errc::not_spoken, name_in_epoch(record, id) + " " + answer.cannot(), out);
+        reply(w, errc::not_spoken, name_in_epoch(around.record, id) + " " + answer.cannot(), out);
         return true;
       }
-  }
-  if (w.at != stage::proposed)
     w.proposal.reset();
+  }
   enter(w, stage::proposed, around.now);
-  propose(w, p.next_change(current, around.peers), around, out);
+  propose(w, p.next_change(epoch_id{around.record.number()}, around.peers), around, out);
   return false;
+}
+
+bool change_desk::move_planned(wish& w, const plan& p, bool is_new, const surroundings& around, steps& out) {
+  const shard_conditions shards{around.map, around.record, around.beliefs};
+  if (const auto draining = is_new ? shards.check_not_draining(w.asked.what, p) : status{}) {
+    reply(w, draining->code, draining->message, out);
+    return true;
+  }
+  if (p.is_reached(around.record))
+    return move_reached(w, p, around, out);
+  if (const auto why = check_applicable(w, p, around.record)) {
+    reply(w, why->code, why->message, out);
+    return true;
+  }
+  if (p.newcomer && w.asked.what.what == cluster_wish::kind::replace && !w.asked.what.force &&
+      !holder_is_gone(w, p, around, out))
+    return w.failed.has_value();
+  // A command that is on its way can no longer be held back.
+  if (auto obstacle = w.proposal && !w.result ? std::nullopt : shards.obstacle_to(w.asked.what, p))
+    return move_waiting(w, std::move(*obstacle), around.now, out);
+  w.seated = w.seated || !p.newcomer;
+  if (!p.newcomer && !p.dismissed)
+    return move_to_proposed(w, p, around, out);
+  admit(w, p, around, out);
+  return false;
+}
+
+bool change_desk::move(wish& w, const surroundings& around, steps& out) {
+  if (w.asked.what.what == cluster_wish::kind::listing)
+    return move_listing(w, around, out);
+  const auto& record = around.record;
+  const auto is_new = !std::exchange(w.known, true);
+  if (is_new && w.asked.what.automatic && !may_begin_unasked(w, around))
+    return true;
+  if (is_new)
+    w.from = epoch_id{record.number()};
+  if (take_result(w, around.now, out))
+    return true;
+  // A copy may outlast this process. After a restart, only the map shows that the request resumes a replacement.
+  if (is_new && around.map && w.asked.what.what == cluster_wish::kind::replace)
+    if (const auto before = predecessor_in(*around.map, record, w.asked.what.node.name))
+      planner_.epoch_changed(*before, record);
+  auto decided = planner_.plan(w.asked.what, record, around.now);
+  if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying)
+    return move_copying(w, repeated ? std::get_if<plan>(&decided) : nullptr, around, out);
+  if (const auto* why = std::get_if<failure>(&decided)) {
+    const auto refusal =
+        why->code == errc::name_in_use ? refusals_.find(w.asked.what.node.name) : refusals_.end();
+    reply(w, why->code,
+          refusal == refusals_.end() ? why->message : "it is not replaced automatically: " + refusal->second,
+          out);
+    return true;
+  }
+  return move_planned(w, std::get<plan>(decided), is_new, around, out);
 }
 
 change_desk::steps change_desk::turn(const surroundings& around) {

@@ -124,6 +124,18 @@ private:
   [[nodiscard]] bool move(wish& w, const surroundings& around, steps& out);
   /// The same for a change of the listings, which takes one command and ends at its deadline.
   [[nodiscard]] bool move_listing(wish& w, const surroundings& around, steps& out);
+  // The stages of `move`. A result of true means that the request has ended.
+  [[nodiscard]] bool take_result(wish& w, time_point now, steps& out);
+  [[nodiscard]] bool move_planned(wish& w, const plan& p, bool is_new, const surroundings& around,
+                                  steps& out);
+  [[nodiscard]] bool move_waiting(wish& w, shard_obstacle obstacle, time_point now, steps& out);
+  void admit(wish& w, const plan& p, const surroundings& around, steps& out);
+  [[nodiscard]] bool move_to_proposed(wish& w, const plan& p, const surroundings& around, steps& out);
+  [[nodiscard]] bool move_reached(wish& w, const plan& p, const surroundings& around, steps& out);
+  /// `repeated`: the plan of a request that has been made again, or null.
+  [[nodiscard]] bool move_copying(wish& w, const plan* repeated, const surroundings& around, steps& out);
+  /// Fails if the cluster has changed so that this node cannot carry out the request.
+  [[nodiscard]] status check_applicable(const wish& w, const plan& p, const wire::Epoch& record) const;
   /// Follows a change that has been executed. Returns whether it is complete.
   [[nodiscard]] bool complete(wish& w, const surroundings& around, steps& out);
   /// Whether the next epoch's members are current enough to vote in it.
