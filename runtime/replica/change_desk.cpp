@@ -8,6 +8,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/listings.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/replica/question_numbers.hpp"
 #include "runtime/shards/shard_map.hpp"
 
 #include <algorithm>
@@ -332,7 +333,7 @@ bool change_desk::ask_members(wish& w, const plan& p, const surroundings& around
     ++w.round;
     w.answers.clear();
     w.since = around.now;
-    w.question = token{(boot_.value << 24) | ++questions_};
+    w.question = token{question_numbers::for_change(boot_, ++questions_)};
     std::vector<node_id> all;
     for (const auto id : p.members)
       if (id != self_.value)
@@ -353,7 +354,7 @@ std::optional<bool> change_desk::holder_answers(wish& w, const plan& p, const su
     return true;
   if (!w.doubted) {
     w.doubted = around.now;
-    w.question = token{(boot_.value << 24) | ++questions_};
+    w.question = token{question_numbers::for_change(boot_, ++questions_)};
     out.questions.push_back({w.question, {node_id{holder->id()}}, p.protocol, p.options});
   }
   return around.now - *w.doubted >= 2 * question_timeout(around) ? std::optional{false} : std::nullopt;
@@ -437,7 +438,7 @@ bool change_desk::have_caught_up(wish& w, const plan& p, const surroundings& aro
       if (w.at != stage::catching_up || around.now - w.began >= question_timeout(around)) {
         w.began = around.now;
         out.questions.push_back(
-            {token{(boot_.value << 24) | ++questions_}, {node_id{id}}, p.protocol, p.options});
+            {token{question_numbers::for_change(boot_, ++questions_)}, {node_id{id}}, p.protocol, p.options});
       }
       enter(w, stage::catching_up, around.now, name_in_epoch(record, id) + " has not responded yet");
       return false;

@@ -3,6 +3,7 @@
 
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/replica/question_numbers.hpp"
 
 #include <algorithm>
 
@@ -62,8 +63,7 @@ bool shard_mover::target_has_answered(const shards::Shard& row, const wire::Epoc
     return true;
   }
   if (!round_) {
-    // A late answer to an earlier process, or to an erased replica of this one, must not count.
-    const auto id = boot_.value << 48 | (row.plan() & 0xfffffff) << 20 | (++probes_ & 0xfffff);
+    const auto id = question_numbers::for_move(boot_, row.plan(), ++probes_);
     round_ = probe_round{id, now + first_probe_lasts * (1 << std::min(rounds_failed_, probe_doublings_max))};
     unsent_ = probe{id, std::move(silent)};
   }
