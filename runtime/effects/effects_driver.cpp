@@ -2,6 +2,7 @@
 #include "runtime/effects/effects_driver.hpp"
 
 #include "actors/disk_backed.hpp"
+#include "actors/machine_extensions.hpp"
 #include "runtime/effects/effect_tables.hpp"
 #include "runtime/effects/service_rows.hpp"
 #include "runtime/replicated/actor_features.hpp"
@@ -16,6 +17,48 @@ constexpr duration tick_pause = std::chrono::milliseconds{5};
 constexpr duration tick_pause_after_error = std::chrono::milliseconds{200};
 
 }  // namespace
+
+effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shard* row,
+                                                const state_machine& machine) {
+  setup own{self};
+  if (row != nullptr)
+    own = {self, group_id{row->group()}, {row->keyspace(), shard_selector::scope::shard, row->shard()}};
+  if (const auto* program = program_features::of(machine))
+    for (const auto& [feature, version] : program->features())
+      if (version > 1 && actor_features::is_actor(feature))
+        own.versioned_actors.push_back(feature);
+  return own;
+}
+
+bool effects_driver::stamp(std::vector<command>& fresh, std::vector<command>& unstamped,
+                           const state_machine& machine, std::span<const member> members) {
+  const auto& extensions = machine_extensions::of(machine);
+  const auto needs_time = [&](const command& c) {
+    return (c.kind == command_kind::machine || c.kind == command_kind::node) &&
+           extensions.needs_time({c.id, c.done_below, c.kind, c.key, c.body.view()});
+  };
+  if (unstamped.empty() && std::ranges::none_of(fresh, needs_time))
+    return false;
+  if (const auto time_ms = clock_.stamp(members, patience_min)) {
+    fresh.insert(fresh.begin(), unstamped.begin(), unstamped.end());
+    unstamped.clear();
+    for (auto& c : fresh)
+      if (needs_time(c))
+        c.time_ms = *time_ms;
+    return false;
+  }
+  // This node's clock alone could move the group's time forward for good.
+  const auto asked = !unstamped.empty();
+  std::erase_if(fresh, [&](const command& c) {
+    if (!needs_time(c))
+      return false;
+    // An Ack is dropped here; the courier repeats it.
+    if (c.id.session != no_session)
+      unstamped.push_back(c);
+    return true;
+  });
+  return !asked;
+}
 
 effects_driver::output effects_driver::step(const store_view& state, std::span<const member> members,
                                             duration patience, time_point now) {

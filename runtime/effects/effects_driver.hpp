@@ -3,10 +3,12 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "actors/state_machine.hpp"
 #include "runtime/effects/courier.hpp"
 #include "runtime/effects/duty_turn.hpp"
 #include "runtime/effects/event_retention.hpp"
 #include "runtime/effects/majority_clock.hpp"
+#include "runtime/shards/shard_map.hpp"
 
 namespace quorate {
 
@@ -17,6 +19,8 @@ class effects_driver {
 public:
   /// A shard stays awake for a timer that is due within this time.
   static constexpr duration awake_before_timer = std::chrono::seconds{10};
+  /// Without progress for this long, the next member also runs timers or delivers messages.
+  static constexpr duration patience_min = std::chrono::milliseconds{500};
 
   struct setup {
     node_id self;
@@ -31,9 +35,15 @@ public:
     bool busy = false;  ///< the shard must not sleep
   };
 
+  /// `row` is null in group 0.
+  [[nodiscard]] static setup setup_for(node_id self, const shards::Shard* row, const state_machine& machine);
   explicit effects_driver(setup given) : setup_(std::move(given)), clock_(setup_.self) {}
 
   [[nodiscard]] majority_clock& clock() { return clock_; }
+  /// Gives the commands for actors their time, or moves them to `unstamped` while it is unknown. Returns whether the
+  /// members have to be asked for their clocks. \pre `clock` has this node's time
+  [[nodiscard]] bool stamp(std::vector<command>& fresh, std::vector<command>& unstamped,
+                           const state_machine& machine, std::span<const member> members);
 
   /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
   [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,

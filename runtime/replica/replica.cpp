@@ -4,9 +4,11 @@
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "actors/limits.hpp"
+#include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
-#include "runtime/effects/majority_clock.hpp"
+#include "runtime/effects/effects_driver.hpp"
+#include "runtime/replica/question_numbers.hpp"
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
@@ -104,7 +106,11 @@ void replica::start(out& o) {
   log_.start(*setup_.state, o);
   if (backlog_.empty())
     backlog_.clear(o);  // rows that are void
-  start_effects(o);
+  if (machine_extensions::of(*setup_.machine).runs_actors()) {
+    const auto* row = shard_ ? &*setup_.shard->row : nullptr;
+    effects_ = std::make_shared<effects_driver>(effects_driver::setup_for(setup_.self, row, *setup_.machine));
+    update_clock(o);
+  }
   peers_.begin(next(), o.now());
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.entries().first().value));
@@ -119,7 +125,7 @@ void replica::start(out& o) {
   // What has executed a seal without having said so goes on from there.
   mind_seal(o);
   serve_hold(o);
-  announce_cluster(o);
+  announcer_.announce(group(), o);
   o.send_now(setup_.self, came_to{{}, next()});
   broadcast_progress(o);
   publish_stats(o);
@@ -180,11 +186,8 @@ void replica::tick(out& o) {
   // Who follows has nobody's batches to go by, and the others say how far they are once a second at rest.
   if (!is_member() &&
       (std::ranges::none_of(others(), [&](node_id n) { return peers_.heard_at(n).has_value(); }) ||
-       may_have_been_removed(o.now()))) {
-    auto question = progress();
-    question.set_question(UINT64_MAX);
-    tell_progress(others(), std::move(question), o);
-  }
+       announcer_.may_have_been_removed(group(), o.now())))
+    ask_peers(others(), question_numbers::any_report, o);
   trim(o);
   check_currency(o);
   publish_stats(o);
@@ -283,6 +286,21 @@ void replica::tell_progress(const std::vector<node_id>& to, wire::Applied msg, o
   reports_.send(to, std::move(msg), o);
 }
 
+void replica::ask_peers(const std::vector<node_id>& to, std::uint64_t number, out& o,
+                        const std::string& protocol, const std::map<std::string, std::string>& options) {
+  ENSURE(number != 0, "a question with the number 0 would get no answer");
+  auto msg = progress();
+  msg.set_question(number);
+  if (!protocol.empty())
+    msg.set_protocol(protocol);
+  for (const auto& [name, value] : options) {
+    auto* option = msg.add_options();
+    option->set_name(name);
+    option->set_value(value);
+  }
+  tell_progress(to, std::move(msg), o);
+}
+
 void replica::on(node_id from, const wire::Applied& msg, out& o) {
   if (from == setup_.self)
     reports_.synced();
@@ -300,8 +318,7 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
     return;
-  hear_shard_peer(from, msg, o);
-  hear_clock(from, msg, o);
+  hear_for_duties(from, msg, o);
   divergence_.heard(from, msg);
   compare_states(o);
   if (peers_.lags(from, log_index{msg.next()}, next(), o.now()) && !quarantine_.active() &&

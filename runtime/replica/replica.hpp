@@ -6,6 +6,7 @@
 #include "runtime/messages/execution_messages.hpp"
 #include "runtime/replica/batch_backlog.hpp"
 #include "runtime/replica/change_desk.hpp"
+#include "runtime/replica/cluster_announcer.hpp"
 #include "runtime/replica/command_intake.hpp"
 #include "runtime/replica/cut_hold.hpp"
 #include "runtime/replica/divergence_detector.hpp"
@@ -27,6 +28,7 @@
 namespace quorate {
 
 class effects_driver;
+class majority_clock;
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
 /// sync.
@@ -126,49 +128,30 @@ private:
   void serve_desk(out& o);
   [[nodiscard]] wire::Applied progress() const;
   void tell_progress(const std::vector<node_id>& to, wire::Applied msg, out& o);
+  /// Sends the progress with a question; see question_numbers. A peer also answers whether it could run `protocol`.
+  void ask_peers(const std::vector<node_id>& to, std::uint64_t number, out& o,
+                 const std::string& protocol = {}, const std::map<std::string, std::string>& options = {});
 
-  // --- shards (replica_shards.cpp)
-  void announce_cluster(out& o);
-  /// At a non-member of group 0: whether the members are silent while it still routes or holds shards. They
-  /// report only to the cluster's nodes, so a node that was removed while it was cut off has to ask them.
-  [[nodiscard]] bool may_have_been_removed(time_point now) const;
+  // --- shards, resting clocks and the effects of actors (replica_duties.cpp)
   void keep_awake(shard_sleep::work kind, out& o);
-  void hear_shard_peer(node_id from, const wire::Applied& msg, out& o);
+  /// Shows a peer's report, with any answer in it, to the shard's mover and the group's clock.
+  void hear_for_duties(node_id from, const wire::Applied& msg, out& o);
   /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move.
   void serve_shard(out& o);
   void sleep_when_idle(out& o);
-
-  // --- resting clocks of a shard (replica_clocks.cpp)
-  [[nodiscard]] bool may_skip_clocks() const;
-  void observe_clocks(out& o);
-  [[nodiscard]] std::vector<command> commands_of(const std::vector<resting_clocks::skip>& skips);
-  /// Puts the commands that make resting clocks run in front of a proposal.
-  void resume_clocks(propose& fresh, out& o);
-  /// Keeps a linearizable read back until the clocks have caught up. Returns whether it did.
-  [[nodiscard]] bool hold_for_clocks(const query& read, out& o);
   /// Proposes the skips that are due, and releases the reads that have waited for one.
   void serve_clocks(out& o);
-  /// Before sleeping: sets the alarm for the next skip.
-  void set_wake_up(out& o);
-
-  // --- time, timers and messages of replicated actors (replica_effects.cpp)
-  void start_effects(out& o);
   [[nodiscard]] bool has_effects() const;
-  /// Gives the commands for actors their time. While that is unknown, it moves them to the intake.
-  void stamp(propose& fresh, out& o);
-  void ask_for_clocks(out& o);
-  void send_clock_question(const std::vector<node_id>& to, out& o);
-  void hear_clock(node_id from, const wire::Applied& msg, out& o);
-  /// Proposes commands that have waited for the time, runs due timers, and delivers messages.
-  void serve_effects(out& o);
   [[nodiscard]] bool drives_effects() const;
+  /// Tells the group's clock this node's time, and returns the clock.
+  majority_clock& update_clock(const out& o);
+  void ask_for_clocks(out& o);
+  /// Runs due timers, and delivers messages.
+  void serve_effects(out& o);
   /// Proposes to erase handled events if that is due. Returns whether it may become due while the shard sleeps.
   bool trim_events(out& o);
   /// While the shard sleeps: wakes it if a timer is due soon, and sets the alarm otherwise.
   void watch_timers(out& o);
-  void log_handler_failures(out& o);
-  /// Returns the state for queries, with the time that they see.
-  [[nodiscard]] std::shared_ptr<const store_view> view_for_queries(const out& o);
 
   /// Ends a hold that lasts too long, and proposes the waiting commands again once it has ended.
   void serve_hold(out& o);
@@ -200,6 +183,7 @@ private:
 
   /// Logs the batch that has just been executed, and answers its clients.
   void take_in(const placed_batch& entry, std::vector<outcome> results, time_point began, out& o);
+  void log_handler_failures(out& o);
   /// Whoever looks at the rules beside the replica has these from now on.
   void tell_rules();
   void propose_now(propose fresh, out& o);
@@ -267,12 +251,9 @@ private:
   epoch_roster roster_;
   shared_rules told_rules_;
   change_desk desk_;
-  cluster_changed announced_;
+  cluster_announcer announcer_;
   shared_view beliefs_;  ///< in group 0: the reconciler's newest view, for `desk_`
   resting_clocks resting_{setup_.self};
-  std::optional<log_index> clocks_observed_at_;
-  std::vector<query> held_reads_;  ///< see hold_for_clocks
-  time_point held_until_{};
   std::optional<shard_duties> shard_;
   std::shared_ptr<effects_driver> effects_;  ///< null unless the machine runs actors
 };

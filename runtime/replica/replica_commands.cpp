@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica accepts commands, proposes them and withdraws them.
+#include "runtime/effects/effects_driver.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <utility>
@@ -22,9 +23,15 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 }
 
 void replica::propose_now(propose fresh, out& o) {
-  stamp(fresh, o);
+  for (auto& c : fresh.commands)
+    c.time_ms = 0;  // a client may have sent one
+  if (has_effects()) {
+    update_clock(o);
+    if (effects_->stamp(fresh.commands, intake_.unstamped(), *setup_.machine, roster_.members))
+      ask_for_clocks(o);
+  }
   if (!fresh.commands.empty() && fresh.commands.front().kind != command_kind::node)
-    resume_clocks(fresh, o);
+    resting_.resume_before(fresh, intake_, group(), o.node_now());
   if (!fresh.commands.empty())
     keep_awake(shard_sleep::work::shared, o);
   // Between two epochs the commands wait, and are proposed when the new epoch's roles run.

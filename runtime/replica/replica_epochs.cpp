@@ -135,6 +135,10 @@ void replica::on(node_id, const newcomer& msg, out& o) {
   desk_.met(msg.node, o.now());
 }
 
+void replica::on(node_id, const coordinator_view& msg, out&) {
+  beliefs_ = msg.view;
+}
+
 void replica::on(node_id, const node_stops& msg, out& o) {
   keep_awake(shard_sleep::work::shared, o);
   if (epochs_.is_open() && is_member())
@@ -192,17 +196,8 @@ void replica::serve_desk(out& o) {
     fresh.commands.push_back(std::move(c));
   }
   propose_now(std::move(fresh), o);
-  for (const auto& q : steps.questions) {
-    auto msg = progress();
-    msg.set_question(q.id.value);
-    msg.set_protocol(q.protocol);
-    for (const auto& [name, value] : q.options) {
-      auto* option = msg.add_options();
-      option->set_name(name);
-      option->set_value(value);
-    }
-    tell_progress(q.to, std::move(msg), o);
-  }
+  for (const auto& q : steps.questions)
+    ask_peers(q.to, q.id.value, o, q.protocol, q.options);
   if (!steps.replies.list.empty())
     o.send_now(setup_.self, std::move(steps.replies));
 }

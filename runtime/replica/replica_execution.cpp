@@ -10,6 +10,10 @@ namespace quorate {
 
 namespace {
 
+/// A faulty handler may fail for every timer, so a group logs only this many different lines per period.
+constexpr std::size_t logged_failures_max = 20;
+constexpr duration failure_log_period = std::chrono::seconds{10};
+
 /// The text of the last one that failed.
 std::string why_thrown(const std::vector<outcome>& results) {
   for (auto i = results.rbegin(); i != results.rend(); ++i)
@@ -77,7 +81,7 @@ void replica::run_backlog(out& o) {
     }
     // Proposals and reads consult the clocks, and must not find a reason to read the changing store.
     if (shard_)
-      observe_clocks(o);
+      resting_.observe_state(group(), o.node_now());
     state_.start(*entry, intake_.size() > 0, roster_.record, o.now());
     probe_for_reads(o);
   }
@@ -153,6 +157,17 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   state_advanced(o);
 }
 
+void replica::log_handler_failures(out& o) {
+  for (const auto& line : state_.idle().handler_failures()) {
+    if (o.node_now() - failures_logged_at_ >= failure_log_period) {
+      logged_failures_.clear();
+      failures_logged_at_ = o.node_now();
+    }
+    if (logged_failures_.size() < logged_failures_max && logged_failures_.insert(line).second)
+      o.note(severity::warning, line);
+  }
+}
+
 void replica::state_advanced(out& o) {
   backlog_.advance(next());
   if (backlog_.drop_void(epoch(), o) && epochs_.has_begun(epoch()))
@@ -164,7 +179,7 @@ void replica::state_advanced(out& o) {
   serve_hold(o);
   release_reads(o);
   tell_news(o);
-  announce_cluster(o);
+  announcer_.announce(group(), o);
   serve_clocks(o);
   serve_effects(o);
 }

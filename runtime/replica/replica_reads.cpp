@@ -3,6 +3,8 @@
 #include "runtime/replica/replica.hpp"
 
 #include "runtime/access/view_with_rules.hpp"
+#include "runtime/effects/majority_clock.hpp"
+#include "runtime/effects/service_rows.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -15,18 +17,23 @@ void replica::on(node_id, const queries& msg, out& o) {
     return;
   std::vector<query> local;
   for (const auto& q : msg.list)
-    if (!q.linearizable)
+    if (!q.linearizable) {
       local.push_back(q);
-    else if (!hold_for_clocks(q, o))
+    } else if (resting_.hold(q, group(), o)) {
+      keep_awake(shard_sleep::work::shared, o);
+      propose skips;
+      resting_.resume_before(skips, intake_, group(), o.node_now());
+      propose_now(std::move(skips), o);
+    } else {
       reads_.pending().add(q);
+    }
   run_queries(std::move(local), o);
   open_barrier(o);
   probe_for_reads(o);
 }
 
 void replica::on(node_id, const drop_queries& msg, out& o) {
-  std::erase_if(held_reads_,
-                [&](const query& q) { return std::ranges::find(msg.ids, q.id) != msg.ids.end(); });
+  resting_.drop_reads(msg.ids);
   const auto closed = reads_.pending().drop(msg.ids);
   if (!closed)
     return;
@@ -78,7 +85,9 @@ void replica::run_queries(std::vector<query> list, out& o) {
   });
   if (list.empty())
     return;
-  o.send_now(setup_.self, read_job{with_rules(view_for_queries(o), state_.rules()), next(), std::move(list)});
+  auto view =
+      effects_ ? with_query_time(state_.view(), update_clock(o).guess(roster_.members)) : state_.view();
+  o.send_now(setup_.self, read_job{with_rules(std::move(view), state_.rules()), next(), std::move(list)});
 }
 
 void replica::probe_for_reads(out& o) {

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/resting_clocks.hpp"
 
+#include "actors/ensure.hpp"
+#include "actors/machine_extensions.hpp"
+#include "runtime/state/machine_view.hpp"
+
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -24,6 +29,8 @@ constexpr duration checkpoint_interval_max = std::chrono::minutes{10};
 constexpr std::uint64_t rest_ms_max = std::uint64_t{1} << 42;
 /// The fastest replica's measurement counts. Clocks that NTP adjusts run fast by at most 0.05 %.
 constexpr std::uint64_t rate_margin = 1'000;
+/// A read needs no write to succeed, so it goes on with the old clock value after this time.
+constexpr duration read_waits_for_clock = milliseconds{500};
 
 /// What a restart of all replicas can lose: a second, 0.5 % of the time to the deadline, and 2 % of the rest so far. The
 /// last part adds up to at most 2 % of a TTL, however often they restart.
@@ -32,6 +39,21 @@ duration checkpoint_interval(const machine_clock& clock, duration rested) {
   const auto left_ms = clock.rests_until_ms - std::min(clock.rests_until_ms, clock.ms);
   const duration share = milliseconds{std::min(left_ms / 200, share_ms_max)};
   return std::min(checkpoint_interval_min + share + rested / 50, checkpoint_interval_max);
+}
+
+bool may_skip_clocks(const replica_view& group) {
+  return group.setup.shard && group.takes_commands() && !group.state.record().ended();
+}
+
+std::vector<command> skip_commands(const std::vector<resting_clocks::skip>& skips, command_intake& intake,
+                                   const replica_view& group) {
+  std::vector<command> commands;
+  for (const auto& skip : skips) {
+    auto body = machine_extensions::of(*group.setup.machine)
+                    .skip_clock(skip.clock, skip.to_ms, skip.rest_until_ms, group.self());
+    commands.push_back(intake.own_command(command_kind::node, payload{std::move(body)}, group));
+  }
+  return commands;
 }
 
 }  // namespace
@@ -124,6 +146,61 @@ std::optional<time_point> resting_clocks::next_due() const {
     if (r.rests())
       first = std::min(first.value_or(time_point::max()), r.due_at());
   return first;
+}
+
+void resting_clocks::observe_state(const replica_view& group, time_point now) {
+  ENSURE(group.setup.shard.has_value(), "only the clocks of a shard may rest");
+  if (group.quarantine.active()) {
+    observe({}, now);
+    observed_at_.reset();
+  } else if (std::exchange(observed_at_, group.next()) != group.next()) {
+    observe(group.setup.machine->clocks(machine_view{*group.setup.state}), now);
+  }
+}
+
+void resting_clocks::resume_before(propose& fresh, command_intake& intake, const replica_view& group,
+                                   time_point now) {
+  if (!may_skip_clocks(group) || !group.epochs.is_open())
+    return;
+  observe_state(group, now);
+  const auto skips = skip_commands(resume(now), intake, group);
+  fresh.commands.insert(fresh.commands.begin(), skips.begin(), skips.end());
+}
+
+std::optional<propose> resting_clocks::due_commands(command_intake& intake, const replica_view& group,
+                                                    time_point now) {
+  observe_state(group, now);
+  if (!may_skip_clocks(group) || !group.epochs.is_open())
+    return std::nullopt;
+  return propose{skip_commands(take_due(now), intake, group)};
+}
+
+void resting_clocks::set_wake_up(const replica_view& group, replica_out& o) const {
+  if (const auto due = next_due(); due && may_skip_clocks(group))
+    o.set_alarm(replica_timers::wake_up, std::max(*due - o.node_now(), duration{0}));
+}
+
+bool resting_clocks::hold(const query& read, const replica_view& group, const replica_out& o) {
+  ENSURE(read.linearizable, "a local read is held for a resting clock");
+  if (!may_skip_clocks(group))
+    return false;
+  observe_state(group, o.node_now());
+  if (!lags(o.node_now()))
+    return false;
+  if (held_reads_.empty())
+    held_until_ = o.now() + group.timeout(read_waits_for_clock);
+  held_reads_.push_back(read);
+  return true;
+}
+
+void resting_clocks::drop_reads(const std::vector<token>& ids) {
+  std::erase_if(held_reads_, [&](const query& q) { return std::ranges::find(ids, q.id) != ids.end(); });
+}
+
+std::vector<query> resting_clocks::release_reads(const replica_out& o) {
+  if (lags(o.node_now()) && o.now() < held_until_)
+    return {};
+  return std::exchange(held_reads_, {});
 }
 
 }  // namespace quorate

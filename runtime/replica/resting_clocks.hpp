@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/replica/command_intake.hpp"
 
 #include <map>
 
@@ -42,6 +43,23 @@ public:
   /// When `take_due` next returns a skip; nothing if no clock rests.
   [[nodiscard]] std::optional<time_point> next_due() const;
 
+  /// Observes the replica's state, once for each index. \pre the group is a shard
+  void observe_state(const replica_view& group, time_point now);
+  /// Puts the commands that make resting clocks run in front of a proposal.
+  void resume_before(propose& fresh, command_intake& intake, const replica_view& group, time_point now);
+  /// The commands for the skips that are due; nothing if this replica may not propose any. \pre the group is a shard
+  [[nodiscard]] std::optional<propose> due_commands(command_intake& intake, const replica_view& group,
+                                                    time_point now);
+  /// Before the shard sleeps: sets the alarm for the next skip.
+  void set_wake_up(const replica_view& group, replica_out& o) const;
+
+  /// Keeps a linearizable read back until the clocks have caught up. Returns whether it did.
+  [[nodiscard]] bool hold(const query& read, const replica_view& group, const replica_out& o);
+  [[nodiscard]] bool holds_reads() const { return !held_reads_.empty(); }
+  void drop_reads(const std::vector<token>& ids);
+  /// Returns the held reads once the clocks have caught up, or the reads have waited too long.
+  [[nodiscard]] std::vector<query> release_reads(const replica_out& o);
+
 private:
   /// A version of a clock that has been seen resting.
   struct rest {
@@ -63,6 +81,9 @@ private:
 
   node_id self_;
   std::map<service_id, rest> rests_;
+  std::optional<log_index> observed_at_;
+  std::vector<query> held_reads_;
+  time_point held_until_{};  ///< on the group's clock
 };
 
 }  // namespace quorate

@@ -3,6 +3,8 @@
 
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/replica/lag_meter.hpp"
+#include "runtime/replica/replica_view.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
@@ -66,6 +68,44 @@ std::optional<shard_progress> shard_duties::changed(const shard_progress& now) {
     return std::nullopt;
   reported_ = now;
   return now;
+}
+
+std::optional<shard_progress> shard_duties::take_progress(const replica_view& group, const lag_meter& lag) {
+  const auto& record = group.state.record();
+  const auto member = group.is_member();
+  track_copy(member, group.next(), group.peers);
+  const auto is_closed = group.epochs.closed_below() >= group.epoch();
+  shard_progress now{record.plan(), group.epoch(), member, is_closed, record.ended(), copying_};
+  for (const auto& one : record.members())
+    now.members.emplace_back(one.id());
+  if (group.quarantine.active())
+    now.state = group.quarantine.may_leave() ? replica_state::quarantined : replica_state::stopped;
+  else if (!member)
+    now.state = replica_state::copying;
+  else if (!lag.has_heard_majority())
+    now.state = replica_state::starting;
+  else if (!lag.has_caught_up() || group.peers.is_lagging(self_))
+    now.state = replica_state::catching_up;
+  else
+    now.state = replica_state::serving;
+  now.behind = gap.is_behind(assigned_, record, group.next(), group.peers);
+  now.load = load.figures();
+  return changed(now);
+}
+
+bool shard_duties::needs_peers(const replica_view& group, bool is_watched) const {
+  const auto& record = group.state.record();
+  // A watch on a replica that is cut off must see time pass, so that it ends.
+  return group.quarantine.active() || group.epochs.retired_below() < group.epoch() ||
+         unsettled(record, group.next(), group.peers) || (is_watched && majority_unreachable(record));
+}
+
+std::optional<wire::Change> shard_duties::next_change(const replica_view& group, time_point now) {
+  const auto& record = group.state.record();
+  if (!group.takes_commands() || !group.epochs.is_open() || assigned_.paused ||
+      (group.setup.may_follow_plan && !group.setup.may_follow_plan(*assigned_.row, record)))
+    return std::nullopt;
+  return mover.next_change(assigned_, record, group.next(), group.peers, now);
 }
 
 }  // namespace quorate

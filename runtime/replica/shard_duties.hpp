@@ -14,6 +14,9 @@
 
 namespace quorate {
 
+class lag_meter;
+struct replica_view;
+
 struct shard_replica_setup {
   shard_row row;
   epoch_id retired_below;  ///< see start_shard
@@ -43,6 +46,12 @@ public:
 
   /// Returns `now` if it differs from the progress that was last returned.
   [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
+  /// Returns the replica's progress if the reconciler has to be told of it.
+  [[nodiscard]] std::optional<shard_progress> take_progress(const replica_view& group, const lag_meter& lag);
+  /// Whether the group's condition keeps all replicas awake. `is_watched`: the feed waits for a new state.
+  [[nodiscard]] bool needs_peers(const replica_view& group, bool is_watched) const;
+  /// The step of a move that this replica has to propose now, if any.
+  [[nodiscard]] std::optional<wire::Change> next_change(const replica_view& group, time_point now);
 
   shard_mover mover;
   shard_sleep sleep;
