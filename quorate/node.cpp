@@ -9,6 +9,7 @@
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/log/crash_report.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/server/etcd_module.hpp"
 #include "runtime/server/host_process.hpp"
 #include "runtime/server/supervised_node.hpp"
 #include "runtime/setup/registered_names.hpp"
@@ -146,7 +147,8 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
     if (report)
       report(why);
   };
-  node_ = std::make_unique<supervised_node>(std::move(setup), logger, options.join_timeout, std::move(on));
+  node_ = std::make_unique<supervised_node>(std::move(setup), logger, options.join_timeout, std::move(on),
+                                            etcd::modules_of);
 
   const auto failed = node_->start();
   if (!failed) {

@@ -12,6 +12,7 @@
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/recovery/offline.hpp"
+#include "runtime/server/etcd_module.hpp"
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
@@ -40,6 +41,7 @@ constexpr timespec readiness_polled_every{0, 20'000'000};
 constexpr std::chrono::milliseconds stop_polled_every{250};
 constexpr std::chrono::seconds majority_awaited_for{5};
 constexpr std::chrono::seconds readiness_awaited_for{30};
+constexpr std::chrono::years no_further_round{10};
 /// Restarts in a row that may end without verification finding anything.
 constexpr unsigned futile_restarts_max = 3;
 
@@ -149,15 +151,15 @@ void end_stop_in_time() {
   end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
 }
 
-status start_node(running_node& node, const std::string& data_dir, start_report& report) {
+status start_node(running_node& node, const std::string& data_dir, start_report& report,
+                  const std::shared_ptr<job_thread>& timers) {
   // A slow disk can hold this thread for any time. A start may be cut short anywhere, as by a crash.
-  const job_thread::job stop_watch{std::make_shared<job_thread>(), stop_polled_every,
-                                   [&report](const std::stop_token&) -> duration {
+  const job_thread::job stop_watch{timers, stop_polled_every, [&report](const std::stop_token&) -> duration {
                                      if (!is_stop_pending())
                                        return stop_polled_every;
                                      report.stopping();
                                      end_stop_in_time();
-                                     return std::chrono::hours{24};
+                                     return no_further_round;
                                    }};
   auto failed = node.open();
   // A data directory, a cluster that is joined or a backup overrides the config file.
@@ -173,9 +175,16 @@ status start_node(running_node& node, const std::string& data_dir, start_report&
 std::optional<int> run_once(const running_node_setup& setup) {
   std::atomic<bool> stopping = false;
   // As with etcd, a member in etcd mode reports only that it serves.
-  start_report report{setup.etcd ? std::nullopt : std::optional{readiness_awaited_for}};
-  running_node node{setup, process_hooks(stopping, report)};
-  if (const auto failed = start_node(node, setup.data_dir, report)) {
+  start_report report{setup.etcd == nullptr};
+  // Native nodes are started one by one, by a unit without a timeout, so they must not wait for each other for ever.
+  const auto timers = std::make_shared<job_thread>();
+  const job_thread::job start_limit{timers, readiness_awaited_for,
+                                    [&report](const std::stop_token&) -> duration {
+                                      report.not_serving_yet();
+                                      return no_further_round;
+                                    }};
+  running_node node{setup, process_hooks(stopping, report), etcd::modules_of};
+  if (const auto failed = start_node(node, setup.data_dir, report, timers)) {
     node.stop();
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);

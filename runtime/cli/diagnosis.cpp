@@ -91,9 +91,9 @@ private:
         const auto end = std::min(reason.find(". "), reason.size());
         add({"fenced", name, name + " is fenced: " + reason.substr(0, end),
              reason.substr(std::min(end + 2, reason.size())) + "."});
-      } else if (const auto why = text_of(report.view, "reason");
-                 why.find("is loading its data") != std::string::npos) {
-        add({"membership", name, name + " is starting: " + why, "Wait until that node has loaded its data."});
+      } else if (report.view.contains("loading_peer")) {
+        add({"membership", name, name + " is starting: " + text_of(report.view, "reason"),
+             "Wait until that node has loaded its data."});
       } else if (reference_ == nullptr || !report.view.value("founded", false)) {
         const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
@@ -349,6 +349,8 @@ const node_report* reference_report(const std::vector<node_report>& reports) {
 }
 
 bool is_etcd_mode(const json& view) {
+  if (view.contains("mode"))
+    return text_of(view, "mode") == "etcd";
   return text_of(view, "name") == "etcd" &&
          std::ranges::any_of(list_of(view, "members"), [](const json& one) { return one.contains("etcd"); });
 }

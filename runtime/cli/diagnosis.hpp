@@ -25,7 +25,8 @@ struct diagnosis_limits {
 /// Returns the report with the most current view, or null if no node has joined a cluster.
 [[nodiscard]] const node_report* reference_report(const std::vector<node_report>& reports);
 
-/// Whether a response to GET /cluster has the ports and the default cluster name of etcd mode.
+/// Whether a response to GET /cluster is from a node in etcd mode. Nodes that do not state their mode are
+/// recognized by the ports and the default cluster name of that mode.
 [[nodiscard]] bool is_etcd_mode(const nlohmann::json& view);
 
 /// Returns the problems that the reports show. Outside keyspaces, there is at most one per check and node.

@@ -152,9 +152,11 @@ private:
     const auto completes_own_majority = flags_.forces_here && 2 * (up + 1) > self_.record.members_size();
     if (loading == peers_.end() || (up < 2 && !completes_own_majority))
       return std::nullopt;
-    return start_decision{action::wait, subject + " waits for " + loading->name +
-                                            ", which is loading its data and may complete a majority; stop " +
-                                            loading->name + " if it is to be given up"};
+    return start_decision{.what = action::wait,
+                          .reason = subject + " waits for " + loading->name +
+                                    ", which is loading its data and may complete a majority; stop " +
+                                    loading->name + " if it is to be given up",
+                          .loading_peer = loading->name};
   }
 
   /// The node that a new --join names may have a later history. Without it, this one would run its own.
@@ -163,7 +165,9 @@ private:
     if (self_.join_is_spent || flags_.join.find(',') != std::string::npos || target == peers_.end() ||
         !target->is_loading)
       return std::nullopt;
-    return start_decision{action::wait, "waiting to join: " + target->name + " is loading its data"};
+    return start_decision{.what = action::wait,
+                          .reason = "waiting to join: " + target->name + " is loading its data",
+                          .loading_peer = target->name};
   }
 
   [[nodiscard]] bool is_majority_empty() const {

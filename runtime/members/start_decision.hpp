@@ -87,6 +87,7 @@ struct start_decision {
   bool is_final = false;                ///< with `run`: the running node need not go on asking
   std::uint64_t history = 0;            ///< with `adopt_history`: its key
   bool spends_flags = false;            ///< with `run`: its history has a majority once it starts
+  std::string loading_peer = {};  ///< with `wait`: its name, if the node waits for a peer to load its data
 
   /// Whether a node that is running already has to start again to carry this out.
   [[nodiscard]] bool needs_restart() const {

@@ -199,6 +199,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   nlohmann::ordered_json page;
   page["name"] = facts.cluster;
   page["node"] = facts.name;
+  page["mode"] = facts.mode;
   page["disk"] = hexadecimal(facts.disk.value);
   page["boot"] = facts.boot.value;
   page["founded"] = board.founded;
@@ -208,6 +209,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["fenced"] = board.fenced;
   if (facts.is_loading)
     page["loading"] = true;
+  if (!facts.loading_peer.empty())
+    page["loading_peer"] = facts.loading_peer;
   if (facts.has_wrong_clock)
     page["wrong_clock"] = {{"offset_s", facts.clock_offset / std::chrono::seconds{1}},
                            {"corrected", facts.has_agreed_clock}};

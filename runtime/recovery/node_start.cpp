@@ -98,6 +98,8 @@ private:
   }
 
   [[nodiscard]] status carry_out(const start_decision& decision, const restore_step& restore) {
+    if (room_)
+      room_->set_loading_peer(decision.loading_peer);
     if (decision.what != action::refuse && decision.what != action::fence)
       tell(decision.what == action::wait ? severity::info : severity::warning, decision.reason);
     switch (decision.what) {

@@ -9,9 +9,6 @@
 
 namespace quorate {
 
-/// Begins the error of a node that is opening its data. Surveys depend on these words.
-inline constexpr std::string_view loading_refusal = "This node is loading its data.";
-
 /// Only a node of `member.cluster` counts, and only the node `name` unless that is empty. Blocks for a few seconds at most.
 [[nodiscard]] peer_report report_of_node(const member_to_ask& member, const std::string& name);
 

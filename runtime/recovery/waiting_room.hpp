@@ -23,6 +23,8 @@ public:
 
   /// What the node waits for, from now on.
   void say(const std::string& reason);
+  /// Names the peer that the node waits for while that loads its data; empty if there is none.
+  void set_loading_peer(const std::string& name);
   /// Why the port is not being served, if it is not.
   [[nodiscard]] const status& failed() const { return failed_; }
 
@@ -36,11 +38,13 @@ private:
   [[nodiscard]] std::string log_levels() const override { return "{}"; }
 
   [[nodiscard]] status_board::contents board() const;
+  [[nodiscard]] page_facts facts_now() const;
 
   page_facts facts_;
   status failed_;
   mutable std::mutex mutex_;
   std::string reason_ = "this node is waiting to join";
+  std::string loading_peer_;
   std::unique_ptr<http_gateway> http_;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What etcd mode adds to a node's start.
+// What etcd mode does to a node's databases, and to the settings of its roles and its port.
 // Internal header: it may change in any release.
 #pragma once
 
@@ -10,15 +10,6 @@
 #include "runtime/server/node_boot.hpp"
 
 namespace quorate {
-
-/// Moves the value of `result` into `out`, or returns its failure.
-template <class T>
-[[nodiscard]] status take_value(std::variant<T, failure> result, T& out) {
-  if (auto* failed = std::get_if<failure>(&result))
-    return std::move(*failed);
-  out = std::get<T>(std::move(result));
-  return std::nullopt;
-}
 
 /// Call `prepare` first.
 class etcd_boot {

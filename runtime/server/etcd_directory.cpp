@@ -3,8 +3,9 @@
 
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/member_folder.hpp"
+#include "runtime/recovery/node_storage.hpp"
 #include "runtime/recovery/offline.hpp"
-#include "runtime/server/etcd_boot.hpp"
+#include "runtime/server/take_value.hpp"
 #include "runtime/storage/file_owner.hpp"
 
 namespace quorate {

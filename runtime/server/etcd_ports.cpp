@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/etcd_ports.hpp"
 
-#include "runtime/server/etcd_boot.hpp"
+#include "runtime/server/take_value.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/storage/durable_files.hpp"
 
@@ -63,10 +63,17 @@ status load_etcd_certificates(booted_node& node, const etcd_mode::settings& want
   return failed ? failed : load_or_create(wanted.peer_tls, node.peer_tls);
 }
 
-status bind_etcd_ports(booted_node& node, const etcd_mode::settings& wanted) {
+status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted) {
   for (const auto& url : wanted.peer_listeners)
     if (auto failed = add_listener(node.peer_listeners, url, "other nodes", false))
       return failed;
+  if (node.self.http_port == 0)
+    return std::nullopt;
+  return take_value(listening_socket::open(node.self.http_host, node.self.http_port, "clients"),
+                    node.http_port);
+}
+
+status bind_client_urls(booted_node& node, const etcd_mode::settings& wanted) {
   for (const auto& url : wanted.client_listeners) {
     if (auto failed = add_listener(node.etcd_listeners, url, "etcd clients", true))
       return failed;
@@ -77,10 +84,7 @@ status bind_etcd_ports(booted_node& node, const etcd_mode::settings& wanted) {
   for (const auto& url : wanted.metrics_listeners)
     if (auto failed = add_listener(node.etcd_listeners, url, "metrics", false))
       return failed;
-  if (node.self.http_port == 0)
-    return std::nullopt;
-  return take_value(listening_socket::open(node.self.http_host, node.self.http_port, "clients"),
-                    node.http_port);
+  return std::nullopt;
 }
 
 std::vector<grpc_listener>
@@ -99,14 +103,6 @@ share_etcd_listeners(const booted_node& node,
   if (node.etcd_port.is_open())
     listeners.push_back({node.etcd_port.share(), streams(node.client_tls != nullptr)});
   return listeners;
-}
-
-shown_certificates certificates_shown(const booted_node& node) {
-  if (!node.etcd)
-    return {};
-  return {std::ranges::any_of(node.peer_listeners, &etcd_listener::is_encrypted),
-          node.http_port.is_open() || std::ranges::any_of(node.etcd_listeners, &etcd_listener::is_encrypted),
-          false};
 }
 
 }  // namespace quorate

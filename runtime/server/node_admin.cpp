@@ -4,8 +4,8 @@
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/recovery/backup.hpp"
-#include "runtime/recovery/etcd_export.hpp"
 #include "runtime/recovery/join.hpp"
+#include "runtime/server/backup_format.hpp"
 #include "runtime/server/node_removal.hpp"
 
 #include <algorithm>
@@ -26,10 +26,11 @@ std::vector<std::string> log_areas() {
 
 }  // namespace
 
-node_admin::node_admin(parts given)
+node_admin::node_admin(parts given, std::shared_ptr<const backup_format> other_format)
     : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve, given.calendar_ms),
       cuts_({given.storage, given.spec.machine, [this] { return parts_.host.shard_view(); },
-             std::bind_front(&node_admin::submit, this), given.calendar_ms}) {}
+             std::bind_front(&node_admin::submit, this), given.calendar_ms}),
+      other_format_(std::move(other_format)) {}
 
 void node_admin::reconfigure(reconfiguration_request request,
                              std::function<void(reconfiguration_reply)> done) {
@@ -99,10 +100,7 @@ std::function<bool(std::string&)> node_admin::backup(wire::SnapshotHead& head) c
 }
 
 std::function<bool(std::string&)> node_admin::etcd_backup(wire::SnapshotHead& head) const {
-  constexpr long running_max = 4;
-  if (etcd_backup_ticket_.use_count() > running_max)
-    return {};
-  return begin_etcd_backup(parts_.storage, parts_.spec.machine, etcd_backup_ticket_, head);
+  return other_format_ ? other_format_->begin_backup(parts_.storage, parts_.spec.machine, head) : nullptr;
 }
 
 status node_admin::set_balancer(balancers::chosen_policy policy) {

@@ -14,6 +14,8 @@
 
 namespace quorate {
 
+class backup_format;
+
 class node_admin final : public admin_backend {
 public:
   /// The edge ID in the tokens of reconfigurations and of changes to keyspaces.
@@ -30,6 +32,9 @@ public:
     std::function<std::uint64_t()> calendar_ms = wall_clock_ms;  ///< dates backups and restores
   };
 
+  /// `other_format` serves `etcd_backup`, and may be null.
+  node_admin(parts given, std::shared_ptr<const backup_format> other_format);
+  /// The same with the format of the etcd module; defined in runtime/standard_node.cpp.
   explicit node_admin(parts given);
 
   void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
@@ -59,8 +64,7 @@ private:
   parts parts_;
   node_shard_backups backups_;
   node_cuts cuts_;
-  const std::shared_ptr<void> etcd_backup_ticket_ =
-      std::make_shared<char>();  ///< each running one has a copy
+  const std::shared_ptr<const backup_format> other_format_;
   std::mutex mutex_;
   std::map<token, reply_handler> pending_;
   std::uint64_t last_number_ = 0;

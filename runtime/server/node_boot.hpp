@@ -12,6 +12,7 @@
 
 namespace quorate {
 
+class backup_format;
 class etcd_boot;
 
 /// A socket of the etcd port, or one for peers in etcd mode.
@@ -23,7 +24,7 @@ struct etcd_listener {
   std::string place = {};      ///< "host:port" as bound, or the path of a Unix socket
 };
 
-/// The resources and settings that a node's roles start from.
+/// The resources and settings that a node's roles start from. Only the etcd module uses the fields about etcd.
 struct booted_node {
   cluster_spec spec;  ///< with the settings fixed at bootstrap
   node_spec self;
@@ -51,6 +52,9 @@ struct booted_node {
 
 /// Locks the data directory, binds the ports, opens the databases, and joins or restores if requested.
 /// It writes nothing until it holds the lock and all ports. Errors: as for `running_node::start`.
+[[nodiscard]] status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks,
+                               const node_modules& modules);
+/// The same with the etcd module; defined in runtime/standard_node.cpp.
 [[nodiscard]] status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks);
 
 /// Lowers a flush threshold by up to a quarter, depending on the node. Replicas write the same bytes at the same time, so with

@@ -3,16 +3,15 @@
 
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
-#include "runtime/edges/etcd/gateway.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/observe/console_feed.hpp"
-#include "runtime/observe/etcd_metrics.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/history_status.hpp"
+#include "runtime/server/member_status.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/version/version.hpp"
 
@@ -38,23 +37,6 @@ health_check certificate_check(const std::vector<certificate_expiry>& certificat
   return {"certificate"};
 }
 
-time_counts sum_of(const time_counts& a, const time_counts& b) {
-  auto counts = a.counts();
-  for (std::size_t i = 0; i < counts.size(); ++i)
-    counts[i] += b.counts()[i];
-  return {counts, a.sum() + b.sum()};
-}
-
-/// Adds the figures that are reported for both ports together.
-void add_write_figures(http_traffic& all, const etcd_traffic& etcd) {
-  all.writes = sum_of(all.writes, etcd.writes);
-  all.refused += etcd.refused;
-  all.gaps = sum_of(all.gaps, etcd.gaps);
-  all.open_gap = std::max(all.open_gap, etcd.open_gap);
-  all.recent_gap = std::max(all.recent_gap, etcd.recent_gap);
-  all.longest_gap = std::max(all.longest_gap, etcd.longest_gap);
-}
-
 /// Counts the reads of data that were answered, including those that found no key.
 std::uint64_t http_reads_in(const http_traffic& traffic) {
   std::uint64_t reads = 0;
@@ -69,41 +51,10 @@ std::uint64_t http_reads_in(const http_traffic& traffic) {
   return reads;
 }
 
-void add_etcd_calls(figures_sampler::counters& totals, const etcd_traffic& etcd) {
-  for (const auto& [name, method] : etcd.methods)
-    for (const auto& [code, count] : method.codes) {
-      totals.etcd_requests += count;
-      totals.reads += name == "etcdserverpb.KV/Range" && code == "OK" ? count : 0;
-    }
-}
-
 page_facts with_recovered_index(page_facts facts, const node_storage& storage) {
   if (const auto saved = storage.bootstrap(); saved && saved->founding().forced() > 0)
     facts.recovered_index = saved->founding().forced_at();
   return facts;
-}
-
-node_status status_of_node(const wire::Member& record, bool votes, const status_board::contents& board,
-                           node_id self, const cluster_spec& spec) {
-  node_status node{node_id{record.id()}, disk_id{record.disk()}, record.name(),
-                   record.address(),     record.etcd(),          votes};
-  // A node publishes its addresses shortly after it has started.
-  if (const auto* configured = spec.find(node.name)) {
-    if (node.peer_address.empty())
-      node.peer_address = address_of(*configured);
-    if (node.etcd_address.empty())
-      node.etcd_address = etcd_address_of(*configured);
-  }
-  if (node.id == self) {
-    node.reachable = true;
-    node.disk_full = board.peers.disk >= disk_level::full;
-    node.state_differs = !board.replica.quarantine.empty();
-  } else if (const auto peer = board.peers.peers.find(node.id); peer != board.peers.peers.end()) {
-    node.reachable = peer->second.reachable;
-    node.disk_full = peer->second.disk >= disk_level::full;
-    node.state_differs = board.replica.not_served_by.contains(node.id);
-  }
-  return node;
 }
 
 }  // namespace
@@ -148,6 +99,11 @@ void node_monitor::instrument(node_host_setup& setup) {
   };
   setup.mark = [this](const mark_effect& m, time_point now) { tracer_.stages().mark(m, now); };
   setup.traced = [this](const std::vector<traced_batch>& batches) { tracer_.add_votes(batches); };
+}
+
+void node_monitor::observe(const observed& parts, std::vector<port_figures> ports) {
+  parts_ = parts;
+  ports_ = std::move(ports);
 }
 
 page_facts node_monitor::facts() const {
@@ -294,18 +250,26 @@ std::string node_monitor::sampled_metrics() const {
   std::unique_lock lock{mutex_};
   auto http = sampled_;
   lock.unlock();
-  return metrics_with(std::move(http), parts_.etcd != nullptr);
+  const auto all = metric_facts_with(std::move(http));
+  auto page = metrics_page(all);
+  for (const auto& port : ports_)
+    page += port.own_series(all);
+  return page;
 }
 
-std::string node_monitor::metrics_with(http_traffic http, bool with_etcd_names) const {
+std::string node_monitor::metrics() const {
+  return metrics_page(metric_facts_with(parts_.http->traffic()));
+}
+
+metric_facts node_monitor::metric_facts_with(http_traffic http) const {
   metric_facts f;
   f.page = facts();
   f.board = parts_.host->figures();
   f.version = version;
   f.ready = std::ranges::all_of(readiness(f.board), [](const health_check& c) { return c.fault.empty(); });
   f.http = std::move(http);
-  if (parts_.etcd != nullptr)
-    add_write_figures(f.http, f.etcd.emplace(parts_.etcd->traffic()));
+  for (const auto& port : ports_)
+    port.add_to_metrics(f);
   f.client_commands = client_commands_->get();
   f.measures = measures_.get();
   f.journal_syncs = storage_.journal->syncs();
@@ -335,7 +299,7 @@ std::string node_monitor::metrics_with(http_traffic http, bool with_etcd_names) 
   f.process = read_process_figures();
   if (parts_.state_writes != nullptr)
     f.state_writes = parts_.state_writes->get();
-  return metrics_page(f) + (with_etcd_names ? etcd_metrics_page(f) : "");
+  return f;
 }
 
 std::vector<std::pair<std::string, double>> node_monitor::machine_figures() const {
@@ -376,24 +340,21 @@ wire::Figures node_monitor::gauges(const status_board::contents& board) {
 void node_monitor::sample(const http_traffic& traffic) {
   log_.refresh_levels();
   parts_.host->set_trace(log_.enabled(severity::trace));
-  auto all = traffic;
-  const auto calls = parts_.etcd != nullptr ? parts_.etcd->traffic(true) : etcd_traffic{};
-  if (parts_.etcd != nullptr) {
-    add_write_figures(all, calls);
-    for (const auto& [code, count] : calls.commands)
-      all.commands[code] += count;
+  if (!ports_.empty()) {
     const std::lock_guard lock{mutex_};
     sampled_ = traffic;
   }
+  auto all = traffic;
   figures_sampler::counters now{std::chrono::steady_clock::now(), all, client_commands_->get(),
                                 storage_.journal->syncs(), read_process_figures(false)};
   if (parts_.certificates != nullptr && !parts_.certificates->expiries().empty())
     now.certificate_left = parts_.certificates->left();
   const auto board = parts_.host->figures();
   now.reads = http_reads_in(traffic);
-  add_etcd_calls(now, calls);
   now.gauges = gauges(board);
-  now.gauges.set_watches(static_cast<std::uint32_t>(traffic.streams + calls.watchers));
+  now.gauges.set_watches(static_cast<std::uint32_t>(traffic.streams));
+  for (const auto& port : ports_)
+    port.add_to_sample(all, now);
   if (sampler_.add(now)) {
     parts_.host->tell_figures(sampler_.latest());
     show_figures(*console_, facts_.name, sampler_.latest(), board);

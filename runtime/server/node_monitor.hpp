@@ -14,6 +14,7 @@
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/actor_survey.hpp"
+#include "runtime/server/port_figures.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
 #include "runtime/tls/tls_watch.hpp"
@@ -38,7 +39,7 @@ class history_watch;
 /// It is created before the parts that it observes, because they record into it from their first moment.
 class node_monitor final : public monitor_backend {
 public:
-  /// None of these is null, except the certificates without TLS and `etcd` without that port.
+  /// None of these is null, except the certificates without TLS, and `etcd`.
   struct observed {
     node_host* host = nullptr;
     const transport* network = nullptr;
@@ -63,7 +64,9 @@ public:
   /// Makes the roles record their measurements here.
   void instrument(node_host_setup& setup);
   /// Call it before the node accepts connections.
-  void observe(const observed& parts) { parts_ = parts; }
+  void observe(const observed& parts, std::vector<port_figures> ports);
+  /// The same with the figures of `parts.etcd`, if it is set; defined in runtime/standard_node.cpp.
+  void observe(const observed& parts);
   /// Fails the readiness check from now on. Thread-safe.
   void set_stopping() { stopping_ = true; }
   /// An empty `reason` withdraws the report. Thread-safe.
@@ -79,7 +82,7 @@ public:
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] cluster_status executed_status() const override;
   [[nodiscard]] std::uint64_t state_bytes() const override;
-  [[nodiscard]] std::string metrics() const override { return metrics_with(parts_.http->traffic()); }
+  [[nodiscard]] std::string metrics() const override;
   [[nodiscard]] std::string sampled_metrics() const override;
   [[nodiscard]] std::string actor_status() const override;
   [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
@@ -94,7 +97,7 @@ public:
 
 private:
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
-  [[nodiscard]] std::string metrics_with(http_traffic http, bool with_etcd_names = false) const;
+  [[nodiscard]] metric_facts metric_facts_with(http_traffic http) const;
   [[nodiscard]] cluster_status status_on(const status_board::contents& board) const;
   /// The figures for consoles that are not rates.
   [[nodiscard]] wire::Figures gauges(const status_board::contents& board);
@@ -113,6 +116,7 @@ private:
   const actor_survey actors_{*machine_, storage_};
   node_logger& log_;
   observed parts_;
+  std::vector<port_figures> ports_;
   std::atomic<bool> stopping_ = false;
   mutable std::atomic<bool> was_ready_ = false;
   std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node

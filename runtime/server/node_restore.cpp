@@ -2,7 +2,7 @@
 #include "runtime/server/node_restore.hpp"
 
 #include "runtime/backup/cluster_snapshot.hpp"
-#include "runtime/recovery/etcd_import.hpp"
+#include "runtime/server/backup_format.hpp"
 #include "runtime/server/restored_effects.hpp"
 #include "runtime/storage/durable_files.hpp"
 
@@ -60,17 +60,17 @@ status read_until_stopped(backups::snapshot_reading reading, const snapshot_sink
 status restore_from(const std::string& source, const booted_node& node, const running_node_setup& setup,
                     const known_names& known, const node_hooks& hooks,
                     const std::function<void(const std::string&)>& progress,
-                    const std::function<status()>& before_commit) {
+                    const std::function<status()>& before_commit, const backup_format* other_format) {
   const auto origin = setup.restore.empty() ? automatic_restore : std::string_view{};
   const auto confirm = [&]() -> status {
     const auto refusal = before_commit ? before_commit() : std::nullopt;
     return refusal ? erase_unfinished_restore(node.storage).value_or(*refusal) : status{};
   };
-  if (const auto saved = node.storage.bootstrap();
-      saved && saved->phase() == wire::Hello::BLANK && is_etcd_database(source))
-    return restore_etcd_backup(
-        node.storage, {source, node.spec, true, [&] { return restore_may_continue(hooks); }, progress},
-        *hooks.log, confirm, origin);
+  if (const auto saved = node.storage.bootstrap(); saved && saved->phase() == wire::Hello::BLANK &&
+                                                   other_format != nullptr &&
+                                                   other_format->recognizes(source))
+    return other_format->restore({node.storage, node.spec, source, origin, *hooks.log,
+                                  [&] { return restore_may_continue(hooks); }, progress, confirm});
   const auto read = [&](const snapshot_sink& sink) {
     return read_until_stopped({source, setup.backup_key_file}, sink, hooks, progress);
   };

@@ -8,8 +8,9 @@
 
 namespace quorate {
 
-/// Makes an empty node the only member of a cluster with the state in `source`: a snapshot file, an etcd database, or a
-/// target of `quorate backup`. It starts over after an interrupted restore; see also `erase_unfinished_restore`.
+/// Makes an empty node the only member of a cluster with the state in `source`: a snapshot file, a target of
+/// `quorate backup`, or a file of `other_format`. It starts over after an interrupted restore; see also
+/// `erase_unfinished_restore`.
 ///
 /// Both functions may be null, and run on the caller's thread. `progress` gets a line for people. `before_commit` is called
 /// once, when all rows are stored and verified. If it fails, the directory becomes empty again, and its failure is returned.
@@ -18,6 +19,7 @@ namespace quorate {
                                   const running_node_setup& setup, const known_names& known,
                                   const node_hooks& hooks,
                                   const std::function<void(const std::string&)>& progress,
-                                  const std::function<status()>& before_commit);
+                                  const std::function<status()>& before_commit,
+                                  const backup_format* other_format = nullptr);
 
 }  // namespace quorate

@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/running_node.hpp"
 
-#include "runtime/edges/etcd/gateway.hpp"
-#include "runtime/edges/grpc/grpc_server.hpp"
 #include "runtime/edges/http/http_backend.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
-#include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
-#include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/capacity_meter.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/console_files.hpp"
-#include "runtime/server/etcd_boot.hpp"
-#include "runtime/server/etcd_ports.hpp"
 #include "runtime/server/failure_latch.hpp"
 #include "runtime/server/former_peers.hpp"
 #include "runtime/server/latched_store.hpp"
@@ -25,9 +18,10 @@
 #include "runtime/server/node_admin.hpp"
 #include "runtime/server/node_boot.hpp"
 #include "runtime/server/node_data.hpp"
+#include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
+#include "runtime/server/part_settings.hpp"
 #include "runtime/server/peer_addresses.hpp"
-#include "runtime/server/peer_gate.hpp"
 #include "runtime/server/scale_down.hpp"
 #include "runtime/server/start_watch.hpp"
 #include "runtime/server/stopped_groups.hpp"
@@ -47,13 +41,8 @@ namespace quorate {
 namespace {
 
 constexpr std::chrono::milliseconds step_aside_within{1'000};
-constexpr edge_id http_edge{0};
 /// With this many commands, the fixed costs of a batch are a small part of the whole.
 constexpr std::uint64_t gathered_commands = 64;
-
-transport_peer peer_of(const node_spec& n) {
-  return {.id = n.id, .name = n.name, .host = n.host, .port = n.port};
-}
 
 /// Removes the parts for one edge and returns them in their order.
 std::vector<feed_part> take_parts_of(std::vector<feed_part>& parts, edge_id edge) {
@@ -69,13 +58,17 @@ std::vector<feed_part> take_parts_of(std::vector<feed_part>& parts, edge_id edge
 /// Creates a node's parts and connects them. A part may use those that are declared before it.
 class running_node::assembly {
 public:
-  assembly(running_node_setup setup, node_hooks hooks)
-      : setup_(std::move(setup)), hooks_(std::move(hooks)), log_(*hooks_.log), failure_(hooks_.fatal) {
+  assembly(running_node_setup setup, node_hooks hooks, module_factory modules)
+      : setup_(std::move(setup)), hooks_(std::move(hooks)), log_(*hooks_.log), failure_(hooks_.fatal),
+        modules_(modules(setup_)) {
+    ENSURE(modules_.mode != nullptr, "a node has no start mode");
     hooks_.damaged = [this, report = std::move(hooks_.damaged)](const std::string& why) {
       report(why);
       failure_.set();
     };
   }
+  /// The ports use most of the other parts.
+  ~assembly() { modules_.ports.clear(); }
 
   status open();
   status start();
@@ -89,13 +82,10 @@ private:
   [[nodiscard]] status start_parts();
   void create_actor_system();
   [[nodiscard]] std::unique_ptr<tls_watch> watch_certificates(const std::shared_ptr<tls_context>& tls);
-  void guard_etcd_peers(transport_setup& network);
-  /// While this node joins: the peer's entry in --initial-cluster, where a renamed member has its new name.
-  [[nodiscard]] const node_spec* join_contact(const std::string& history) const;
-  [[nodiscard]] status start_etcd_port();
+  void start_access_control(const std::shared_ptr<const state_machine>& machine);
   [[nodiscard]] status create_transport();
-  [[nodiscard]] http_options gateway_options();
-  void create_etcd_gateway();
+  void connect_ports();
+  [[nodiscard]] status start_servers();
   void start_roles(const http_options& http);
   void connect_replies(node_host_setup& host);
   void watch_disks();
@@ -111,17 +101,15 @@ private:
   std::optional<status> opened_;
   bool stopped_ = false;
 
+  node_modules modules_;
   booted_node boot_;
-  std::uint64_t lineage_ = 0;  ///< changes with each restore or forced recovery
   std::unique_ptr<latched_store> state_;
   std::unique_ptr<cluster_clock> clock_;
   std::shared_ptr<history_watch> history_;
   std::unique_ptr<node_monitor> monitor_;
   std::unique_ptr<node_access> access_;
   std::unique_ptr<tls_watch> certificates_;
-  std::unique_ptr<tls_watch> client_certificates_;  ///< these two are null outside etcd mode
-  std::unique_ptr<peer_gate> peers_;
-  stream_factory peer_tls_streams_;
+  std::unique_ptr<tls_watch> client_certificates_;  ///< null unless clients have their own
   caf::actor_system_config config_;
   std::unique_ptr<caf::actor_system> system_;
   std::shared_ptr<links> links_;
@@ -131,8 +119,6 @@ private:
   std::unique_ptr<disk_watch> disks_;
   std::unique_ptr<node_data> data_;
   std::unique_ptr<node_admin> admin_;
-  std::unique_ptr<grpc_server> grpc_;  ///< null unless the node serves the etcd API
-  std::unique_ptr<etcd::gateway> etcd_;
   std::unique_ptr<http_gateway> http_;
   std::unique_ptr<start_watch> start_watch_;
   std::unique_ptr<scale_down> scale_down_;
@@ -147,7 +133,7 @@ status running_node::assembly::guarded(const std::function<status()>& step) {
 status running_node::assembly::open() {
   if (opened_.has_value())
     return *opened_;
-  return opened_.emplace(guarded([this] { return boot_node(boot_, setup_, hooks_); }));
+  return opened_.emplace(guarded([this] { return boot_node(boot_, setup_, hooks_, modules_); }));
 }
 
 status running_node::assembly::start() {
@@ -163,36 +149,21 @@ status running_node::assembly::start_parts() {
     setup_.machine = find_machine(spec.machine)->make;
   const std::shared_ptr<const state_machine> machine = setup_.machine();
   const auto bootstrap = storage.bootstrap().value_or(wire::Hello{});
-  lineage_ = bootstrap.founding().lineage();
+  const auto lineage = bootstrap.founding().lineage();
   auto facts = static_facts(spec, boot_.self, *storage.disk);
-  facts.lineage = lineage_;
+  facts.lineage = lineage;
   facts.empty = bootstrap.phase() != wire::Hello::FOUNDED;
+  facts.mode = modules_.mode->describe().name;
   monitor_ = std::make_unique<node_monitor>(spec, std::move(facts), storage, machine, log_);
-  const auto level = [this] {
-    const auto record = host_->figures().replica.epoch;
-    return record ? record->level() : 0U;
-  };
   clock_ = std::make_unique<cluster_clock>(storage.disk->disk(), log_);
-  token_clock calendar;
-  calendar.now_ms = std::bind_front(&cluster_clock::now_ms, clock_.get());
-  calendar.passed_ms = std::bind_front(&cluster_clock::passed_ms, clock_.get());
-  access_ = std::make_unique<node_access>(
-      spec, storage, machine, level, monitor_->timeline(), log_, [this] { return host_->shard_view(); },
-      boot_.etcd && boot_.etcd->settings().requires_certificates(), std::move(calendar));
-  access_->guard_connections(boot_.tls);
-  certificates_ = watch_certificates(boot_.peer_tls);
-  if (boot_.client_tls != boot_.peer_tls)
-    client_certificates_ = watch_certificates(boot_.client_tls);
-  if (boot_.etcd) {
-    const auto& flags = boot_.etcd->settings();
-    access_->control()->renewer().set_login_lifetime(flags.token_lifetime, flags.has_jwt);
-    access_->control()->use_etcd_certificates();
-  }
+  start_access_control(machine);
   create_actor_system();
   if (auto failed = create_transport())
     return failed;
 
-  const auto options = gateway_options();
+  auto options = http_options_of(boot_, lineage);
+  if (boot_.client_tls)
+    options.streams = boot_.client_tls->streams_for_anybody(access_->refusal_recorder("gateway"));
   watch_disks();
   start_roles(options);
   if (!history_->fence().empty())
@@ -204,48 +175,73 @@ status running_node::assembly::start_parts() {
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
-  if (boot_.serves_etcd)
-    create_etcd_gateway();
-  const auto shown = certificates_shown(boot_);
-  monitor_->observe({host_.get(), network_.get(), links_.get(), http_.get(), disks_.get(),
-                     shown.to_peers ? certificates_.get() : nullptr, &access_->audit(), etcd_.get(),
-                     shown.to_clients ? client_certificates_.get() : nullptr, &state_->write_times(),
-                     history_.get(), clock_.get(), !shown.are_shared});
+  connect_ports();
+  if (auto failed = start_servers())
+    return failed;
+  scale_down_ = std::make_unique<scale_down>(
+      scale_down::parts{setup_.spec, *host_, *admin_, *history_, *monitor_, log_}, *storage.journal);
+  start_watch_ = std::make_unique<start_watch>(boot_.start, *host_,
+                                               [this] { request_restart("restarting to join the cluster"); });
+  return std::nullopt;
+}
 
+void running_node::assembly::start_access_control(const std::shared_ptr<const state_machine>& machine) {
+  const auto level = [this] {
+    const auto record = host_->figures().replica.epoch;
+    return record ? record->level() : 0U;
+  };
+  token_clock calendar;
+  calendar.now_ms = std::bind_front(&cluster_clock::now_ms, clock_.get());
+  calendar.passed_ms = std::bind_front(&cluster_clock::passed_ms, clock_.get());
+  access_ = std::make_unique<node_access>(
+      boot_.spec, boot_.storage, machine, level, monitor_->timeline(), log_,
+      [this] { return host_->shard_view(); }, modules_.mode->describe().requires_certificates,
+      std::move(calendar));
+  access_->guard_connections(boot_.tls);
+  certificates_ = watch_certificates(boot_.peer_tls);
+  if (boot_.client_tls != boot_.peer_tls)
+    client_certificates_ = watch_certificates(boot_.client_tls);
+  modules_.mode->configure_access(*access_);
+}
+
+void running_node::assembly::connect_ports() {
+  std::vector<port_figures> figures;
+  figures.reserve(modules_.ports.size());
+  for (const auto& port : modules_.ports)
+    figures.push_back(port->connect({boot_, hooks_, *data_, *admin_, *monitor_, *access_}));
+  const auto shown = modules_.mode->certificates_shown(boot_);
+  monitor_->observe({.host = host_.get(),
+                     .network = network_.get(),
+                     .links = links_.get(),
+                     .http = http_.get(),
+                     .disks = disks_.get(),
+                     .certificates = shown.to_peers ? certificates_.get() : nullptr,
+                     .audit = &access_->audit(),
+                     .client_certificates = shown.to_clients ? client_certificates_.get() : nullptr,
+                     .state_writes = &state_->write_times(),
+                     .history = history_.get(),
+                     .clock = clock_.get(),
+                     .certificates_are_for_peers = !shown.are_shared},
+                    std::move(figures));
+}
+
+status running_node::assembly::start_servers() {
+  const auto guard = std::bind_front(&failure_latch::guard, &failure_);
   const auto serves_http = boot_.http_port.is_open();
   auto failed = http_->bind(std::move(boot_.http_port));
-  for (auto& port : boot_.peer_listeners) {
-    ENSURE(!port.is_encrypted || peer_tls_streams_, "an https peer URL has no certificate");
-    network_->accept_on(std::move(port.socket), port.is_encrypted ? peer_tls_streams_ : plain_streams);
-  }
+  modules_.mode->accept_peers(*network_, boot_);
   if (!failed)
     failed = network_->start();
   if (!failed)
-    failed = http_->start(std::bind_front(&failure_latch::guard, &failure_));
-  if (!failed && grpc_)
-    failed = start_etcd_port();
+    failed = http_->start(guard);
+  for (const auto& port : modules_.ports)
+    if (!failed)
+      failed = port->start(boot_, guard);
   if (!failed && serves_http)
     log_.write(severity::info, "node",
                "serves clients on " + endpoint(boot_.self.http_host, boot_.self.http_port) +
                    ", other nodes on " + endpoint(boot_.self.listen_host, boot_.self.listen_port));
-  if (!failed)
-    scale_down_ = std::make_unique<scale_down>(
-        scale_down::parts{setup_.spec, *host_, *admin_, *history_, *monitor_, log_}, *storage.journal);
-  if (!failed)
-    start_watch_ = std::make_unique<start_watch>(
-        boot_.start, *host_, [this] { request_restart("restarting to join the cluster"); });
   return failed;
-}
-
-status running_node::assembly::start_etcd_port() {
-  auto listeners = share_etcd_listeners(boot_, access_->refusal_recorder("etcd"));
-  // The ports must close when the server stops.
-  boot_.etcd_port = {};
-  boot_.etcd_listeners.clear();
-  if (auto failed = grpc_->start_on(std::move(listeners), std::bind_front(&failure_latch::guard, &failure_)))
-    return failed;
-  log_.write(severity::info, "node", "serves the etcd API on " + boot_.etcd_addresses);
-  return std::nullopt;
 }
 
 std::unique_ptr<tls_watch>
@@ -273,40 +269,13 @@ void running_node::assembly::create_actor_system() {
 }
 
 status running_node::assembly::create_transport() {
-  const auto& self = boot_.self;
-  const auto& [disk, journal, state, shards] = boot_.storage;
-  transport_setup t;
-  std::vector<node_id> ids;
-  for (const auto& n : boot_.spec.nodes) {
-    ids.push_back(n.id);
-    if (n.id != self.id && n.name != self.name)
-      t.others.emplace_back(peer_of(n)).policy = configured_policy(boot_.spec, self, n);
-  }
-  t.links = links_ = std::make_shared<links>(self.id, ids, boot_.spec.limits.link_bytes);
-  t.cluster = boot_.spec.name;
-  t.self = peer_of(self);
-  t.listen_host = self.listen_host;
-  t.listen_port = self.listen_port;
-  t.disk = disk->disk();
-  t.boot = disk->boot();
+  auto t = transport_setup_of(boot_);
+  links_ = t.links;
   t.accounts = monitor_->accounts();
   t.log = [this](severity level, const std::string& line) { log_.write(level, "transport", line); };
   t.fatal = std::bind_front(&failure_latch::fail, &failure_);
-  if (boot_.tls)
-    t.streams = boot_.tls->streams(access_->refusal_recorder("transport"),
-                                   std::bind_front(&node_access::identity_of_token, access_.get()));
-  if (boot_.etcd)
-    guard_etcd_peers(t);
-
-  wire::DirectoryPoint start;
-  start.set_boot(disk->boot().value);
-  start.set_nonce(random_number());
-  start.set_commits(journal->durable_commits());
-  wire::NodeStanding configured;
-  configured.set_node_pattern(setup_.spec.node_pattern);
-  configured.set_node_count(static_cast<std::uint32_t>(setup_.spec.nodes.size()));
   history_ = std::make_shared<history_watch>(
-      journal, start,
+      boot_.storage.journal, starting_point_of(boot_.storage),
       history_watch::hooks{
           [this](std::vector<journal_op> rows, bool sync) { host_->save(std::move(rows), sync); },
           [this] {
@@ -315,7 +284,14 @@ status running_node::assembly::create_transport() {
           },
           [this](const std::string& line) { log_.write(severity::error, "node", line); },
           std::bind_front(&cluster_clock::heard, clock_.get())},
-      history_arbiter{disk->disk(), configured});
+      history_arbiter{t.disk, configured_standing(setup_.spec)});
+  // No peer connects before `host_` and `admin_` exist.
+  modules_.mode->guard_peers(t, boot_,
+                             {*access_, *history_, [this] { return host_->figures().founded; },
+                              [this](cluster_wish change) {
+                                admin_->reconfigure({std::move(change), boot_.spec.timeouts.request},
+                                                    [](const reconfiguration_reply&) {});
+                              }});
   t.describe_history = std::bind_front(&history_watch::describe, history_);
   t.check_history = std::bind_front(&history_watch::check, history_);
   t.on_hello_round = [this] {
@@ -330,111 +306,14 @@ status running_node::assembly::create_transport() {
     return failed;
 
   network_ = std::make_unique<transport>(*system_, std::move(t));
-  network_->listen(std::move(boot_.peer_port));
   return std::nullopt;
-}
-
-void running_node::assembly::guard_etcd_peers(transport_setup& network) {
-  // No peer connects before `admin_` exists. A node repeats its request until it is admitted.
-  peers_ = std::make_unique<peer_gate>(boot_.spec, boot_.etcd->plan(), [this](const wire::Change& change) {
-    admin_->reconfigure({{.what = cluster_wish::kind::listing, .listing_change = change.SerializeAsString()},
-                         boot_.spec.timeouts.request},
-                        [](const reconfiguration_reply&) {});
-  });
-  peers_->update(boot_.members_at_join);
-  peers_->update(boot_.storage.epoch().value_or(boot_.members_at_join));
-  network.check_peer = [this](const peer_hello& hello, const std::string& principal) {
-    if (peer_gate::have_forked(history_->describe(hello.disk), hello.history)) {
-      history_->note_rival(hello.name, hello.history);
-      return std::string{"a restore, a new bootstrap or --force-new-cluster has separated it from this "
-                         "member. Stop the side that is not to be kept"};
-    }
-    // With a majority, this node learns of new members from those that it knows.
-    const auto ahead = history_->hears_majority() ? std::nullopt : history_->standing_if_ahead(hello.history);
-    const auto* contact = join_contact(hello.history);
-    return peers_->check({contact != nullptr ? contact->name : hello.name, hello.disk, principal,
-                          hello.refused ? "" : hello.join, ahead ? ahead->address() : ""});
-  };
-  network.id_if_renamed = [this](const std::string& history) {
-    const auto* contact = join_contact(history);
-    return contact != nullptr ? std::optional{contact->id} : std::nullopt;
-  };
-  network.join = boot_.etcd->join_request();
-  network.serves_clients = false;
-  network.opens_port = false;
-  if (!boot_.peer_tls)
-    return;
-  peer_tls_streams_ = boot_.peer_tls->streams(access_->refusal_recorder("transport"));
-  const auto listens_with_tls = std::ranges::any_of(boot_.peer_listeners, &etcd_listener::is_encrypted);
-  network.streams_to = [this, listens_with_tls](const std::string& name, std::uint64_t attempt) {
-    return peers_->dials_with_tls(name, attempt, listens_with_tls) ? peer_tls_streams_ : plain_streams;
-  };
-}
-
-const node_spec* running_node::assembly::join_contact(const std::string& history) const {
-  wire::History theirs;
-  if (boot_.etcd->join_request().empty() || host_->figures().founded || !theirs.ParseFromString(history))
-    return nullptr;
-  for (const auto& node : boot_.spec.nodes)
-    if (node.id != boot_.self.id && endpoint(node.host, node.port) == theirs.standing().address())
-      return &node;
-  return nullptr;
-}
-
-http_options running_node::assembly::gateway_options() {
-  using std::chrono::milliseconds;
-  const auto& spec = boot_.spec;
-  http_options options;
-  options.node = boot_.self.name;
-  options.edge = http_edge;
-  options.restricted = is_restricted(spec, boot_.self);
-  options.lineage = lineage_ == 0 ? "" : hexadecimal(lineage_);
-  options.connections_max = boot_.files.connections;
-  options.streams_max = spec.limits.streams;
-  options.turned_away_max = boot_.files.turned_away;
-  options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
-  options.answer_timeout = std::chrono::duration_cast<milliseconds>(spec.timeouts.request);
-  options.requests_in_flight_max = spec.limits.requests_in_flight;
-  options.pages = http_pages();
-  options.converted_aside_above = 64 * 1024;
-  options.repeats_reads = true;
-  options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
-  options.trace_ratio = spec.observe.trace_ratio;
-  if (spec.observe.metrics_open)
-    options.open_page = "/metrics";
-  if (boot_.client_tls)
-    options.streams = boot_.client_tls->streams_for_anybody(access_->refusal_recorder("gateway"));
-  return options;
-}
-
-void running_node::assembly::create_etcd_gateway() {
-  const auto& spec = boot_.spec;
-  etcd::options settings;
-  settings.tls = boot_.tls && spec.tls.clients;
-  settings.metrics_open = spec.observe.metrics_open;
-  settings.limits.in_flight_max = spec.limits.requests_in_flight;
-  settings.request_timeout = spec.timeouts.request;
-  settings.trace_ratio = spec.observe.trace_ratio;
-  settings.suspect_timeout = spec.timeouts.suspect;
-  settings.progress_interval = spec.etcd.progress;
-  settings.slow_request = spec.observe.slow_request;
-
-  grpc_options port;
-  port.connections_max = boot_.files.etcd_connections;
-  port.warn = [this](const std::string& line) { log_.write(severity::warning, "etcd", line); };
-  settings.on_removed = hooks_.removed;
-  if (boot_.etcd)
-    boot_.etcd->configure(settings, port);
-  grpc_ = std::make_unique<grpc_server>(std::move(port));
-  etcd_ = std::make_unique<etcd::gateway>(*grpc_, settings, *data_, *admin_, *monitor_);
 }
 
 void running_node::assembly::start_roles(const http_options& http) {
   const auto& [disk, journal, state, shards] = boot_.storage;
   node_host_setup h;
   h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
-  if (boot_.etcd)
-    boot_.etcd->configure(h.node);
+  modules_.mode->configure_roles(h.node);
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
   state_ = std::make_unique<latched_store>(*state, failure_);
   h.node.state = state_.get();
@@ -484,25 +363,25 @@ void running_node::assembly::start_roles(const http_options& http) {
                                                        setup_.machine(), std::move(planning)});
   access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
   admin_ = std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_,
-                                                          access_->control()->setup().clock.now_ms});
+                                                          access_->control()->setup().clock.now_ms},
+                                        modules_.other_format);
 }
 
-// The gateway and `admin_` are created after the roles, but nothing arrives here before they have sent a request.
+// The servers and `admin_` are created after the roles, but nothing arrives here before they have sent a request.
 void running_node::assembly::connect_replies(node_host_setup& host) {
   host.replies = setup_.replies;
   host.replies.add(http_edge,
                    [this](std::vector<client_reply> replies) { http_->answer(std::move(replies)); });
   host.replies.add(node_admin::edge,
                    [this](const std::vector<client_reply>& replies) { admin_->deliver(replies); });
-  if (boot_.serves_etcd)
-    host.replies.add(etcd::gateway_edge,
-                     [this](std::vector<client_reply> replies) { etcd_->answer(std::move(replies)); });
+  for (const auto& port : modules_.ports)
+    host.replies.add(port->edge(), std::bind_front(&client_port::answer, port.get()));
   host.feeds = [this](std::vector<feed_part> parts) {
     if (auto own = take_parts_of(parts, http_edge); !own.empty())
       http_->feed(std::move(own));
-    if (boot_.serves_etcd)
-      if (auto own = take_parts_of(parts, etcd::gateway_edge); !own.empty())
-        etcd_->feed(std::move(own));
+    for (const auto& port : modules_.ports)
+      if (auto own = take_parts_of(parts, port->edge()); !own.empty())
+        port->feed(std::move(own));
     if (!parts.empty() && setup_.feeds)
       setup_.feeds(std::move(parts));
   };
@@ -539,8 +418,7 @@ void running_node::assembly::set_members(const wire::Epoch& record) {
   monitor_->timeline().know(std::move(names));
   auto peers = peers_among(nodes, record, boot_.spec, boot_.self, boot_.members_at_join);
   add_former_peers(peers, record, boot_.spec, boot_.self);
-  if (peers_)
-    peers_->update(record);
+  modules_.mode->set_members(record);
   clock_->set_voters(record);
   network_->know(peers);
   history_->set_record(record);
@@ -557,14 +435,13 @@ void running_node::assembly::stop() {
   // First, because clients of other nodes would also wait for a leader that is gone.
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
-  if (peers_)
-    peers_->close();
+  modules_.mode->stop();
   start_watch_.reset();
   scale_down_.reset();
   if (access_)
     access_->stop_renewing();
-  if (grpc_)
-    grpc_->stop();
+  for (const auto& port : modules_.ports)
+    port->stop();
   if (http_)
     http_->stop();
   if (network_)
@@ -578,8 +455,8 @@ void running_node::assembly::stop() {
     log_.write(severity::warning, "node", "the peers' histories cannot be saved: " + failed->message);
 }
 
-running_node::running_node(running_node_setup setup, node_hooks hooks)
-    : assembly_(std::make_unique<assembly>(std::move(setup), std::move(hooks))) {}
+running_node::running_node(running_node_setup setup, node_hooks hooks, module_factory modules)
+    : assembly_(std::make_unique<assembly>(std::move(setup), std::move(hooks), modules)) {}
 
 running_node::~running_node() {
   stop();

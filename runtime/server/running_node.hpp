@@ -22,6 +22,7 @@ struct settings;
 }
 
 struct booted_node;
+struct node_modules;
 class http_gateway;
 class links;
 class node_host;
@@ -75,10 +76,15 @@ struct node_hooks {
   std::function<void(bool for_bootstrap, duration waited)> awaits_peers = {};
 };
 
+/// Chooses the start mode and the further ports of a node.
+using module_factory = node_modules (*)(const running_node_setup& setup);
+
 /// Owns a node's storage, ports, threads and actor system. It installs no signal handler, sets up no log and never ends or
 /// replaces the process, so several can run side by side. An object runs once: `start`, then `stop`.
 class running_node {
 public:
+  running_node(running_node_setup setup, node_hooks hooks, module_factory modules);
+  /// The same with the etcd module; defined in runtime/standard_node.cpp.
   running_node(running_node_setup setup, node_hooks hooks);
   /// Stops the node, and releases its directory and ports.
   ~running_node();

@@ -2,8 +2,8 @@
 #include "runtime/server/starting_ports.hpp"
 
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/recovery/peer_survey.hpp"
-#include "runtime/server/etcd_ports.hpp"
+
+#include <nlohmann/json.hpp>
 
 #include <utility>
 
@@ -12,34 +12,40 @@ namespace quorate {
 namespace {
 
 std::string refusal_while_starting(bool is_loading) {
-  return std::string{is_loading ? loading_refusal : "This node is starting."} +
+  return std::string{is_loading ? "This node is loading its data." : "This node is starting."} +
          " Try another node, or again later.";
 }
 
 /// The node's own servers log refused connections.
 void ignore_refusal(const std::string& /*address*/, const std::string& /*why*/) {}
 
-/// Liveness probes pass, because a restart would only begin the start again.
-void add_probes_of_start(grpc_server& server) {
-  for (const auto* path : {"/livez", "/livez/serializable_read"})
-    server.add(grpc_endpoint{
-        path, [](const grpc_call_ptr& call) { call->respond(200, "text/plain; charset=utf-8", "ok\n"); }});
-  server.add(grpc_endpoint{
-      "/health", [](const grpc_call_ptr& call) {
-        if (("&" + std::string{call->query()} + "&").find("&serializable=true&") != std::string::npos)
-          return call->respond(200, "application/json", R"({"health":"true","reason":""})");
-        call->respond(503, "application/json", R"({"health":"false","reason":"RAFT NO LEADER"})");
-      }});
+/// The error also has the fields of `edge_backend::cluster`, for the surveys of peers.
+page_result refuse_cluster_page(const page_request& /*request*/, const edge_backend& node) {
+  auto answer = error_answer(http_error::not_founded, node.health().reason);
+  auto body = nlohmann::ordered_json::parse(answer.body);
+  body.update(nlohmann::ordered_json::parse(node.cluster()));
+  answer.body = body.dump();
+  return answer;
+}
+
+std::vector<http_page> pages_while_starting() {
+  std::vector<http_page> pages{http_pages().begin(), http_pages().end()};
+  for (auto& page : pages)
+    if (page.path == "/cluster")
+      page.handle = refuse_cluster_page;
+  return pages;
 }
 
 }  // namespace
 
-starting_ports::starting_ports(const booted_node& node, bool is_loading)
-    : node_(node), files_(node.files), is_loading_(is_loading),
+starting_ports::starting_ports(const booted_node& node, std::span<const std::unique_ptr<client_port>> ports,
+                               bool is_loading)
+    : node_(node), ports_(ports), files_(node.files), is_loading_(is_loading), pages_(pages_while_starting()),
+      others_(ports.size()),
       opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) {
         const std::lock_guard lock{mutex_};
         open_http();
-        open_etcd();
+        open_others();
         return opened_after;
       }) {}
 
@@ -47,7 +53,7 @@ void starting_ports::wait_for_peers() {
   const std::lock_guard lock{mutex_};
   has_waiting_room_ = true;
   http_.reset();
-  open_etcd();
+  open_others();
 }
 
 void starting_ports::resume() {
@@ -59,7 +65,7 @@ void starting_ports::open_http() try {
   if (http_ || has_waiting_room_ || !node_.http_port.is_open())
     return;
   http_options options;
-  options.pages = http_pages();
+  options.pages = pages_;
   options.connections_max = files_.connections;
   options.turned_away_max = files_.turned_away;
   if (node_.client_tls)
@@ -70,8 +76,10 @@ void starting_ports::open_http() try {
   backend.health = [this] {
     return health_state{false, refusal_while_starting(is_loading_), errc::not_founded};
   };
+  backend.cluster = [this] { return is_loading_ ? R"({"loading":true})" : "{}"; };
   backend.check_route = [this](std::string_view path) -> status {
-    if (path == "/livez")
+    // Liveness probes pass, because a restart would only begin the start again.
+    if (path == "/livez" || path == "/cluster")
       return std::nullopt;
     return failure{errc::not_founded, refusal_while_starting(is_loading_)};
   };
@@ -82,15 +90,10 @@ void starting_ports::open_http() try {
   http_.reset();
 }
 
-void starting_ports::open_etcd() try {
-  if (etcd_ || !node_.serves_etcd)
-    return;
-  add_probes_of_start(
-      etcd_.emplace(grpc_options{.connections_max = files_.etcd_connections, .is_stand_in = true}));
-  if (etcd_->start_on(share_etcd_listeners(node_, ignore_refusal)))
-    etcd_.reset();
-} catch (const std::system_error&) {
-  etcd_.reset();
+void starting_ports::open_others() {
+  for (std::size_t i = 0; i < ports_.size(); ++i)
+    if (!others_[i])
+      others_[i] = ports_[i]->refuse_clients(node_, files_.connections_of_other_port());
 }
 
 }  // namespace quorate

@@ -3,9 +3,8 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/edges/grpc/grpc_server.hpp"
 #include "runtime/edges/http/http_gateway.hpp"
-#include "runtime/server/node_boot.hpp"
+#include "runtime/server/client_port.hpp"
 #include "runtime/storage/job_thread.hpp"
 
 #include <atomic>
@@ -14,7 +13,7 @@
 
 namespace quorate {
 
-/// Serves the HTTP and etcd ports until the node's own servers do, so that clients get a retryable error instead of
+/// Serves the client ports until the node's own servers do, so that clients get a retryable error instead of
 /// silence, and peers learn that the node is on its way. A quick start opens nothing: its clients wait in the sockets' queues.
 /// They tell nothing else, because the node does not know its users yet. Thread-safe.
 class starting_ports {
@@ -22,28 +21,31 @@ public:
   static constexpr duration opened_after = std::chrono::seconds{1};
 
   /// \pre the ports and certificates of `node` stay as they are for as long as this object lives
-  starting_ports(const booted_node& node, bool is_loading);
+  starting_ports(const booted_node& node, std::span<const std::unique_ptr<client_port>> ports,
+                 bool is_loading);
 
   /// Whether peers are told that this node is loading its data, so that a recovery waits for it.
   void set_loading(bool is_loading) { is_loading_ = is_loading; }
-  /// Leaves the HTTP port to a waiting room until `resume`, and opens the etcd port at once.
+  /// Leaves the HTTP port to a waiting room until `resume`, and opens the other ports at once.
   void wait_for_peers();
   void resume();
 
 private:
   // These need `mutex_`. A port that cannot be served stays silent, which does not fail the start.
   void open_http();
-  void open_etcd();
+  void open_others();
 
   const booted_node& node_;
+  const std::span<const std::unique_ptr<client_port>> ports_;
   /// A copy, because the start changes it. Clients must leave descriptors for the stores.
   const file_budget files_;
   std::atomic<bool> is_loading_;
+  const std::vector<http_page> pages_;
   std::mutex mutex_;
   bool has_waiting_room_ = false;
   std::optional<http_gateway> http_;
-  std::optional<grpc_server> etcd_;
-  job_thread::job opener_;  ///< the last member, because it uses the others
+  std::vector<std::shared_ptr<void>> others_;  ///< one for each of `ports_`; null until it is served
+  job_thread::job opener_;                     ///< the last member, because it uses the others
 };
 
 }  // namespace quorate

@@ -6,6 +6,9 @@
 #include "runtime/node/group_replay.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/recovery/founded_spec.hpp"
+#include "runtime/server/take_value.hpp"
+#include "runtime/setup/node_of_spec.hpp"
 #include "runtime/shards/map_claims.hpp"
 
 namespace quorate {
@@ -60,6 +63,24 @@ shard_map map_with_assignments(const store_view& state, wire::Epoch record, std:
 void replay_cluster_log(const node_storage& storage, node_setup setup) {
   attach_storage(setup, storage);
   replay_group(setup, cluster_group(storage));
+}
+
+status replay_without_roles(const booted_node& node, const running_node_setup& setup,
+                            const known_names& known) {
+  founded_spec founded;
+  if (auto failed =
+          take_value(spec_as_founded(node.spec, node.self.name, *node.storage.journal, known), founded))
+    return failed;
+  auto self = *founded.spec.find(node.self.name);
+  if (founded.self != node_id{})
+    self.id = founded.self;
+  const auto& disk = *node.storage.disk;
+  replay_cluster_log(node.storage, node_of_spec(founded.spec, self, disk.disk(), disk.boot(), setup.machine));
+  return std::nullopt;
+}
+
+bool has_fence(const node_storage& storage) {
+  return !founding::fence_in(*storage.journal->view(lasting_role(founding::kind))).empty();
 }
 
 void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_board& board,

@@ -8,8 +8,9 @@
 namespace quorate {
 
 supervised_node::supervised_node(running_node_setup setup, std::shared_ptr<node_logger> log,
-                                 duration join_timeout, events on)
-    : setup_(std::move(setup)), log_(std::move(log)), join_timeout_(join_timeout), on_(std::move(on)) {}
+                                 duration join_timeout, events on, module_factory modules)
+    : setup_(std::move(setup)), log_(std::move(log)), join_timeout_(join_timeout), on_(std::move(on)),
+      modules_(modules) {}
 
 supervised_node::~supervised_node() {
   stop();
@@ -79,7 +80,7 @@ node_hooks supervised_node::hooks() {
 status supervised_node::launch() {
   const logger_release release;  // `on_.started` may spawn actors
   for (;;) {
-    auto node = std::make_unique<running_node>(setup_, hooks());
+    auto node = std::make_unique<running_node>(setup_, hooks(), modules_);
     auto failed = node->start();
     setup_.verify_state = false;
     setup_.restore_if_empty = true;

@@ -28,6 +28,9 @@ public:
   };
 
   supervised_node(running_node_setup setup, std::shared_ptr<node_logger> log, duration join_timeout,
+                  events on, module_factory modules);
+  /// The same with the etcd module; defined in runtime/standard_node.cpp.
+  supervised_node(running_node_setup setup, std::shared_ptr<node_logger> log, duration join_timeout,
                   events on);
   ~supervised_node();
   supervised_node(const supervised_node&) = delete;
@@ -63,6 +66,7 @@ private:
   const std::shared_ptr<node_logger> log_;
   const duration join_timeout_;
   events on_;
+  const module_factory modules_;
   unsigned futile_restarts_ = 0;
 
   mutable std::mutex mutex_;  ///< guards the next three fields

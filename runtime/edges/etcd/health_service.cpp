@@ -2,6 +2,7 @@
 // grpc.health.v1 and the HTTP endpoints for probes and monitoring.
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/etcd/services.hpp"
+#include "runtime/edges/etcd/starting_probes.hpp"
 #include "runtime/edges/http/http_target.hpp"
 #include "runtime/messages/lag_errors.hpp"
 
@@ -195,6 +196,15 @@ void serve_health_watch(const rpc& in) {
   pb::HealthCheckRequest request;
   if (in.parse(request))
     send_status_changes(in.node, in.call, request.service().empty(), {});
+}
+
+void add_starting_probes(grpc_server& server) {
+  for (const auto* path : {"/livez", "/livez/serializable_read"})
+    server.add(grpc_endpoint{path, [](const grpc_call_ptr& call) { respond_to_probe(*call, {}); }});
+  server.add(grpc_endpoint{"/health", [](const grpc_call_ptr& call) {
+                             respond_with_health(
+                                 *call, has_parameter(*call, "serializable=true") ? "" : "RAFT NO LEADER");
+                           }});
 }
 
 void add_endpoints(context& node) {
