@@ -42,9 +42,17 @@ endif()
 include(cmake/libraries.cmake)
 find_package(Protobuf REQUIRED)
 find_package(spdlog REQUIRED)
-find_package(RocksDB REQUIRED)
+if(PROJECT_IS_TOP_LEVEL OR QUORATE_TESTS OR QUORATE_INSTALL)
+  find_package(RocksDB REQUIRED)
+else()
+  find_package(RocksDB QUIET)
+endif()
 # Versions of RocksDB differ in how they report damaged files: see runtime/storage/checked_iterator.hpp.
-if(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10|11[.]8)[.]")
+if(NOT RocksDB_FOUND)
+  message(WARNING "Quorate: RocksDB was not found, so only quorate::core, quorate::testing_core and quorate::client can be "
+    "built. Add Quorate with EXCLUDE_FROM_ALL, or install RocksDB.")
+  add_library(RocksDB::rocksdb-shared INTERFACE IMPORTED)
+elseif(NOT RocksDB_VERSION MATCHES "^(7[.]8|9[.]10|11[.]8)[.]")
   message(WARNING "Quorate is not tested with RocksDB ${RocksDB_VERSION}. Before you rely on it, run tests/run.sh --system, "
     "which includes the tests of damaged files and power losses.")
 endif()
@@ -85,6 +93,7 @@ include(cmake/build_speed.cmake)
 include(cmake/proto.cmake)
 # What a project's own .proto files find their imports below, as the installed package says it.
 set(quorate_PROTO_DIR "${PROJECT_SOURCE_DIR}" CACHE INTERNAL "The import path of Quorate's .proto files")
+set(quorate_node_FOUND "${RocksDB_FOUND}" CACHE INTERNAL "Whether durable nodes can be built")
 
 if(QUORATE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)

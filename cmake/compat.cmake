@@ -7,7 +7,7 @@
 # A wrapper adds its row of the table only when the user's code includes it, not when one of our headers does. This rules out
 # include cycles, and keeps former names such as `port` out of programs that never had them.
 # Targets with the property QUORATE_NO_COMPAT, which include all of ours, do not use the overlay.
-set(quorate_header_folders quorate actors protocols balancers sync runtime tests/harness compat)
+set(quorate_header_folders quorate actors protocols balancers sync runtime etcd tests/harness compat)
 set(quorate_compat_dir "${PROJECT_BINARY_DIR}/compat")
 
 define_property(TARGET PROPERTY QUORATE_NO_COMPAT INITIALIZE_FROM_VARIABLE QUORATE_NO_COMPAT)

@@ -16,16 +16,21 @@ set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 set(external_runtime_observe nlohmann_json::nlohmann_json quorate_external::prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http Boost::headers Threads::Threads)
-set(external_runtime_edges_grpc quorate_external::nghttp2 OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
-set(external_runtime_edges_etcd OpenSSL::Crypto)
-set(external_runtime_etcd_files OpenSSL::Crypto)
-set(external_runtime_etcd_mode quorate_external::yaml-cpp)
+set(external_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
+set(external_etcd_api OpenSSL::Crypto)
+set(external_etcd_files OpenSSL::Crypto)
+set(external_etcd_mode quorate_external::yaml-cpp)
+set(external_etcd_node quorate_external::prometheus-cpp-core)
+set(external_runtime_etcd_files protobuf::libprotobuf)
+set(external_runtime_etcd_mode protobuf::libprotobuf)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_backup Boost::headers nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
+# It calls a constructor of runtime/standard_node.cpp.
+set(external_compat_node quorate_program_core)
 set(external_runtime_transport CAF::io OpenSSL::SSL OpenSSL::Crypto)
 
 # Compiling many files together (cmake/units) takes less than half the time from nothing, but longer after a small change.
@@ -33,6 +38,16 @@ option(QUORATE_UNITY "Compile many files together" ON)
 
 # For users, quorate::actors and these others link the folder with all its subfolders. The folder alone is quorate::<name>_core.
 set(quorate_umbrellas actors protocols balancers sync)
+
+# The same for released targets that provide more than their folder needs.
+set(also_in_runtime_edges_etcd etcd_api)
+set(also_in_runtime_embed runtime_storage)
+set(also_in_runtime_etcd_files etcd_files)
+set(also_in_runtime_etcd_mode etcd_mode)
+set(also_in_runtime_node_shell runtime_storage)
+set(also_in_runtime_replica compat_replica)
+set(also_in_runtime_server program_core)
+set(also_in_runtime_storage actors_shell)
 
 option(QUORATE_PORTABLE_STATE "Compile Quorate and its users so that Arm computes the same state as x86" ON)
 
@@ -52,7 +67,7 @@ function(quorate_library name)
   cmake_parse_arguments(arg "STATIC" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
   if(arg_PUBLIC_NAME)
     set(public_name ${arg_PUBLIC_NAME})
-  elseif(name IN_LIST quorate_umbrellas)
+  elseif(name IN_LIST quorate_umbrellas OR DEFINED also_in_${name})
     set(public_name ${name}_core)
   else()
     set(public_name ${name})
@@ -107,9 +122,12 @@ foreach(row IN LISTS rows)
   if(IS_DIRECTORY "${PROJECT_SOURCE_DIR}/${room}")
     file(GLOB sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/${room}/*.cpp")
     file(GLOB protos CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/${room}/*.proto")
-  else()
+  elseif(EXISTS "${PROJECT_SOURCE_DIR}/${room}.cpp")
     set(sources "${PROJECT_SOURCE_DIR}/${room}.cpp")
     set(protos "")
+  else()
+    # A header that only includes others.
+    continue()
   endif()
   # Editors leave hidden files behind.
   list(FILTER sources EXCLUDE REGEX "/\\.[^/]*$")
@@ -127,8 +145,11 @@ foreach(row IN LISTS rows)
   # The umbrella of all that runs a node has the short name.
   if(room STREQUAL runtime)
     set(name program_core)
+  elseif(room STREQUAL quorate)
+    set(name core)
   endif()
 
+  list(TRANSFORM below REPLACE "^quorate$" core)
   list(TRANSFORM below REPLACE "/" "_")
   list(TRANSFORM below PREPEND "quorate_")
   list(APPEND below ${external_${name}})
@@ -140,11 +161,14 @@ foreach(row IN LISTS rows)
   else()
     quorate_library(${name} SOURCES ${sources} ${generated} LINK ${below})
   endif()
+  if(DEFINED also_in_${name})
+    quorate_library(${name}_all PUBLIC_NAME ${name} LINK quorate_${name} quorate_${also_in_${name}})
+  endif()
   string(REGEX REPLACE "/.*" "" top "${room}")
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
 
-quorate_compiled_in(grpc_library runtime/edges/grpc)
+quorate_compiled_in(grpc_library etcd/grpc)
 # A compiler with a system root of its own cannot use the host's wslay, which CMake may still find.
 include(CheckIncludeFileCXX)
 check_include_file_cxx(wslay/wslay.h QUORATE_WEBSOCKETS)
@@ -155,18 +179,16 @@ else()
   message(STATUS "Quorate: building without wslay; the etcd port will refuse WebSockets")
 endif()
 
-quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_runtime_etcd_mode)
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_etcd_mode quorate_compat_node)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
 # These messages are not on the request path.
 foreach(source IN LISTS all_generated)
-  if(source MATCHES "/runtime/(access|etcd_files|members|placement|shards)/[^/]*[.]cc$")
+  if(source MATCHES "/runtime/(access|etcd_files|etcd_mode|members|placement|shards)/[^/]*[.]cc$")
     set_property(SOURCE "${source}" APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
   endif()
 endforeach()
-# A program without an embedded node does not link the storage engine and the HTTP server.
-set_source_files_properties(quorate/node.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The program has the console's files in it.
 set(QUORATE_CONSOLE_LIBRARIES "" CACHE PATH "The console's libraries; by default where cmake/setup.sh puts them")
@@ -225,7 +247,9 @@ foreach(unit IN LISTS quorate_units)
   add_dependencies(${unit} quorate_generated)
 endforeach()
 
-# The name that this library had in earlier releases.
+# The names that these libraries had in earlier releases.
+quorate_library(runtime_edges_grpc LINK quorate_etcd_grpc)
+quorate_library(runtime_legacy LINK quorate_compat_node)
 quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
 
 # The second release had its running_node in this library.
@@ -235,7 +259,10 @@ quorate_library(program LINK quorate_program_core quorate_runtime_legacy)
 target_link_libraries(quorate_runtime_edges INTERFACE quorate_runtime_auth quorate_runtime_gateway)
 
 # Everything that a node is run with.
-quorate_library(runtime LINK ${quorate_parts_of_runtime})
+quorate_library(runtime LINK ${quorate_parts_of_runtime} ${quorate_parts_of_compat})
+
+# quorate::core with embedded nodes and `run_process`.
+quorate_library(quorate LINK quorate_core quorate_quorate_node quorate_program_core quorate_compat_replica)
 
 foreach(top IN LISTS quorate_umbrellas)
   quorate_library(${top}_all PUBLIC_NAME ${top} LINK ${quorate_parts_of_${top}} ${quorate_parts_of_actors} spdlog::spdlog)

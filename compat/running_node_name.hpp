@@ -2,7 +2,7 @@
 // Gives the name `running_node` the meaning that it had in the second release.
 #pragma once
 
-#include "runtime/legacy/legacy_node.hpp"
+#include "compat/node/legacy_node.hpp"
 
 // In a namespace of its own, because runtime/server/running_node.hpp declares a class of this name.
 namespace quorate {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Includes the public API, except for quorate/test_cluster.hpp, and the parts of CAF that most programs need.
-// Link the CMake target quorate::quorate.
+// Includes the API for replicated actors, and the parts of CAF that most programs need.
+// Link the CMake target quorate::core, or quorate::quorate for `embedded_node`.
 #pragma once
 
 #include "quorate/builtin.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A test fixture: an in-memory cluster on CAF's deterministic coordinator. Link quorate::testing.
+// A test fixture: an in-memory cluster on CAF's deterministic coordinator. Link quorate::testing_core.
 //
 //   quorate::test_cluster cluster{{.seed = 7}, quorate::replicate<counter, Add, Get>("visits")};
 //   auto visits = cluster.actor<counter>("visits");

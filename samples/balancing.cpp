@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Five nodes inside one program, one of them slowed: where does each policy send 10,000 commands?
 // Usage: balancing [COMMANDS]
-#include "balancers/registry.hpp"
-#include "runtime/embed/local_cluster.hpp"
+
+#include <quorate/plugins.hpp>
 
 #include <caf/all.hpp>
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A cluster that changes while it serves: from one node to five, then another protocol, then two nodes less. Appends go on all the
 // time, and none of them fails. Run it: build/release/samples/growing
-#include "runtime/embed/local_cluster.hpp"
+
+#include <quorate/plugins.hpp>
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>

@@ -2,8 +2,8 @@
 // A lock that survives the death of a node: start this twice, and once more; then kill a node.
 //
 //   build/release/samples/lock -K certs/curl.conf --endpoints 127.0.0.1:8101,127.0.0.1:8102
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/kv_lease.hpp"
+
+#include <quorate/client.hpp>
 
 #include <CLI/CLI.hpp>
 

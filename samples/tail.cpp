@@ -2,9 +2,8 @@
 // Prints what happens to all keys with a prefix, whichever nodes come and go.
 //
 //   build/release/samples/tail -K certs/curl.conf --endpoints 127.0.0.1:8101,127.0.0.1:8102 config/
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/kv.hpp"
-#include "runtime/encoding/hex.hpp"
+
+#include <quorate/client.hpp>
 
 #include <CLI/CLI.hpp>
 

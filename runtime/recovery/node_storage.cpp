@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/node_storage.hpp"
 
+#include "runtime/files/process_limits.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/state_check.hpp"
 #include "runtime/state/store_keys.hpp"
 #include "runtime/storage/disk_gauge.hpp"
 #include "runtime/storage/memory_plan.hpp"
-#include "runtime/storage/process_limits.hpp"
 #include "runtime/storage/row_cache.hpp"
 
 #include <algorithm>

@@ -8,7 +8,6 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/replica/batch_digest.hpp"
 #include "runtime/replica/idempotency.hpp"
-#include "runtime/replica/recent_rows.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/shards/cuts.pb.h"
 #include "runtime/shards/shard_map.hpp"
@@ -16,6 +15,8 @@
 #include <memory>
 
 namespace quorate {
+
+class recent_rows;
 
 /// Where a replica stands.
 struct applied_point {
@@ -37,9 +38,13 @@ class executor {
 public:
   /// `founding`: the group's first epoch, which is not in the store until something has been executed.
   executor(state_machine& machine, changing_state& state, const session_limits& clients = {},
-           wire::Epoch founding = {}, const recent_rows& /*unused*/ = recent_rows{})
+           wire::Epoch founding = {})
       : machine_(machine), store_(state), sessions_(clients), record_(std::move(founding)),
         access_(std::make_shared<access_rules>(record_.users())) {}
+  /// For programs written against 0.2.0, whose executor had a cache.
+  executor(state_machine& machine, changing_state& state, const session_limits& clients, wire::Epoch founding,
+           const recent_rows& /*unused*/)
+      : executor(machine, state, clients, std::move(founding)) {}
 
   /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
   /// machine and checks the owners of sessions all the same. \pre nothing has been loaded or applied

@@ -2,6 +2,7 @@
 #include "runtime/server/running_node.hpp"
 
 #include "runtime/edges/http/http_backend.hpp"
+#include "runtime/files/process_limits.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
@@ -27,7 +28,6 @@
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
-#include "runtime/storage/process_limits.hpp"
 #include "runtime/transport/logger_release.hpp"
 
 #include <caf/actor_system.hpp>

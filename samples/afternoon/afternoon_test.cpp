@@ -3,8 +3,7 @@
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include "plug.hpp"
 
-#include "tests/harness/suites/conformance.hpp"
-#include "tests/harness/suites/replay.hpp"
+#include <quorate/conformance.hpp>
 
 #include <doctest/doctest.h>
 

@@ -2,8 +2,7 @@
 // node_runtime with three plug-ins, which afternoon.conf selects.
 #include "plugins.hpp"
 
-#include "runtime/process.hpp"
-#include "runtime/process_start.hpp"
+#include <quorate/process.hpp>
 
 int main(int argc, char** argv) {
   quorate::begin_process();

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "member.hpp"
 
-#include "actors/bytes.hpp"
-#include "actors/number_options.hpp"
-#include "protocols/saved.hpp"
-#include "protocols/wire.hpp"
+#include <quorate/plugins.hpp>
 
 #include <algorithm>
 

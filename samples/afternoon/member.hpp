@@ -4,10 +4,7 @@
 
 #include "ports.hpp"
 
-#include "actors/ballot.hpp"
-#include "protocols/barriers.hpp"
-#include "protocols/command_queue.hpp"
-#include "protocols/contract.hpp"
+#include <quorate/plugins.hpp>
 
 #include <array>
 #include <map>

@@ -5,7 +5,7 @@
 #include "member.hpp"
 #include "type_ids.hpp"
 
-#include "protocols/wire.hpp"
+#include <quorate/plugins.hpp>
 
 #include <functional>
 

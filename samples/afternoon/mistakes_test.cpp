@@ -3,10 +3,8 @@
 #include "mistaken_member.hpp"
 #include "plug.hpp"
 
-#include "actors/shell/spawn_role.hpp"
-#include "protocols/roles_of.hpp"
-#include "protocols/saved.hpp"
-#include "tests/harness/suites/conformance.hpp"
+#include <quorate/conformance.hpp>
+#include <quorate/plugins.hpp>
 
 #include <caf/init_global_meta_objects.hpp>
 #include <doctest/doctest.h>

@@ -5,8 +5,7 @@
 #include "member.hpp"
 #include "type_ids.hpp"
 
-#include "actors/shell/spawn_role.hpp"
-#include "protocols/roles_of.hpp"
+#include <quorate/plugins.hpp>
 
 #include <caf/init_global_meta_objects.hpp>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #pragma once
 
-#include "protocols/contract.hpp"
+#include <quorate/plugins.hpp>
 
 namespace afternoon {
 

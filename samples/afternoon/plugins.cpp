@@ -2,10 +2,7 @@
 // A balancing policy, a sync strategy, and their registration.
 #include "plugins.hpp"
 
-#include "actors/number_options.hpp"
-#include "actors/shell/spawn_role.hpp"
-#include "sync/exchange.hpp"
-#include "sync/shell/type_ids.hpp"
+#include <quorate/plugins.hpp>
 
 #include <algorithm>
 #include <stdexcept>

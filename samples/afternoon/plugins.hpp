@@ -4,9 +4,7 @@
 
 #include "plug.hpp"
 
-#include "balancers/registry.hpp"
-#include "protocols/registry.hpp"
-#include "sync/registry.hpp"
+#include <quorate/plugins.hpp>
 
 namespace afternoon {
 

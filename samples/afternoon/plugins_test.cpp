@@ -3,8 +3,7 @@
 #define DOCTEST_CONFIG_IMPLEMENT
 #include "plugins.hpp"
 
-#include "tests/harness/suites/balancer_conformance.hpp"
-#include "tests/harness/suites/sync_conformance.hpp"
+#include <quorate/conformance.hpp>
 
 #include <caf/init_global_meta_objects.hpp>
 #include <doctest/doctest.h>

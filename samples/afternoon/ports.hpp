@@ -4,8 +4,7 @@
 
 #include "afternoon.pb.h"
 
-#include "actors/payload.hpp"
-#include "protocols/ports.hpp"
+#include <quorate/plugins.hpp>
 
 namespace afternoon {
 

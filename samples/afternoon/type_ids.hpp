@@ -4,7 +4,7 @@
 
 #include "ports.hpp"
 
-#include "protocols/shell/type_ids.hpp"
+#include <quorate/plugins.hpp>
 
 namespace afternoon {
 

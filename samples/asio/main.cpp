@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Uses the key-value store from Asio coroutines, through the shared client library.
 // It finds the cluster as the quorate command does: QUORATE_ENDPOINTS and QUORATE_IDENTITY.
-#include "runtime/client/kv.hpp"
+
+#include <quorate/client.hpp>
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/executor_work_guard.hpp>

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stores files of any kind in a cluster of blob_nodes, and gets them back.
 #include "blobs.hpp"
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/kv_lease.hpp"
-#include "runtime/client/kv_txn.hpp"
+
+#include <quorate/client.hpp>
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>

@@ -8,8 +8,7 @@
 //   drop BLOB
 #pragma once
 
-#include "actors/service.hpp"
-#include "runtime/encoding/hex.hpp"
+#include <quorate/client.hpp>
 
 #include <openssl/evp.h>
 

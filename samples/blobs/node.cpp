@@ -4,8 +4,8 @@
 //   p HASH      a piece's bytes        r HASH WHO   who needs it: a blob, or an upload that is under way
 //   b BLOB      see blobs.hpp, name
 #include "blobs.hpp"
-#include "runtime/process.hpp"
-#include "runtime/process_start.hpp"
+
+#include <quorate/process.hpp>
 
 #include <regex>
 #include <set>

@@ -3,16 +3,20 @@
 cmake_minimum_required(VERSION 3.25)
 project(counter CXX)
 
-if(NOT TARGET quorate::quorate)
-  find_package(quorate 0.3 REQUIRED)
+if(NOT TARGET quorate::core)
+  find_package(quorate 0.5 REQUIRED COMPONENTS core OPTIONAL_COMPONENTS node)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()
 
 add_executable(counter main.cpp)
-target_link_libraries(counter PRIVATE quorate::quorate)
-add_executable(durable_counter durable.cpp)
-target_link_libraries(durable_counter PRIVATE quorate::quorate)
+target_link_libraries(counter PRIVATE quorate::core)
 add_executable(counter_test counter_test.cpp)
-target_link_libraries(counter_test PRIVATE quorate::testing doctest::doctest)
+target_link_libraries(counter_test PRIVATE quorate::testing_core doctest::doctest)
 add_test(NAME counter_test COMMAND counter_test)
+
+# Only a durable node needs RocksDB and the libraries of the ports.
+if(quorate_node_FOUND)
+  add_executable(durable_counter durable.cpp)
+  target_link_libraries(durable_counter PRIVATE quorate::quorate)
+endif()

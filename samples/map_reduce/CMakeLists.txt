@@ -4,9 +4,9 @@ cmake_minimum_required(VERSION 3.25)
 project(map_reduce CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-if(NOT TARGET quorate::runtime_client)
-  find_package(quorate 0.1 REQUIRED)
+if(NOT TARGET quorate::core)
+  find_package(quorate 0.5 REQUIRED COMPONENTS core)
 endif()
 
 add_executable(map_reduce main.cpp)
-target_link_libraries(map_reduce PRIVATE quorate::runtime_client)
+target_link_libraries(map_reduce PRIVATE quorate::core)

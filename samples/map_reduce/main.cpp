@@ -6,10 +6,8 @@
 //   mr/JOB/tries/TASK     how often it has failed
 //   mr/JOB/done/TASK      the attempt that counts; mr/JOB/data/ATTEMPT/P/OFFSET: its output for part P, in chunks
 //   mr/JOB/failed         why the job will not be finished
-#include "actors/hash.hpp"
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/kv_lease.hpp"
-#include "runtime/client/kv_txn.hpp"
+
+#include <quorate/client.hpp>
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>

@@ -4,9 +4,9 @@ cmake_minimum_required(VERSION 3.25)
 project(own_node CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-if(NOT TARGET quorate::runtime)
-  find_package(quorate 0.1 REQUIRED)
+if(NOT TARGET quorate::quorate)
+  find_package(quorate 0.5 REQUIRED)
 endif()
 
 add_executable(own_node main.cpp)
-target_link_libraries(own_node PRIVATE quorate::fast_node quorate::runtime)
+target_link_libraries(own_node PRIVATE quorate::fast_node quorate::quorate)

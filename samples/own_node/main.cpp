@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node of our own: node_runtime with one more state machine, a bank.
-#include "actors/state_machine.hpp"
-#include "runtime/process.hpp"
-#include "runtime/process_start.hpp"
+
+#include <quorate/process.hpp>
 
 #include <sstream>
 

@@ -4,9 +4,9 @@ cmake_minimum_required(VERSION 3.25)
 project(scheduler CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-if(NOT TARGET quorate::runtime)
-  find_package(quorate 0.1 REQUIRED)
+if(NOT TARGET quorate::core)
+  find_package(quorate 0.5 REQUIRED COMPONENTS core)
 endif()
 
 add_executable(scheduler main.cpp)
-target_link_libraries(scheduler PRIVATE quorate::runtime)
+target_link_libraries(scheduler PRIVATE quorate::core)

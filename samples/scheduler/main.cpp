@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Places jobs on workers, and learns how fast each worker is at each kind of job. `simulate` compares it with the policies of the
 // product; `work` and `run` do the same with processes: jobs and results are keys.
-#include "balancers/registry.hpp"
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/kv_lease.hpp"
-#include "runtime/client/kv_txn.hpp"
+
+#include <quorate/client.hpp>
+#include <quorate/plugins.hpp>
 
 #include <CLI/CLI.hpp>
 

@@ -8,12 +8,8 @@
 //   stream/GROUP/owner/P        the one that has partition P; the same
 //   stream/GROUP/state/P        how far it was read, the newest event's time, and the windows that are open
 //   stream/GROUP/window/START/P what was counted in a window that is closed
-#include "actors/hash.hpp"
-#include "runtime/client/connection_flags.hpp"
-#include "runtime/client/keyspace_client.hpp"
-#include "runtime/client/kv_lease.hpp"
-#include "runtime/client/kv_txn.hpp"
-#include "runtime/machines/append_log_format.hpp"
+
+#include <quorate/client.hpp>
 
 #include <CLI/CLI.hpp>
 

@@ -2,7 +2,7 @@
 // A state machine of our own: polls, each with a leader.
 #pragma once
 
-#include "actors/state_machine.hpp"
+#include <quorate/plugins.hpp>
 
 /// Counts votes. A command's key is the poll, its body the name that gets a vote; the answer is that name's
 /// votes. A query "<poll>/<name>" answers the votes of a name. The leader of a poll is who was first to have

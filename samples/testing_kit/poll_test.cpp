@@ -3,8 +3,8 @@
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include "polls.hpp"
 
-#include "protocols/registry.hpp"
-#include "tests/harness/caf/local_run.hpp"
+#include <quorate/conformance.hpp>
+#include <quorate/plugins.hpp>
 
 #include <doctest/doctest.h>
 

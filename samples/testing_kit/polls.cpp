@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "polls.hpp"
 
-#include "tests/harness/checks/linearizability.hpp"
+#include <quorate/conformance.hpp>
 
 #include <map>
 

@@ -4,7 +4,7 @@
 
 #include "poll.hpp"
 
-#include "tests/harness/core/workload.hpp"
+#include <quorate/conformance.hpp>
 
 /// Votes in a few polls, for a few names, and asks for results. Every answer is checked: there must be an
 /// order of all operations on a name that explains them (linearizability).

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Does our protocol keep its promises? Here it is `paxos` with an acceptor of our own; once healthy, once
 // with a bug.
-#include "actors/shell/spawn_role.hpp"
-#include "protocols/paxos/acceptor.hpp"
-#include "protocols/paxos/learner.hpp"
-#include "protocols/paxos/proposer.hpp"
-#include "protocols/paxos/shell/type_ids.hpp"
-#include "protocols/registry.hpp"
-#include "tests/harness/suites/conformance.hpp"
+
+#include <quorate/conformance.hpp>
+#include <quorate/plugins.hpp>
 
 #include <doctest/doctest.h>
 

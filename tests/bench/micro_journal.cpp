@@ -3,8 +3,8 @@
 // same time, and the journal in memory. The disk decides about the first: compare with its own time for one
 // sync.
 #include "actors/memory/memory_journal.hpp"
+#include "actors/shell/journal_actor.hpp"
 #include "runtime/embed/local_cluster.hpp"
-#include "runtime/storage/journal_actor.hpp"
 #include "runtime/storage/segment_journal.hpp"
 
 #include <benchmark/benchmark.h>

@@ -2,9 +2,9 @@
 // What the CAF shell costs: messages through two roles of one node, with and without a save that they wait
 // for.
 #include "actors/memory/memory_journal.hpp"
+#include "actors/shell/journal_actor.hpp"
 #include "actors/shell/spawn_role.hpp"
 #include "runtime/embed/local_cluster.hpp"
-#include "runtime/storage/journal_actor.hpp"
 
 #include <benchmark/benchmark.h>
 #include <caf/actor_system.hpp>

@@ -2,4 +2,8 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
 # Editors leave hidden files behind.
 list(FILTER sources EXCLUDE REGEX "/\\.[^/]*$")
-quorate_library(testing SOURCES ${sources} LINK quorate::quorate quorate::runtime)
+set(process_sources ${sources})
+list(FILTER process_sources INCLUDE REGEX "/harness/process/[^/]*$")
+list(REMOVE_ITEM sources ${process_sources})
+quorate_library(testing_core SOURCES ${sources} LINK quorate::core)
+quorate_library(testing SOURCES ${process_sources} LINK quorate::testing_core quorate::quorate quorate::runtime)

@@ -12,9 +12,10 @@ mkdir -p "$work/sources"
 
 cached() { sed -n "s/^$1:[A-Z]*=//p" "$build/CMakeCache.txt"; }
 
+log=$work/last.log
 quietly() {
-  if ! "$@" >"$work/last.log" 2>&1; then
-    cat "$work/last.log"
+  if ! "$@" >"$log" 2>&1; then
+    cat "$log"
     exit 1
   fi
 }
@@ -60,7 +61,7 @@ install_and_move() {
   fi
   quietly cmake --install "$build" --prefix "$work/prefix"
   comm -23 <(find "$work/prefix" -type f | sort) \
-    <(sed -nE 's#/+#/#g; s/^-- (Installing|Up-to-date): //p' "$work/last.log" | sort) | xargs -r -d '\n' rm --
+    <(sed -nE 's#/+#/#g; s/^-- (Installing|Up-to-date): //p' "$log" | sort) | xargs -r -d '\n' rm --
   mv -T "$work/prefix" "$work/moved"
 }
 
@@ -97,19 +98,27 @@ build_shared_clients() {
 }
 
 install_and_move
+# Most projects have one or two files, so two sequences of them keep more cores busy than one.
+(
+  log=$work/other.log
+  project first_release "$here/first_release"
+  project released_paths "$here/released_paths"
+  project own_headers "$here/own_headers"
+  project outside "$here/outside"
+) &
+others=$!
+trap wait EXIT
 build_shared_clients
-project first_release "$here/first_release"
-project released_paths "$here/released_paths"
-project own_headers "$here/own_headers"
-project outside "$here/outside"
+project counter "$root/samples/counter" -DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON
+build_tutorial
+configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
+quietly cmake --build "$work/subproject" --target build.ninja
+wait "$others"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   for sample in testing_kit afternoon map_reduce; do
     project "$sample" "$root/samples/$sample"
   done
 fi
-build_tutorial
-configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
-quietly cmake --build "$work/subproject" --target build.ninja
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
   for release in 22c6551 4716c50 9d0d5fa 154213a 95101da; do

@@ -43,8 +43,8 @@ found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath
 [[ -z $found ]] || { echo "the installed program names folders of the machine that built it:"; echo "$found"; exit 1; }
 
 # released_paths shows that no promised header lacks an internal one. The others are not installed.
-[[ ! -e $work/moved/include/quorate/runtime/server/etcd_boot.hpp ]]
-[[ ! -e $work/moved/include/quorate/overlay/runtime/server/etcd_boot.hpp ]]
+[[ ! -e $work/moved/include/quorate/etcd/node/etcd_boot.hpp ]]
+[[ ! -e $work/moved/include/quorate/overlay/etcd/node/etcd_boot.hpp ]]
 
 "$work/first_release/parts"
 "$work/first_release/cluster"
@@ -59,12 +59,31 @@ if [[ ${QUORATE_FULL:-} == 1 ]]; then
   "$work/map_reduce/map_reduce" --help
 fi
 
+# The core needs none of a durable node's libraries; build.sh has hidden RocksDB from the counter.
+[[ ! -e $work/counter/durable_counter ]]
+for program in counter/counter counter/counter_test tutorial/hall_client tutorial/hall_test; do
+  needed=$(readelf -d "$work/$program" | grep NEEDED)
+  if grep -E 'rocksdb|nghttp2|wslay|yaml-cpp' <<<"$needed"; then
+    echo "$program needs the libraries of a durable node"
+    exit 1
+  fi
+done
+"$work/counter/counter"
+"$work/counter/counter_test"
+# A project that is copied from a sample gets the checks of the current version.
+version=$(sed -n 's/^CMAKE_PROJECT_VERSION:[A-Z]*=\(.*\)\..*/\1/p' "$build/CMakeCache.txt")
+if grep -r 'find_package(quorate [0-9]' "$source"/samples/*/CMakeLists.txt "$source"/docs/{installing,embedding,tutorial}.md |
+  grep -v "quorate $version "; then
+  echo "these do not ask for version $version"
+  exit 1
+fi
+
 # The tutorial, on free ports.
 "$work/tutorial/hall_test"
 cp "$work/sources/tutorial/hall.conf" "$place/"
 ports=($(python3 - <<'END'
 import socket
-open_ones = [socket.socket() for _ in range(6)]
+open_ones = [socket.socket() for _ in range(9)]
 for s in open_ones:
     s.bind(("127.0.0.1", 0))
 print(*(s.getsockname()[1] for s in open_ones))
@@ -93,6 +112,16 @@ kill -9 "${nodes[0]}"
 [[ $(curl -fsS "http://127.0.0.1:${ports[3]}/actors/seats/Refund?wait=true" -d '{"seat":7}') == '"bob"' ]]
 [[ $(buy carol) == "seat 7 belongs to carol" ]]
 
+# A program that constructs a running_node itself serves the etcd API.
+cat >"$place/own.conf" <<END
+cluster {
+  name = "own"
+  nodes = [{ name = "n1", host = "127.0.0.1", port = ${ports[6]}, http = "127.0.0.1:${ports[7]}", etcd = "127.0.0.1:${ports[8]}" }]
+}
+END
+"$work/released_paths/own_running_node" "$place/own.conf" "$place/own" \
+  "curl -fsS --retry 60 --retry-delay 1 http://127.0.0.1:${ports[8]}/v3/kv/put -d '{\"key\":\"aw==\"}'" | grep '"revision"'
+
 # What is missing of a message type is one sentence, which names the type.
 nameless() {
   cat >"$place/nameless.cpp" <<END
@@ -119,6 +148,11 @@ if grep -q -e -Werror "$work/subproject/compile_commands.json"; then
 fi
 cmake --install "$work/subproject" --prefix "$place/subproject"
 [[ ! -e $place/subproject ]]
+# The core is configured without RocksDB.
+cmake -S "$here/subproject" -B "$place/without-rocksdb" -G Ninja -DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON \
+  -DCMAKE_PREFIX_PATH="$(sed -n 's/^CAF_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")" >"$place/configure.log" 2>&1 ||
+  { cat "$place/configure.log"; exit 1; }
+grep -q "RocksDB was not found" "$place/configure.log"
 # If CAF is missing and may not be fetched, the message names the script that gets it.
 if env -u CMAKE_PREFIX_PATH cmake -S "$here/subproject" -B "$work/without-caf" -G Ninja -DQUORATE_FETCH_CAF=OFF \
   >"$place/configure.log" 2>&1; then

@@ -8,6 +8,7 @@ import unittest
 
 from cli_support import Terminal, rows, sign_again
 from cluster import BUILD, Cluster, full_run_only, wait_until
+from etcd_mode import EtcdCluster
 
 
 def change_state_hash(node):
@@ -130,3 +131,22 @@ class Doctor(unittest.TestCase):
             third.wipe().start()
             report = self.expect(cluster, [("membership", "n3"), ("unreachable", "n3"), ("tolerance", "")])
             self.assertIn("quorate member replace n3", report["problems"][0]["remedy"])
+
+    def test_a_native_cluster_with_etcds_name_gets_native_remedies(self):
+        with Cluster(1, etcd=True) as cluster:
+            shutil.rmtree(cluster.path / "certs")
+            cluster.run_cert("init", "etcd", "n1")
+            config = cluster.config()
+            cluster.config = lambda: config.replace('"demo"', '"etcd"')
+            [node] = cluster.start()
+            wait_until("the etcd address", lambda: "etcd" in node.ok("GET", "/cluster").json()["members"][0])
+            report = cluster.cli("doctor").stdout
+            self.assertIn(b"access is open", report)
+            self.assertNotIn(b"etcdctl", report)
+            self.assertEqual(node.ok("GET", "/cluster").json()["mode"], "native")
+
+    def test_etcd_mode_gets_etcds_remedies(self):
+        with EtcdCluster(1, http=True) as cluster:
+            [member] = cluster.start()
+            self.assertEqual(member.ok("GET", "/cluster").json()["mode"], "etcd")
+            self.assertIn(b"etcdctl auth enable", cluster.cli("doctor").stdout)

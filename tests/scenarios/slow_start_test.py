@@ -35,7 +35,7 @@ class HeldDisk:
 
 def wait_until_loading(*nodes):
     for node in nodes:
-        wait_until(f"{node.name} to load", lambda: b"loading" in node.request_once("GET", "/cluster").body)
+        wait_until(f"{node.name} to load", lambda: node.request_once("GET", "/cluster").json().get("loading"))
 
 
 def store_long_value(nodes):

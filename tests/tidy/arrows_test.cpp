@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -59,6 +60,18 @@ TEST_CASE("roles, and what they are made of, know no CAF, log, thread, clock or 
     FAIL_CHECK(fault);
 }
 
+TEST_CASE("only programs and embedded nodes depend on the etcd module") {
+  const auto table = drawn_table().first;
+  const auto module = std::ranges::find(table.layers(), "etcd", &layer::name);
+  REQUIRE(module != table.layers().end());
+  words users;
+  for (const auto& from : table.rooms())
+    for (const auto& to : module->folders)
+      if (!module->folders.contains(from) && table.may_include(from, to))
+        users.insert(from);
+  CHECK(users == words{"quorate/node", "runtime"});
+}
+
 TEST_CASE("an arrow that is not drawn is found between any two folders") {
   const auto table = drawn_table().first;
   const auto arrows = table.arrows();
@@ -71,7 +84,8 @@ TEST_CASE("an arrow that is not drawn is found between any two folders") {
           from == to || arrows.contains(from + " " + to) || (harness && !to.starts_with("tests/"));
       // A room that is a file pair has no other files.
       const auto name = [&](const std::string& room, const std::string& other) {
-        return room.ends_with("/registry") ? room : room + other;
+        return !std::filesystem::is_directory(quorate::testing::source_dir() + ("/" + room)) ? room
+                                                                                             : room + other;
       };
       const auto target = name(to, "/y");
       CHECK(

@@ -34,8 +34,8 @@ path_set entries_of(const std::string& list) {
 }
 
 bool is_installed(std::string_view path) {
-  const auto folders = {"quorate/", "actors/",  "protocols/",    "balancers/",
-                        "sync/",    "runtime/", "tests/harness/"};
+  const auto folders = {"quorate/", "actors/", "protocols/", "balancers/",    "sync/",
+                        "runtime/", "etcd/",   "compat/",    "tests/harness/"};
   return path.ends_with(".hpp") &&
          std::ranges::any_of(folders, [path](const char* folder) { return path.starts_with(folder); });
 }
@@ -82,8 +82,9 @@ TEST_CASE("exactly the headers that are neither supported nor released say that 
   CHECK(has_wrong_notice({"quorate/quorate.hpp", std::string{internal_notice}}, supported, released));
 }
 
-TEST_CASE("the samples and the manual include only supported headers") {
-  const auto supported = entries_of("cmake/public_headers");
+TEST_CASE("the samples and the manual include only the headers of quorate/") {
+  auto supported = entries_of("cmake/public_headers");
+  std::erase_if(supported, [](const std::string& path) { return !path.starts_with("quorate/"); });
   auto files = sources_below(testing::source_dir());
   std::erase_if(files, [](const source& file) { return !file.path.starts_with("samples/"); });
   REQUIRE(!files.empty());
@@ -97,6 +98,20 @@ TEST_CASE("the samples and the manual include only supported headers") {
   CHECK(
       unsupported_includes({"page.md", "It's\n#include <runtime/replica/replica.hpp>\n"}, supported).size() ==
       1);
+}
+
+TEST_CASE("a header of quorate/ leads to every other supported one") {
+  const auto supported = entries_of("cmake/public_headers");
+  auto missing = supported;
+  for (const auto& header : supported) {
+    if (!header.starts_with("quorate/"))
+      continue;
+    missing.erase(header);
+    for (const auto& included : includes_of(read_source(header)))
+      missing.erase(included.target);
+  }
+  for (const auto& header : missing)
+    FAIL_CHECK(header);
 }
 
 TEST_CASE("the manual lists every supported header") {

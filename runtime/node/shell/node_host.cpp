@@ -2,9 +2,11 @@
 #include "runtime/node/shell/node_host.hpp"
 
 #include "actors/shell/io_bound.hpp"
+#include "actors/shell/journal_actor.hpp"
 #include "balancers/balancer.hpp"
 #include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
+#include "runtime/files/process_limits.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
@@ -18,8 +20,6 @@
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/routing/router.hpp"
-#include "runtime/storage/journal_actor.hpp"
-#include "runtime/storage/process_limits.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
 #include <caf/scoped_actor.hpp>

@@ -2,8 +2,8 @@
 #include "runtime/node/shell/peer_intake.hpp"
 
 #include "actors/shell/wire_sizes.hpp"
+#include "runtime/files/process_limits.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
-#include "runtime/storage/process_limits.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/make_actor.hpp>

@@ -3,8 +3,8 @@
 
 #include "actors/ensure.hpp"
 #include "actors/shell/worker_pool.hpp"
+#include "runtime/files/process_limits.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
-#include "runtime/storage/process_limits.hpp"
 
 #include <atomic>
 

@@ -21,3 +21,6 @@ target_compile_options(own_process PRIVATE -include "${PROJECT_BINARY_DIR}/all_p
 # Some of the headers include doctest, which this program does not run.
 target_compile_definitions(own_process PRIVATE DOCTEST_CONFIG_DISABLE)
 target_link_libraries(own_process PRIVATE quorate::testing quorate::runtime)
+
+add_executable(own_running_node own_running_node.cpp)
+target_link_libraries(own_running_node PRIVATE quorate::runtime_server)

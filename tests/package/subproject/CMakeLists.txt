@@ -4,7 +4,8 @@ cmake_minimum_required(VERSION 3.25)
 project(subproject CXX)
 add_subdirectory(../../.. quorate)
 
-foreach(target IN ITEMS quorate::runtime quorate::testing quorate::runtime_client quorate::actors CAF::core protobuf::protoc)
+foreach(target IN ITEMS quorate::core quorate::testing_core quorate::runtime quorate::testing
+    quorate::runtime_client quorate::actors CAF::core protobuf::protoc)
   if(NOT TARGET ${target})
     message(FATAL_ERROR "there is no target ${target}")
   endif()

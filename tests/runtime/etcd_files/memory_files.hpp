@@ -2,8 +2,8 @@
 // etcd's files in memory.
 #pragma once
 
-#include "runtime/etcd_files/export.hpp"
-#include "runtime/etcd_files/import.hpp"
+#include "etcd/files/export.hpp"
+#include "etcd/files/import.hpp"
 
 namespace quorate::testing {
 

@@ -2,9 +2,9 @@
 // One role as an actor, with threads around it.
 #pragma once
 
+#include "actors/shell/journal_actor.hpp"
 #include "actors/shell/spawn_role.hpp"
 #include "runtime/embed/local_cluster.hpp"
-#include "runtime/storage/journal_actor.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>

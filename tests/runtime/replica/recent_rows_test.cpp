@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/replica/recent_rows.hpp"
+#include "compat/replica/recent_rows.hpp"
 
 #include "actors/memory/memory_store.hpp"
 #include "actors/prng.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "etcd/node/peer_gate.hpp"
 #include "runtime/members/epoch_record.hpp"
-#include "runtime/server/peer_gate.hpp"
 
 #include <doctest/doctest.h>
 

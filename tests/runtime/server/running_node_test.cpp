@@ -3,6 +3,9 @@
 #include "actors/service.hpp"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/services.hpp"
+#include "runtime/observe/metrics_page.hpp"
+#include "runtime/server/native_start.hpp"
+#include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
 #include "runtime/setup/registered_names.hpp"
@@ -146,6 +149,70 @@ TEST_CASE("a running node keeps its data across objects, and restores its own ba
   CHECK(one.get("k") == "v");
   CHECK(!one.saw("fatal: "));
   CHECK(!one.saw("restart\n"));
+}
+
+/// A client port that records its calls, and sends one write when it starts.
+class recording_port final : public client_port {
+public:
+  static inline std::string calls;
+  static inline std::atomic<bool> was_answered;
+
+  [[nodiscard]] edge_id edge() const override { return edge_id{9}; }
+  [[nodiscard]] status check(const booted_node&) const override { return record("check"); }
+  [[nodiscard]] status bind(booted_node& node, const node_spec&) override {
+    return record(node.files.connections_of_other_port() > 0 ? "bind" : "bind without descriptors");
+  }
+  [[nodiscard]] std::shared_ptr<void> refuse_clients(const booted_node&, std::uint64_t) const override {
+    return {};
+  }
+  [[nodiscard]] port_figures connect(const services& node) override {
+    data_ = &node.data;
+    record("connect");
+    return {[](metric_facts&) {}, [](http_traffic&, figures_sampler::counters&) {},
+            [](const metric_facts&) { return "own_series 1\n"; }};
+  }
+  [[nodiscard]] status start(booted_node&, std::function<void(const std::function<void()>&)>) override {
+    data_->submit({{request_token(edge(), 1), request_kind::write, "",
+                    to_service(key_value_service, kvs::put("k", "v")), 30s, true}});
+    return record("start");
+  }
+  void answer(std::vector<client_reply> replies) override {
+    was_answered = replies.size() == 1 && replies[0].id == request_token(edge(), 1);
+  }
+  void feed(std::vector<feed_part>) override {}
+  void stop() override { record("stop"); }
+
+private:
+  static status record(const std::string& call) {
+    calls += call + ";";
+    return std::nullopt;
+  }
+
+  data_backend* data_ = nullptr;
+};
+
+TEST_CASE("a running node serves the ports of its modules, and no others") {
+  owner one;
+  const auto etcd_port = testing::free_ports(1).front();
+  one.setup.spec.nodes[0].etcd_host = "127.0.0.1";
+  one.setup.spec.nodes[0].etcd_port = etcd_port;
+  const module_factory own_port = [](const running_node_setup&) {
+    node_modules modules{native_start()};
+    modules.ports.push_back(std::make_unique<recording_port>());
+    return modules;
+  };
+  REQUIRE(!one.node.emplace(one.setup, one.hooks, own_port).start());
+  CHECK(testing::eventually([] { return recording_port::was_answered.load(); }));
+  CHECK(one.node->parts().monitor->sampled_metrics().ends_with("own_series 1\n"));
+  CHECK(!testing::http_client{etcd_port}.get("/version"));
+  wire::SnapshotHead head;
+  CHECK(!one.node->admin().etcd_backup(head));
+  one.node.reset();
+  CHECK(recording_port::calls == "check;bind;connect;start;stop;");
+
+  one.start_and_wait();
+  CHECK(testing::http_client{etcd_port}.get("/version").value_or(testing::http_reply{}).status == 200);
+  CHECK(one.node->admin().etcd_backup(head));
 }
 
 TEST_CASE("a running node answers reconfigurations with typed replies") {

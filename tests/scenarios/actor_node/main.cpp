@@ -3,9 +3,8 @@
 // With BANK_TIMERS set, it has timers and messages between a keyspace and group 0.
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
-#include "runtime/process.hpp"
-#include "runtime/process_start.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
+#include <quorate/process.hpp>
 
 #include <cstdlib>
 

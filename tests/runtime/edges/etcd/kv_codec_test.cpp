@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the in-place translation of KV messages with what Protobuf's generated code reads and writes.
-#include "runtime/edges/etcd/kv_codec.hpp"
+#include "etcd/api/kv_codec.hpp"
 
 #include "actors/prng.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"

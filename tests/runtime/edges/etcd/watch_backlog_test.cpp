@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/etcd/watch_backlog.hpp"
+#include "etcd/api/watch_backlog.hpp"
 
 #include "actors/prng.hpp"
 

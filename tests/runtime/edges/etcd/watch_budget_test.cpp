@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/etcd/watch_budget.hpp"
+#include "etcd/api/watch_budget.hpp"
 
 #include <doctest/doctest.h>
 
