@@ -133,6 +133,8 @@ void declare_options(CLI::App& app) {
   option("--force-new-epoch-once", "NODE:EPOCH",
          "Like --force-new-epoch, without confirmation, if this node is NODE and its\n"
          "data directory is in EPOCH, unless a majority runs; other nodes follow NODE");
+  flag("--check-config", "Check the config file and its certificates, and exit without starting or\n"
+                         "writing anything; needs only --config-file");
   flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
   flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
                             "member; asks for confirmation; use with --data-dir only");
@@ -273,9 +275,10 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     out.data_dir = values["--data-dir"];
     return out;
   }
-  for (const auto* name : {"--config-file", "--node", "--data-dir"})
-    if (!values.contains(name))
-      return wrong(std::string{name} + " is missing");
+  out.only_checks = values.contains("--check-config");
+  for (const std::string name : {"--config-file", "--node", "--data-dir"})
+    if (!values.contains(name) && (!out.only_checks || name == "--config-file"))
+      return wrong(name + " is missing");
   out.config_file = values["--config-file"];
   out.node = values["--node"];
   out.data_dir = values["--data-dir"];

@@ -6,6 +6,7 @@
 #include "actors/wording.hpp"
 #include "etcd/node/etcd_command.hpp"
 #include "etcd/node/etcd_module.hpp"
+#include "runtime/config_check.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/library_output.hpp"
@@ -302,14 +303,30 @@ int print_help(const help_text& help) {
   return static_cast<int>(printed ? exit_code::stopped : exit_code::could_not_start);
 }
 
+status settle_machine(cluster_spec& spec) {
+  spec.machine = founded_machine(spec.machine);
+  return check_machine_runs_actors(spec.machine, "cluster.machine is",
+                                   "remove that key from the config file");
+}
+
+int only_check(const options& opts, cluster_spec& spec) {
+  if (const auto failed = settle_machine(spec))
+    return fail(*failed);
+  const auto warnings = callback_logger(log_level::warn, [](severity, const std::string& line) {
+    std::fprintf(stderr, "warning: %s\n", line.substr(line.find(' ') + 1).c_str());
+  });
+  const auto result = check_config(spec, opts.node, *warnings);
+  if (const auto* failed = std::get_if<failure>(&result))
+    return fail(*failed);
+  return print_help({std::get<std::string>(result) + "\n"});
+}
+
 /// `etcd` is null outside etcd mode.
 int check_and_run(const options& opts, cluster_spec& spec,
                   const std::shared_ptr<const etcd_mode::settings>& etcd) {
-  spec.machine = founded_machine(spec.machine);
   if (const auto failed = check_node(spec, opts.node))
     return fail(*failed);
-  if (const auto failed = check_machine_runs_actors(spec.machine, "cluster.machine is",
-                                                    "remove that key from the config file"))
+  if (const auto failed = settle_machine(spec))
     return fail(*failed);
   // Keys, passwords and tokens are in memory.
   if ((!spec.tls.ca.empty() || (etcd && (etcd->client_tls || etcd->peer_tls))) && !opts.core_dumps)
@@ -352,7 +369,8 @@ int run_command(int argc, const char* const* argv) {
   auto loaded = load_spec(opts.config_file, registered_names());
   if (const auto* failed = std::get_if<failure>(&loaded))
     return fail(*failed);
-  return check_and_run(opts, std::get<cluster_spec>(loaded), nullptr);
+  auto& spec = std::get<cluster_spec>(loaded);
+  return opts.only_checks ? only_check(opts, spec) : check_and_run(opts, spec, nullptr);
 }
 
 status add(program_parts&& own) {

@@ -8,9 +8,7 @@
 
 namespace quorate {
 
-tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node) {
-  if (spec.tls.ca.empty())
-    return std::shared_ptr<tls_context>{};
+tls_files tls_files_of(const cluster_spec& spec, const std::string& node) {
   const auto with_name = [](std::string path, const std::string& name) {
     constexpr std::string_view placeholder = "{node}";
     for (auto at = path.find(placeholder); at != std::string::npos;
@@ -26,6 +24,13 @@ tls_context::result tls_context_of(const cluster_spec& spec, const std::string& 
   tls_files files{own(spec.tls.ca), own(spec.tls.certificate), own(spec.tls.key), own(spec.tls.crl),
                   own(spec.tls.users_ca)};
   files.users_ca_admin = spec.tls.users_ca_admin;
+  return files;
+}
+
+tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node) {
+  if (spec.tls.ca.empty())
+    return std::shared_ptr<tls_context>{};
+  const auto files = tls_files_of(spec, node);
   auto made = tls_context::load(files, spec.name);
   if (const auto* tls = std::get_if<std::shared_ptr<tls_context>>(&made);
       tls != nullptr && (*tls)->identity() != std::string{node_prefix} + node)

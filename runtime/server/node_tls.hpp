@@ -7,6 +7,9 @@
 
 namespace quorate {
 
+/// The paths of `cluster.tls` for this node.
+[[nodiscard]] tls_files tls_files_of(const cluster_spec& spec, const std::string& node);
+
 /// Returns the TLS context that the spec describes for this node, or null if the spec has no TLS.
 [[nodiscard]] tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node);
 

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/config_check.hpp"
+
+#include "actors/access.hpp"
+#include "actors/wording.hpp"
+#include "runtime/command_line.hpp"
+#include "runtime/server/address_checks.hpp"
+#include "runtime/server/node_tls.hpp"
+#include "runtime/server/take_value.hpp"
+
+#include <unistd.h>
+
+#include <cerrno>
+
+namespace quorate {
+
+namespace {
+
+/// As long before as a running node begins to warn.
+constexpr std::chrono::days expiry_warned_before{30};
+
+/// The nodes that can run on this machine with its certificates. If there is none, the first node, whose error explains that.
+std::vector<std::string> nodes_with_keys_here(const cluster_spec& spec) {
+  std::vector<std::string> names;
+  const auto first = tls_files_of(spec, spec.nodes.front().name);
+  if (first.key == tls_files_of(spec, spec.nodes.back().name).key) {
+    // All nodes name the same file, so the certificate tells whose machine this is.
+    std::shared_ptr<tls_context> tls;
+    if (!take_value(tls_context::load(first, spec.name), tls))
+      for (const auto& node : spec.nodes)
+        if (tls->identity() == std::string{node_prefix} + node.name)
+          names.push_back(node.name);
+  } else {
+    for (const auto& node : spec.nodes)
+      if (::access(tls_files_of(spec, node.name).key.c_str(), F_OK) == 0 || errno != ENOENT)
+        names.push_back(node.name);
+  }
+  if (names.empty())
+    names.push_back(spec.nodes.front().name);
+  return names;
+}
+
+status check_certificates(const cluster_spec& spec, const std::string& node, node_logger& log) {
+  std::shared_ptr<tls_context> tls;
+  if (auto failed = take_value(tls_context_of(spec, node), tls))
+    return failed;
+  ENSURE(tls != nullptr, "certificates are checked without cluster.tls");
+  const auto now = std::time(nullptr);
+  for (const auto& one : tls->expiries()) {
+    if (one.ends <= now && one.role != certificate_role::users_ca)
+      return failure{errc::bad_config, one.warning(now)};
+    if (std::chrono::seconds{one.ends - now} <= expiry_warned_before)
+      log.write(severity::warning, "node", one.warning(now));
+  }
+  check_advertised_hosts(spec, *spec.find(node), tls.get(), log);
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::variant<std::string, failure> check_config(const cluster_spec& spec, const std::string& node,
+                                                node_logger& log) {
+  for (const auto& warning : spec.warnings)
+    log.write(severity::warning, "node", warning);
+  if (auto failed = node.empty() ? status{} : check_node(spec, node))
+    return *failed;
+  for (const auto& one : spec.nodes)
+    if (auto failed = node.empty() ? check_node(spec, one.name) : status{})
+      return *failed;
+  if (spec.tls.ca.empty())
+    return "the configuration is valid; it uses no certificates";
+  const auto names = node.empty() ? nodes_with_keys_here(spec) : std::vector{node};
+  for (const auto& name : names)
+    if (const auto failed = check_certificates(spec, name, log))
+      return failure{errc::bad_config, failed->message};
+  return "the configuration is valid, and so are the certificates of " + listed(names);
+}
+
+}  // namespace quorate

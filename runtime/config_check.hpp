@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// node_runtime --check-config: what a start would say about a config file and its certificates.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/log/node_logger.hpp"
+#include "runtime/spec/cluster_spec.hpp"
+
+#include <variant>
+
+namespace quorate {
+
+/// Checks the settings and certificates of `node`. If that is empty, it checks the settings of all nodes, and the certificates
+/// of those whose key is on this machine. It only reads files, and gives warnings to `log`.
+/// Returns a line that says what was checked, or the first fault.
+[[nodiscard]] std::variant<std::string, failure> check_config(const cluster_spec& spec,
+                                                              const std::string& node, node_logger& log);
+
+}  // namespace quorate

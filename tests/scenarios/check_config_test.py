@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""node_runtime --check-config."""
+import ssl
+import subprocess
+import time
+import unittest
+
+from cluster import BUILD, TIMEOUT_SECONDS, Cluster
+from etcd_mode import fingerprint
+from wrong_clock_test import ShiftedClock
+
+DAY_SECONDS = 24 * 3600
+
+
+def check(cluster, *options, change=("", ""), environment=None):
+    (cluster.path / "check.conf").write_text(cluster.config().replace(*change))
+    command = [BUILD / "runtime/node_runtime", "--check-config", "--config-file=check.conf", *options]
+    return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True, env=environment,
+                          timeout=TIMEOUT_SECONDS)
+
+
+class CheckConfig(unittest.TestCase):
+    def assert_valid(self, result, ending):
+        self.assertEqual((result.returncode, result.stderr), (0, ""))
+        self.assertRegex(result.stdout, f"^the configuration is valid.*{ending}\n$")
+
+    def assert_fault(self, result, pattern):
+        self.assertEqual((result.returncode, result.stdout), (2, ""))
+        self.assertRegex(result.stderr, f"^[^\n]*{pattern}[^\n]*\n$")
+
+    def test_it_runs_beside_the_node_and_writes_nothing(self):
+        with Cluster(1) as cluster:
+            [node] = cluster.start()
+            node.freeze()
+            before = fingerprint(node.directory)
+            for directory in node.directory, "new":
+                result = check(cluster, "--node=n1", f"--data-dir={directory}", "--log-file=new")
+                self.assert_valid(result, "of n1")
+            self.assertEqual(fingerprint(node.directory), before)
+            self.assertFalse((cluster.path / "new").exists())
+
+    def test_mistakes_in_the_file(self):
+        with Cluster(tls=False) as cluster:
+            self.assert_valid(check(cluster), "no certificates")
+            self.assert_fault(check(cluster, change=("protocol", "protokol")), "check.conf:3:1: .*did you mean")
+            self.assert_fault(check(cluster, "--node=n4"), "not in the cluster")
+            http = f'"{cluster.nodes[2].address}"'
+            open_port = (http, http + ', etcd = "0.0.0.0:2379"')
+            self.assert_fault(check(cluster, change=open_port), "n3 would serve the etcd API")
+            self.assert_valid(check(cluster, "--node=n1", change=open_port), "no certificates")
+
+    def test_it_checks_the_certificates_that_are_on_this_machine(self):
+        with Cluster() as cluster:
+            certs = cluster.path / "certs"
+            self.assert_valid(check(cluster), "n1, n2.* n3")
+            self.assert_valid(check(cluster, change=("{node}", "n2")), "of n2")
+            self.assert_fault(check(cluster, "--node=n1", change=("{node}", "n2")), "is for node/n2")
+            (certs / "n1.key").unlink()
+            self.assert_valid(check(cluster), "of n2.* n3")
+            self.assert_fault(check(cluster, "--node=n1"), "n1.key")
+            (certs / "n3.key").replace(certs / "n2.key")
+            self.assert_fault(check(cluster), "n2.key")
+            (certs / "n2.key").unlink()
+            self.assert_fault(check(cluster), "n1.key")
+
+    def test_a_certificate_that_ends_soon_is_a_warning_and_later_a_fault(self):
+        with Cluster(1) as cluster:
+            clock = ShiftedClock(cluster)
+            ends = ssl.cert_time_to_seconds(subprocess.check_output(
+                ["openssl", "x509", "-noout", "-enddate", "-in", "certs/n1.pem"], cwd=cluster.path,
+                text=True).strip().removeprefix("notAfter="))
+            clock.set(int(ends - time.time()) - 10 * DAY_SECONDS)
+            result = check(cluster, environment=clock.variables)
+            self.assertEqual(result.returncode, 0)
+            self.assertRegex(result.stderr, "^warning: .*expires")
+            clock.set(int(ends - time.time()) + DAY_SECONDS)
+            self.assert_fault(check(cluster, environment=clock.variables), "expired")
