@@ -6,6 +6,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 MANUAL = ROOT / "docs/benchmarks.md"
+TESTING = ROOT / "docs/testing.md"
 README = ROOT / "README.md"
 COLOURS = ["#1f6feb", "#d1242f", "#2da44e", "#8250df"]
 
@@ -36,12 +37,14 @@ class Report:
         text = without_goals(text)
         region = re.compile(rf"(<!-- table {re.escape(name)} -->\n).*?(<!-- end of table -->)", re.DOTALL)
         if self.update_docs:
-            MANUAL.write_text(region.sub(lambda found: f"{found[1]}{text}\n{found[2]}", MANUAL.read_text()))
+            for page in (MANUAL, TESTING):
+                page.write_text(region.sub(lambda found: f"{found[1]}{text}\n{found[2]}", page.read_text()))
 
     def row_in_brief(self, cells):
-        """Replaces the row of the README's table that has the same first cell."""
+        """Replaces the row of the README's table that has the same first cell. The last cell is a ratio."""
         if self.update_docs:
-            line = without_goals("| " + " | ".join(cells) + " |")
+            ratio = float(without_goals(cells[-1]))
+            line = without_goals("| " + " | ".join([*cells[:-1], f"{ratio:.1f}"]) + " |")
             README.write_text(re.sub(rf"(?m)^\| {re.escape(cells[0])} \|.*", line, README.read_text()))
 
     def plot(self, name, panels):
