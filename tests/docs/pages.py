@@ -27,7 +27,7 @@ class Block:
 
 
 def manual() -> list[Path]:
-    return [ROOT / "README.md", ROOT / "samples/README.md", *sorted(ROOT.glob("docs/*.md"))]
+    return [ROOT / "README.md", ROOT / "samples/README.md", *sorted(ROOT.glob("docs/**/*.md"))]
 
 
 def parse(text: str) -> list[Block]:

@@ -255,6 +255,36 @@ strings faults_of_citations(const tree& files) {
   return out;
 }
 
+/// Whether a page describes only the current release at its highest feature level. The exceptions are the upgrade notes, and the
+/// pages for developers on stored formats and on tests of old releases.
+bool is_user_page(const std::string& path) {
+  static const std::set<std::string> for_developers{"docs/reconfiguration.md", "docs/storage.md",
+                                                    "docs/testing.md"};
+  return path == "README.md" || (is_page(path) && path.starts_with("docs/") &&
+                                 !path.starts_with("docs/upgrading") && !for_developers.contains(path));
+}
+
+/// Lines of user pages that name a feature level, or a release that has a page docs/upgrading/from-VERSION.md.
+strings remarks_on_old_releases(const tree& files) {
+  constexpr std::string_view prefix = "docs/upgrading/from-";
+  std::string names = R"re([Ll]evels? (?:below )?\d+)re";
+  for (const auto& [path, text] : files)
+    if (path.starts_with(prefix) && is_page(path))
+      names += "|" + std::regex_replace(fs::path{path.substr(prefix.size())}.stem().string(),
+                                        std::regex{R"re(\.)re"}, R"re(\.)re");
+  const std::regex pattern{R"re((?:^|[^\w.])()re" + names + R"re()\b)re"};
+  strings out;
+  for (const auto& [path, text] : files) {
+    if (!is_user_page(path))
+      continue;
+    const auto lines = prose_of(text, true);
+    for (std::size_t i = 0; i < lines.size(); ++i)
+      if (std::smatch found; std::regex_search(lines[i], found, pattern))
+        out.push_back(path + ":" + std::to_string(i + 1) + ": names " + found[1].str());
+  }
+  return out;
+}
+
 /// Folders that no page describes.
 strings undescribed_folders(const tree& files) {
   strings out;
@@ -299,6 +329,8 @@ TEST_CASE("every page leads where it says, and has the form that readers rely on
     FAIL_CHECK(fault);
   for (const auto& fault : faults_of_citations(files))
     FAIL_CHECK(fault);
+  for (const auto& remark : remarks_on_old_releases(files))
+    FAIL_CHECK(remark << "; move the remark to docs/upgrading/");
   for (const auto& folder : undescribed_folders(files))
     FAIL_CHECK(folder << ": has no README.md");
 }
@@ -386,6 +418,18 @@ TEST_CASE("a dated page is rejected in any folder") {
     CHECK(faults_of_pages({{page, "# Chunks\n"}}) ==
           strings{page + ": dated pages are not allowed; update the topic's page in docs/"});
   CHECK(faults_of_pages({{"docs/chunks.md", "# Chunks\n"}}).empty());
+}
+
+TEST_CASE("a user page that names a feature level or an old release is found") {
+  tree files{{"docs/upgrading.md", "Raise it to level 7.\n"},
+             {"docs/upgrading/from-0.3.0.md", "0.3.0 has level 6.\n"},
+             {"docs/upgrading/from-22c6551.md", ""},
+             {"docs/storage.md", "The conversion from level 4.\n"},
+             {"docs/kv.md", "Raise the feature level of 0.5.0 at 10.0.3.0 or 0:3:0.\n"}};
+  CHECK(remarks_on_old_releases(files).empty());
+  files["docs/kv.md"] = "It needs [feature level 6](upgrading.md).\nNodes of 0.3.0.\n22c6551 did.\n";
+  CHECK(remarks_on_old_releases(files) ==
+        strings{"docs/kv.md:1: names level 6", "docs/kv.md:2: names 0.3.0", "docs/kv.md:3: names 22c6551"});
 }
 
 TEST_CASE("a folder that nobody describes is found") {

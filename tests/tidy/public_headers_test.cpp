@@ -89,9 +89,10 @@ TEST_CASE("the samples and the manual include only the headers of quorate/") {
   std::erase_if(files, [](const source& file) { return !file.path.starts_with("samples/"); });
   REQUIRE(!files.empty());
   files.push_back(read_source("README.md"));
-  for (const auto& page : std::filesystem::directory_iterator{testing::source_dir() + std::string{"/docs"}})
+  const std::filesystem::path root{testing::source_dir()};
+  for (const auto& page : std::filesystem::recursive_directory_iterator{root / "docs"})
     if (page.path().extension() == ".md")
-      files.push_back(read_source("docs/" + page.path().filename().string()));
+      files.push_back(read_source(page.path().lexically_relative(root).string()));
   for (const auto& file : files)
     for (const auto& fault : unsupported_includes(file, supported))
       FAIL_CHECK(fault);
