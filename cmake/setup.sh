@@ -87,9 +87,10 @@ fi
 [[ ! $tools =~ full ]] || packages+=(valgrind clang-19 qemu-user g++-aarch64-linux-gnu)
 if [[ $tools =~ lint ]]; then
   packages+=(flake8 mypy shellcheck)
-  # The format and lint checks need version 14, which later releases do not have.
+  # Other versions format and lint differently, and later releases lack the first. Unlike older ones, clang-tidy 22 does not
+  # spend most of its time in the libraries' headers.
   if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
-    packages+=(clang-format-14 clang-tidy-14)
+    packages+=(clang-format-14 clang-tidy-22)
   fi
 fi
 

@@ -149,7 +149,7 @@ struct handle_of<Class> : typed_handle<Class, decltype(declared_messages<Class>(
 
 /// Returns a CAF response handler that stores the response in `result`.
 template <class Response, class Result>
-auto store_response(Result result) {
+auto store_response(const Result& result) {
   if constexpr (std::is_void_v<Response>)
     return [result] { *result = caf::expected<void>{}; };
   else

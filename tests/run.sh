@@ -174,7 +174,7 @@ done < <(grep -o '^[a-z][^#]*' tests/suites | tr -d '\r')
 [[ $only != fuzzing ]] || suites=(fuzzing)
 ((${#suites[@]})) || refuse "unknown suite $only; the suites are: $(printf '%s\n' "${known[@]}" | sort | paste -sd' ')"
 [[ -n $only || -z $single_program ]] || tools=
-[[ -n $only || $tools != *lint* ]] || targets+=(benchmarks)
+[[ -n $only || -z $lint ]] || targets+=(benchmarks)
 if [[ -n $list ]]; then
   printf '%s\n' "${suites[@]}"
   exit

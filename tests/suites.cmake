@@ -20,6 +20,8 @@ function(quorate_compile_tests target)
   target_link_libraries(${target} PRIVATE quorate_test_main ${ARGN})
   # What takes time in a test is in the libraries.
   quorate_compile_quickly(${target})
+  # doctest reports the lines of failures by itself.
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-g0>)
   target_compile_definitions(${target} PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
   if(QUORATE_UNITY)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)

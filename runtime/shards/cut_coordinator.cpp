@@ -111,7 +111,7 @@ void coordinator::fail(failure why) {
 }
 
 status coordinator::check(const part& group, const State& now) const {
-  const failure changed{errc::epoch_changed, "a keyspace was created, dropped or restored meanwhile"};
+  failure changed{errc::epoch_changed, "a keyspace was created, dropped or restored meanwhile"};
   if (now.group() != (group.row ? group.row->group() : 0))
     return changed;
   if (step_ == Command::PROBE)

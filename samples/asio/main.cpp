@@ -42,11 +42,12 @@ asio::awaitable<void> write_and_read(quorate::kv& store, std::string key) {
   msg::Command command;
   command.mutable_put()->set_key(key);
   command.mutable_put()->set_value("hello");
-  co_await response_to<msg::Answer>([&](auto done) { store.execute(command, done); });
+  co_await response_to<msg::Answer>([&](const auto& done) { store.execute(command, done); });
 
   msg::Range range;
   range.set_key(key);
-  const auto found = co_await response_to<msg::RangeAnswer>([&](auto done) { store.read(range, done); });
+  const auto found =
+      co_await response_to<msg::RangeAnswer>([&](const auto& done) { store.read(range, done); });
   for (const auto& entry : found.entries())
     std::cout << entry.key() << " = " << entry.value() << '\n';
 }

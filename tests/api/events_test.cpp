@@ -213,7 +213,7 @@ TEST_CASE("an actor's wait outlasts a crash, and does not hold up its later comm
 
 TEST_CASE("a wait fails at once if its command does") {
   branch b;
-  const auto refusal = [&](auto message, std::chrono::milliseconds timeout) {
+  const auto refusal = [&](const auto& message, std::chrono::milliseconds timeout) {
     const auto result = b.cluster.call_and_wait(b.accounts, message, quorate::wait_for<Credit>(timeout));
     return result ? "accepted" : quorate::error_message(result.error());
   };

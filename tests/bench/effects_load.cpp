@@ -135,6 +135,7 @@ struct settings {
 };
 
 template <class Value>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a value is moved out of it.
 Value require(caf::expected<Value> result) {
   if (!result)
     throw std::runtime_error{quorate::error_message(result.error())};

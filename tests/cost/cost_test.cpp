@@ -85,6 +85,7 @@ constexpr std::array operations{operation{"put", put_request}, batch_of_puts, op
 void run_round(counted_cluster& cluster, const operation& what, std::size_t round) {
   std::vector<client_request> requests;
   for (std::size_t i = 0; i < what.requests_per_round; ++i)
+    // NOLINTNEXTLINE(performance-inefficient-vector-operation): costs.txt counts these allocations.
     requests.push_back(what.request("k" + std::to_string(10'000 + (round + i) % key_count)));
   const auto replies = cluster.submit(std::move(requests));
   REQUIRE(replies.size() == what.requests_per_round);

@@ -12,7 +12,7 @@ from result_cache import Check
 from source_files import HEADER_SUFFIXES, ROOT, is_test, unchanged_since_release
 from toolchain import debian_tool, execute, filtered_findings, version
 
-PROGRAM = "clang-tidy-14"
+PROGRAM = "clang-tidy-22"
 CONFIG_FILE = ROOT / ".clang-tidy"
 DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\S+)\]$"
 # A template, or a function with an `auto` parameter.

@@ -148,7 +148,7 @@ class LintTest(unittest.TestCase):
 
 if __name__ == "__main__":
     try:
-        for program in ("clang-tidy-14", "flake8", "mypy", "shellcheck", "git", "node"):
+        for program in ("clang-tidy-22", "flake8", "mypy", "shellcheck", "git", "node"):
             debian_tool(program)
         node_modules()
     except Unavailable as error:

@@ -62,7 +62,7 @@ public:
   }
   /// The reply's body, or the name of its error.
   std::string call(std::uint32_t node, request_kind kind, const std::string& key, const std::string& body) {
-    const auto reply = await([&](auto done) {
+    const auto reply = await([&](const auto& done) {
       cluster->keyspace("notes").submit(node_id{node}, {token{}, kind, key, payload{body}, 10s}, done);
     });
     return std::string{reply.code == errc::ok ? reply.body.view() : to_string(reply.code)};
@@ -120,7 +120,7 @@ TEST_CASE("shards sleep, wake, and keep their data across a crash of all nodes")
 TEST_CASE("replicas move to an added node and back, and a dropped keyspace leaves nothing") {
   world w;
   w.append_to_all(1, "x", "x");
-  REQUIRE(w.await([&](auto done) { w.cluster->add_observer("n4", done); }).code == errc::ok);
+  REQUIRE(w.await([&](const auto& done) { w.cluster->add_observer("n4", done); }).code == errc::ok);
   REQUIRE(w.det.run_until(
       [&] {
         return w.replicas_at(1) == 3 && w.replicas_at(2) == 3 && w.replicas_at(3) == 3 &&
@@ -128,14 +128,14 @@ TEST_CASE("replicas move to an added node and back, and a dropped keyspace leave
       },
       60s));
   w.append_to_all(4, "y", "xy");
-  REQUIRE(w.await([&](auto done) { w.cluster->remove("n4", done); }).code == errc::ok);
+  REQUIRE(w.await([&](const auto& done) { w.cluster->remove("n4", done); }).code == errc::ok);
   w.cluster->crash(node_id{4});
   w.append_to_all(2, "z", "xyz");
 
-  REQUIRE(w.await([&](auto done) { w.cluster->drop_keyspace("notes", done); }).code == errc::ok);
+  REQUIRE(w.await([&](const auto& done) { w.cluster->drop_keyspace("notes", done); }).code == errc::ok);
   CHECK(w.call(1, request_kind::read, "a", "a") == "no_such_keyspace");
   CHECK(w.det.run_until([&] { return w.replicas_at(1) + w.replicas_at(2) + w.replicas_at(3) == 0; }, 60s));
-  const auto created = w.await([&](auto done) {
+  const auto created = w.await([&](const auto& done) {
     w.cluster->create_keyspace({.name = "notes", .shards = 2, .machine = "notes"}, done);
   });
   REQUIRE(created.code == errc::ok);

@@ -38,6 +38,7 @@ template <std::uint32_t Version>
 struct bank {
   static constexpr std::uint32_t version = Version;
   static std::string key(const deposit& d) { return d.account; }
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): a key function may return a reference.
   static const std::string& key(const std::string& account) { return account; }
 
   int on(const deposit& d, state& rows) const {

@@ -232,7 +232,7 @@ TEST_CASE("grpc: stopping completes unary calls and ends streams") {
   s.client.open(connection, "/Chat", ignore_message, test_server::into(stream));
   s.client.call(connection, "/Hold", "", test_server::into(unary));
   s.run_until([&] { return s.held == 1; });
-  const auto stopped = std::async(std::launch::async, [&] { s.server.stop(); });
+  [[maybe_unused]] const auto stopped = std::async(std::launch::async, [&] { s.server.stop(); });
   s.run_until([&] { return stream.has_value(); });
   CHECK(s.draining);
   CHECK(stream->code == grpc_code::unavailable);
