@@ -5,8 +5,8 @@
 #include "actors/wording.hpp"
 #include "runtime/command_line.hpp"
 #include "runtime/server/address_checks.hpp"
+#include "runtime/server/node_boot.hpp"
 #include "runtime/server/node_tls.hpp"
-#include "runtime/server/take_value.hpp"
 
 #include <unistd.h>
 

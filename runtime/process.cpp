@@ -20,7 +20,6 @@
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/job_thread.hpp"
 #include "runtime/supervision/self_restart.hpp"
-#include "runtime/supervision/start_report.hpp"
 #include "runtime/supervision/supervisor.hpp"
 
 #include <sys/prctl.h>
@@ -48,6 +47,32 @@ constexpr unsigned futile_restarts_max = 3;
 
 /// The value of `self_restarts` when the state was last found damaged.
 std::atomic<unsigned> confirmed_at_restart = 0;
+
+/// Tells the supervisor that the node has started. Thread-safe.
+/// Invariant: after `ready` or `stopping`, the supervisor is not told that the node is still starting.
+class start_report {
+public:
+  /// Without `may_report_early`, `not_serving_yet` sends nothing.
+  explicit start_report(bool may_report_early) : may_report_early_(may_report_early) {}
+
+  void not_serving_yet() {
+    const std::lock_guard lock{mutex_};
+    if (std::exchange(may_report_early_, false))
+      tell_supervisor("READY=1\nSTATUS=Not serving yet; see /readyz");
+  }
+  void ready() { conclude("READY=1\nSTATUS="); }
+  void stopping() { conclude("STOPPING=1"); }
+
+private:
+  void conclude(const char* message) {
+    const std::lock_guard lock{mutex_};
+    may_report_early_ = false;
+    tell_supervisor(message);
+  }
+
+  std::mutex mutex_;
+  bool may_report_early_;
+};
 
 int fail(const failure& f) {
   say_last(f.message, line_form::of_program);

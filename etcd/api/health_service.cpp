@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // grpc.health.v1 and the HTTP endpoints for probes and monitoring.
 #include "etcd/api/services.hpp"
-#include "etcd/api/starting_probes.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/http/http_target.hpp"
 #include "runtime/messages/lag_errors.hpp"

@@ -48,6 +48,8 @@ struct rpc {
 void add_methods(context& node, watch_service& watches);
 /// Adds /version, /health, /livez, /readyz and /metrics.
 void add_endpoints(context& node);
+/// For a node that is starting. Liveness probes pass, because a restart would only begin the start again.
+void add_starting_probes(grpc_server& server);
 
 // kv_service.cpp
 void serve_range(const rpc& in);

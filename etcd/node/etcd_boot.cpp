@@ -2,8 +2,7 @@
 #include "etcd/node/etcd_boot.hpp"
 
 #include "actors/fatal_storage_error.hpp"
-#include "etcd/node/etcd_directory.hpp"
-#include "etcd/node/etcd_import.hpp"
+#include "etcd/node/etcd_database.hpp"
 #include "etcd/node/member_folder.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/members/founding.hpp"

@@ -1,19 +1,46 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The etcd API as one of a node's client ports.
 #include "etcd/api/gateway.hpp"
-#include "etcd/api/starting_probes.hpp"
+#include "etcd/api/services.hpp"
 #include "etcd/node/etcd_boot.hpp"
 #include "etcd/node/etcd_module.hpp"
 #include "etcd/node/etcd_ports.hpp"
+#include "runtime/observe/metrics_page.hpp"
 #include "runtime/server/node_access.hpp"
-#include "runtime/server/take_value.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
+#include <algorithm>
 #include <system_error>
 
 namespace quorate::etcd {
 
 namespace {
+
+time_counts sum_of(const time_counts& a, const time_counts& b) {
+  auto counts = a.counts();
+  for (std::size_t i = 0; i < counts.size(); ++i)
+    counts[i] += b.counts()[i];
+  return {counts, a.sum() + b.sum()};
+}
+
+/// Adds the figures that are reported for both ports together.
+void add_write_figures(http_traffic& all, const etcd_traffic& etcd) {
+  all.writes = sum_of(all.writes, etcd.writes);
+  all.refused += etcd.refused;
+  all.gaps = sum_of(all.gaps, etcd.gaps);
+  all.open_gap = std::max(all.open_gap, etcd.open_gap);
+  all.recent_gap = std::max(all.recent_gap, etcd.recent_gap);
+  all.longest_gap = std::max(all.longest_gap, etcd.longest_gap);
+}
+
+void add_etcd_calls(figures_sampler::counters& totals, const etcd_traffic& etcd) {
+  totals.gauges.set_watches(totals.gauges.watches() + static_cast<std::uint32_t>(etcd.watchers));
+  for (const auto& [name, method] : etcd.methods)
+    for (const auto& [code, count] : method.codes) {
+      totals.etcd_requests += count;
+      totals.reads += name == "etcdserverpb.KV/Range" && code == "OK" ? count : 0;
+    }
+}
 
 options gateway_options_of(const booted_node& node) {
   const auto& spec = node.spec;
@@ -64,7 +91,7 @@ public:
     auto settings = gateway_options_of(with.node);
     settings.on_removed = with.hooks.removed;
     grpc_options port;
-    port.connections_max = with.node.files.connections_of_other_port();
+    port.connections_max = with.connections_max;
     port.warn = [this](const std::string& line) { log_->write(severity::warning, "etcd", line); };
     if (with.node.etcd)
       with.node.etcd->configure(settings, port);
@@ -105,6 +132,21 @@ private:
 
 std::unique_ptr<client_port> make_client_port() {
   return std::make_unique<api_port>();
+}
+
+port_figures figures_of(const gateway& port) {
+  return {
+      .add_to_metrics =
+          [&port](metric_facts& facts) { add_write_figures(facts.http, facts.etcd.emplace(port.traffic())); },
+      .add_to_sample =
+          [&port](http_traffic& all, figures_sampler::counters& totals) {
+            const auto calls = port.traffic(true);
+            add_write_figures(all, calls);
+            for (const auto& [code, count] : calls.commands)
+              all.commands[code] += count;
+            add_etcd_calls(totals, calls);
+          },
+      .own_series = etcd_metrics_page};
 }
 
 }  // namespace quorate::etcd

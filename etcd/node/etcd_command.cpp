@@ -4,7 +4,7 @@
 #include "etcd/api/options.hpp"
 #include "etcd/mode/bootstrap.hpp"
 #include "etcd/mode/node_spec.hpp"
-#include "etcd/node/etcd_directory.hpp"
+#include "etcd/node/etcd_boot.hpp"
 #include "runtime/server/version_report.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/storage/data_directory.hpp"

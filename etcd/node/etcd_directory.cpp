@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/etcd_directory.hpp"
-
+// What etcd mode does to a used data directory before the node starts.
+#include "etcd/node/etcd_boot.hpp"
 #include "etcd/node/member_folder.hpp"
 #include "runtime/members/founding.hpp"
-#include "runtime/recovery/node_storage.hpp"
 #include "runtime/recovery/offline.hpp"
-#include "runtime/server/take_value.hpp"
 #include "runtime/storage/file_owner.hpp"
 
 namespace quorate {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/etcd_export.hpp"
-
+// Writes a node's state as an etcd database, on a thread of its own.
 #include "actors/storage_failure.hpp"
 #include "etcd/files/export.hpp"
+#include "etcd/node/etcd_database.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/replica/executor.hpp"
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/etcd_import.hpp"
-
+// Makes etcd's database the state of a node that has no cluster yet, in etcd mode or from a backup.
+#include "etcd/node/etcd_database.hpp"
+#include "etcd/node/etcd_module.hpp"
 #include "runtime/auth/authenticator.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
@@ -78,29 +79,46 @@ import_etcd_state(const node_storage& storage, const etcd_import_setup& setup, n
   return result;
 }
 
-bool is_etcd_database(const std::string& file) {
-  try {
-    // Opening a pipe for a look would lose its writer.
-    std::error_code ignored;
-    return std::filesystem::is_regular_file(file, ignored) &&
-           etcd_files::bolt_reader::has_magic(etcd_files::input_file{file});
-  } catch (const etcd_files::bad_file&) {
-    return false;
-  }
-}
+namespace {
 
-status restore_etcd_backup(const node_storage& storage, const etcd_import_setup& setup, node_logger& log,
-                           const std::function<status()>& before_commit, std::string_view origin) {
-  const auto& spec = setup.spec;
+class database_format final : public backup_format {
+public:
+  [[nodiscard]] bool recognizes(const std::string& file) const override {
+    try {
+      // Opening a pipe for a look would lose its writer.
+      std::error_code ignored;
+      return std::filesystem::is_regular_file(file, ignored) &&
+             etcd_files::bolt_reader::has_magic(etcd_files::input_file{file});
+    } catch (const etcd_files::bad_file&) {
+      return false;
+    }
+  }
+
+  [[nodiscard]] status restore(const restore_request& request) const override;
+
+  [[nodiscard]] std::function<bool(std::string&)> begin_backup(const node_storage& storage,
+                                                               std::string_view machine,
+                                                               wire::SnapshotHead& head) const override {
+    constexpr long running_max = 4;
+    return ticket_.use_count() > running_max ? nullptr : begin_etcd_backup(storage, machine, ticket_, head);
+  }
+
+private:
+  const std::shared_ptr<void> ticket_ = std::make_shared<char>();  ///< each running backup has a copy
+};
+
+/// The cluster's settings are those of the node's spec.
+status database_format::restore(const restore_request& request) const {
+  const auto& [storage, spec, file, origin, log, may_continue, progress, confirm] = request;
   if (auto failed = erase_restored_rows(storage))
     return failed;
   const auto mark = key_prefix_of(lasting_role(founding::kind)) + std::string{restore_begun};
-  if (auto failed = storage.journal->commit({{mark, setup.file, std::nullopt, false}}, true))
+  if (auto failed = storage.journal->commit({{mark, file, std::nullopt, false}}, true))
     return failed;
-  const auto result = import_etcd_state(storage, setup, log);
+  const auto result = import_etcd_state(storage, {file, spec, true, may_continue, progress}, log);
   if (const auto* failed = std::get_if<failure>(&result))
     return failure{failed->code, "--restore: " + failed->message};
-  if (auto failed = before_commit ? before_commit() : std::nullopt)
+  if (auto failed = confirm())
     return failed;
   const auto& state = std::get<etcd_files::imported>(result);
   auto first = founding_epoch({{node_id{1}, storage.disk->node(), storage.disk->disk()}}, spec.protocol,
@@ -123,6 +141,12 @@ status restore_etcd_backup(const node_storage& storage, const etcd_import_setup&
       rows_by_force(cluster.epoch(), cluster, lineage_id_for(origin, random_number()), wall_clock_ms());
   rows.push_back({mark, mark + '\0', std::nullopt, true});
   return storage.journal->commit(std::move(rows), true);
+}
+
+}  // namespace
+
+std::shared_ptr<const backup_format> etcd::make_backup_format() {
+  return std::make_shared<database_format>();
 }
 
 }  // namespace quorate

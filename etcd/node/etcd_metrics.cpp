@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/etcd_metrics.hpp"
-
+// The node's figures under the names that etcd's alerts and dashboards use.
 #include "actors/ensure.hpp"
+#include "etcd/node/etcd_module.hpp"
 #include "runtime/observe/histogram.hpp"
+#include "runtime/observe/metrics_page.hpp"
 
 #include <prometheus/text_serializer.h>
 
@@ -151,7 +152,7 @@ void add_call_series(etcd_series& out, const std::string& path, etcd_traffic::me
 
 }  // namespace
 
-std::string etcd_metrics_page(const metric_facts& facts) {
+std::string etcd::etcd_metrics_page(const metric_facts& facts) {
   ENSURE(facts.etcd.has_value(), "a node without the etcd port reports etcd's metrics");
   etcd_series out;
   add_server_series(out, facts);

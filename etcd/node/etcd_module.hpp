@@ -13,11 +13,11 @@ class gateway;
 /// has one. Every node gets the format of etcd's backups.
 [[nodiscard]] node_modules modules_of(const running_node_setup& setup);
 
-[[nodiscard]] std::unique_ptr<start_mode>
-make_start_mode(std::shared_ptr<const etcd_mode::settings> settings);
 [[nodiscard]] std::unique_ptr<client_port> make_client_port();
 [[nodiscard]] std::shared_ptr<const backup_format> make_backup_format();
 /// `port` must outlive the result.
 [[nodiscard]] port_figures figures_of(const gateway& port);
+/// The figures under the names that etcd's alerts use, to follow `metrics_page`. \pre `facts.etcd` is set
+[[nodiscard]] std::string etcd_metrics_page(const metric_facts& facts);
 
 }  // namespace quorate::etcd

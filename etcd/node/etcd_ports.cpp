@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "etcd/node/etcd_ports.hpp"
 
-#include "runtime/server/take_value.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/storage/durable_files.hpp"
 
@@ -95,6 +94,7 @@ share_etcd_listeners(const booted_node& node,
     return is_encrypted ? node.client_tls->streams_for_etcd_clients(refused) : plain_streams;
   };
   std::vector<grpc_listener> listeners;
+  listeners.reserve(node.etcd_listeners.size() + 1);
   for (const auto& one : node.etcd_listeners)
     listeners.push_back(
         {one.socket.share(),

@@ -9,7 +9,6 @@
 #include "actors/role.hpp"
 #include "actors/traffic.hpp"
 #include "runtime/members/address_history.hpp"
-#include "runtime/members/founding_difference.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/timings.hpp"
 
@@ -129,6 +128,16 @@ private:
   std::map<node_id, disk_id> strangers_;      ///< disks that are no member's and have been warned of
   std::map<node_id, std::string> told_;       ///< why there is no cluster yet, by who gave the reason
 };
+
+/// The members' names, sorted, for a message.
+[[nodiscard]] std::string founder_names(const wire::Founding& list);
+
+/// The first difference between two specs that nodes of one cluster must agree on, as a sentence; empty if there is none.
+[[nodiscard]] std::string founding_difference(const wire::Founding& ours, const wire::Founding& theirs);
+/// Why two nodes in etcd mode cannot bootstrap one cluster; empty if they can.
+[[nodiscard]] std::string origin_difference(const wire::Founding& ours, const wire::Founding& theirs);
+/// Why a node with the spec `ours` cannot join the cluster that was bootstrapped with `theirs`; empty if it can.
+[[nodiscard]] std::string joining_difference(const wire::Founding& ours, const wire::Founding& theirs);
 
 /// Stamped on messages before the cluster is founded.
 [[nodiscard]] std::uint64_t cluster_hash(std::string_view name);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/members/founding_difference.hpp"
-
+// Compares the settings that are fixed at bootstrap, and describes the first difference.
 #include "actors/wording.hpp"
+#include "runtime/members/founding.hpp"
 
 #include <algorithm>
 

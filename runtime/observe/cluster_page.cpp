@@ -209,8 +209,8 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["fenced"] = board.fenced;
   if (facts.is_loading)
     page["loading"] = true;
-  if (!facts.loading_peer.empty())
-    page["loading_peer"] = facts.loading_peer;
+  if (!board.loading_peer.empty())
+    page["loading_peer"] = board.loading_peer;
   if (facts.has_wrong_clock)
     page["wrong_clock"] = {{"offset_s", facts.clock_offset / std::chrono::seconds{1}},
                            {"corrected", facts.has_agreed_clock}};

@@ -63,7 +63,6 @@ struct page_facts {
   bool has_wrong_clock = false;   ///< the offset is beyond the tolerance
   std::uint64_t calendar_ms = 0;  ///< the time that the node uses; 0: the system's
   std::string mode = "native";    ///< how the node was started
-  std::string loading_peer = {};  ///< the peer that this node's start waits for, if that is loading its data
 };
 
 /// Whether the node is about to vote, or has not executed its own admission yet.

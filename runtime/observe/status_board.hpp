@@ -26,6 +26,7 @@ public:
     replica_stats replica;
     balancer_stats balancer;
     sync_stats sync;
+    std::string loading_peer = {};  ///< the peer that the start waits for, while that loads its data
   };
 
   void set(const std::function<void(contents&)>& change) {

@@ -98,8 +98,7 @@ private:
   }
 
   [[nodiscard]] status carry_out(const start_decision& decision, const restore_step& restore) {
-    if (room_)
-      room_->set_loading_peer(decision.loading_peer);
+    loading_peer_ = decision.loading_peer;
     if (decision.what != action::refuse && decision.what != action::fence)
       tell(decision.what == action::wait ? severity::info : severity::warning, decision.reason);
     switch (decision.what) {
@@ -153,7 +152,7 @@ private:
   void show(const std::string& reason) {
     reason_ = reason;
     if (room_)
-      room_->say(reason);
+      room_->say(reason, loading_peer_);
   }
 
   void tell(severity level, const std::string& reason) {
@@ -306,6 +305,7 @@ private:
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   std::optional<waiting_room> room_;
   std::string reason_;
+  std::string loading_peer_;
   std::set<std::string> logged_;
   bool has_asked_ = false;
   bool is_done_ = false;

@@ -29,7 +29,7 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_fac
   backend.credit = [](const feed_credit&) {};
   backend.admin = this;
   backend.health = [this] { return health_of(board(), facts_.self); };
-  backend.cluster = [this] { return cluster_page(facts_now(), board()); };
+  backend.cluster = [this] { return cluster_page(facts_, board()); };
   backend.metrics = [this] { return waiting_metrics_page(facts_); };
   backend.balance = std::bind_front(&waiting_room::set_balancer, this);
   http_ = std::make_unique<http_gateway>(socket.address(), options, std::move(backend));
@@ -55,27 +55,17 @@ status waiting_room::set_balancer(balancers::chosen_policy) {
   return failure{errc::not_founded, "This node does not belong to a cluster yet."};
 }
 
-void waiting_room::say(const std::string& reason) {
+void waiting_room::say(const std::string& reason, const std::string& loading_peer) {
   std::lock_guard lock{mutex_};
   reason_ = reason;
-}
-
-void waiting_room::set_loading_peer(const std::string& name) {
-  const std::lock_guard lock{mutex_};
-  loading_peer_ = name;
-}
-
-page_facts waiting_room::facts_now() const {
-  auto out = facts_;
-  const std::lock_guard lock{mutex_};
-  out.loading_peer = loading_peer_;
-  return out;
+  loading_peer_ = loading_peer;
 }
 
 status_board::contents waiting_room::board() const {
   std::lock_guard lock{mutex_};
   status_board::contents out;
   out.reason = reason_;
+  out.loading_peer = loading_peer_;
   return out;
 }
 

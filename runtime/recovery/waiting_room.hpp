@@ -21,10 +21,8 @@ public:
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;
 
-  /// What the node waits for, from now on.
-  void say(const std::string& reason);
-  /// Names the peer that the node waits for while that loads its data; empty if there is none.
-  void set_loading_peer(const std::string& name);
+  /// What the node waits for, from now on. `loading_peer` is set if that is a peer which is loading its data.
+  void say(const std::string& reason, const std::string& loading_peer = {});
   /// Why the port is not being served, if it is not.
   [[nodiscard]] const status& failed() const { return failed_; }
 
@@ -38,7 +36,6 @@ private:
   [[nodiscard]] std::string log_levels() const override { return "{}"; }
 
   [[nodiscard]] status_board::contents board() const;
-  [[nodiscard]] page_facts facts_now() const;
 
   page_facts facts_;
   status failed_;

@@ -4,18 +4,17 @@
 #pragma once
 
 #include "runtime/server/node_boot.hpp"
-#include "runtime/server/port_figures.hpp"
+#include "runtime/server/node_monitor.hpp"
 
 namespace quorate {
 
-class monitor_backend;
 class node_access;
 
 /// One client protocol beside HTTP and the native one. An object serves one `running_node`, which calls the functions up
 /// to `start` in the order of their declarations. `check` and `bind` are repeated if the start changes the directory.
 class client_port {
 public:
-  /// All of these outlive the port.
+  /// The references outlive the port.
   struct services {
     const booted_node& node;
     const node_hooks& hooks;
@@ -23,6 +22,7 @@ public:
     admin_backend& admin;
     monitor_backend& monitor;
     node_access& access;
+    std::uint64_t connections_max;
   };
 
   virtual ~client_port() = default;

@@ -32,9 +32,8 @@ std::uint64_t node_files(std::uint64_t others) {
 
 }  // namespace
 
-std::variant<file_budget, failure> file_budget::for_ports(std::uint64_t granted, const cluster_spec& spec,
-                                                          std::uint64_t segment_bytes,
-                                                          std::uint64_t other_ports) {
+std::variant<file_budget, failure> file_budget::of(std::uint64_t granted, const cluster_spec& spec,
+                                                   std::uint64_t segment_bytes, bool serves_etcd) {
   file_budget out;
   out.granted = granted;
   // The log may stand in files that are half empty.
@@ -43,21 +42,20 @@ std::variant<file_budget, failure> file_budget::for_ports(std::uint64_t granted,
   out.own = own_files;
   out.turned_away = std::min(turned_away_max, granted / 32);
   const auto set_aside = out.storage + out.nodes + out.own + out.turned_away;
-  const auto ports = 1 + other_ports;
+  const std::uint64_t ports = serves_etcd ? 2 : 1;
   const auto needed = set_aside + ports * connections_min;
   if (granted < needed)
     return failure{errc::io_failed, "only " + std::to_string(granted) +
                                         " open files are allowed (ulimit -n), but this node needs at least " +
                                         std::to_string(needed) + "; raise the limit"};
   out.connections = std::min(spec.limits.connections, (granted - set_aside) / ports);
-  out.etcd_connections = other_ports > 0 ? out.connections : 0;
-  out.other_ports = other_ports;
+  out.etcd_connections = serves_etcd ? out.connections : 0;
   out.shards = granted - set_aside - ports * out.connections;
   return out;
 }
 
 void file_budget::make_room_for_shards(std::uint64_t stores) {
-  const auto ports = 1 + (etcd_connections > 0 ? other_ports : 0);
+  const std::uint64_t ports = etcd_connections > 0 ? 2 : 1;
   const auto both = shards + ports * connections;
   const auto wanted = std::max(std::min(limits::replicas_of_node_max * limits::files_per_replica, both / 2),
                                std::min(stores * limits::files_per_replica, both - both / 8));

@@ -19,21 +19,11 @@ struct file_budget {
   std::uint64_t turned_away = 0;  ///< clients beyond `connections` that are still told so
   std::uint64_t connections = 0;  ///< clients: those of the spec, or as many as are left
   std::uint64_t shards = 0;  ///< the stores of shards: what is left after clients; see make_room_for_shards
-  std::uint64_t etcd_connections = 0;  ///< like `connections`, for each other port; all share equally
-  std::uint64_t other_ports = 1;       ///< that modules add; counts only if they have connections
+  std::uint64_t etcd_connections = 0;  ///< like `connections`; the two ports share what is left equally
 
   /// Or why that is too few to run with.
   [[nodiscard]] static std::variant<file_budget, failure>
-  of(std::uint64_t granted, const cluster_spec& spec, std::uint64_t segment_bytes, bool serves_etcd = false) {
-    return for_ports(granted, spec, segment_bytes, serves_etcd ? 1 : 0);
-  }
-  /// The same for any number of client ports beside HTTP.
-  [[nodiscard]] static std::variant<file_budget, failure> for_ports(std::uint64_t granted,
-                                                                    const cluster_spec& spec,
-                                                                    std::uint64_t segment_bytes,
-                                                                    std::uint64_t other_ports);
-
-  [[nodiscard]] std::uint64_t connections_of_other_port() const { return etcd_connections; }
+  of(std::uint64_t granted, const cluster_spec& spec, std::uint64_t segment_bytes, bool serves_etcd = false);
 
   /// Moves descriptors from the clients to the shards, until these have enough for the most replicas that a node may hold,
   /// or half of what both have together. The `stores` that are already on the disk may get up to seven eighths.
@@ -41,6 +31,8 @@ struct file_budget {
   /// Moves half of the descriptors that the most replicas would not need to group 0's store, up to a limit. Returns how
   /// many files that store may keep open. Called once, after make_room_for_shards.
   [[nodiscard]] int give_spare_to_state();
+  /// The modules' client ports share one budget of connections.
+  [[nodiscard]] std::uint64_t share_of_port(std::size_t ports) const { return etcd_connections / ports; }
   /// How many replicas the descriptors for shards suffice for.
   [[nodiscard]] std::uint32_t replicas_max() const;
 };

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/server/native_start.hpp"
-
+// The start of a node from a config file.
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/recovery/node_return.hpp"
 #include "runtime/server/address_checks.hpp"
@@ -8,9 +7,9 @@
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_restore.hpp"
 #include "runtime/server/node_tls.hpp"
+#include "runtime/server/start_mode.hpp"
 #include "runtime/server/starting_ports.hpp"
 #include "runtime/server/stopped_groups.hpp"
-#include "runtime/server/take_value.hpp"
 
 #include <algorithm>
 
@@ -83,11 +82,8 @@ public:
     return failed;
   }
 
-  [[nodiscard]] node_spec choose_addresses(const booted_node& node, node_logger& log) const override {
-    return with_reachable_binds(node.spec, node.self, log);
-  }
-
-  [[nodiscard]] status bind_ports(booted_node& node, const node_spec& addresses) override {
+  [[nodiscard]] status bind_ports(booted_node& node, node_spec& addresses, node_logger& log) override {
+    addresses = with_reachable_binds(node.spec, node.self, log);
     if (auto failed =
             take_value(listening_socket::open(addresses.listen_host, addresses.listen_port, "other nodes"),
                        node.peer_port))

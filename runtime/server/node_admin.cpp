@@ -5,7 +5,7 @@
 #include "actors/wording.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/join.hpp"
-#include "runtime/server/backup_format.hpp"
+#include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_removal.hpp"
 
 #include <algorithm>

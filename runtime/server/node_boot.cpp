@@ -5,16 +5,12 @@
 #include "protocols/registry.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/migration/migrate.hpp"
-#include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/founded_spec.hpp"
-#include "runtime/recovery/node_return.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/address_checks.hpp"
-#include "runtime/server/native_start.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/starting_ports.hpp"
 #include "runtime/server/stopped_groups.hpp"
-#include "runtime/server/take_value.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/shards/shard_limits.hpp"
 #include "runtime/storage/replaced_data.hpp"
@@ -29,8 +25,7 @@ namespace {
 
 status count_files(booted_node& node, std::uint64_t files_max, const node_modules& modules) {
   const auto segment_bytes = journal_sizes(node.spec).segment_bytes;
-  return take_value(file_budget::for_ports(files_max, node.spec, segment_bytes, modules.ports.size()),
-                    node.files);
+  return take_value(file_budget::of(files_max, node.spec, segment_bytes, !modules.ports.empty()), node.files);
 }
 
 void share_files_with_shards(booted_node& node, node_logger& log) {
@@ -62,9 +57,9 @@ status lock_directory(booted_node& node, const std::string& path, const start_mo
 }
 
 status bind_ports(booted_node& node, const node_modules& modules, node_logger& log) {
-  const auto addresses = modules.mode->choose_addresses(node, log);
+  auto addresses = node.self;
   check_advertised_hosts(node.spec, node.self, node.tls.get(), log);
-  if (auto failed = modules.mode->bind_ports(node, addresses))
+  if (auto failed = modules.mode->bind_ports(node, addresses, log))
     return failed;
   for (const auto& port : modules.ports)
     if (auto failed = port->bind(node, addresses))

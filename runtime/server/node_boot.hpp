@@ -57,6 +57,15 @@ struct booted_node {
 /// The same with the etcd module; defined in runtime/standard_node.cpp.
 [[nodiscard]] status boot_node(booted_node& node, const running_node_setup& setup, const node_hooks& hooks);
 
+/// Moves the value of `result` into `out`, or returns its failure.
+template <class T>
+[[nodiscard]] status take_value(std::variant<T, failure> result, T& out) {
+  if (auto* failed = std::get_if<failure>(&result))
+    return std::move(*failed);
+  out = std::get<T>(std::move(result));
+  return std::nullopt;
+}
+
 /// Lowers a flush threshold by up to a quarter, depending on the node. Replicas write the same bytes at the same time, so with
 /// equal thresholds they would all flush at once and no majority would be left undisturbed.
 template <class Amount>

@@ -11,7 +11,7 @@
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/history_status.hpp"
-#include "runtime/server/member_status.hpp"
+#include "runtime/server/peer_addresses.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/version/version.hpp"
 
@@ -55,6 +55,21 @@ page_facts with_recovered_index(page_facts facts, const node_storage& storage) {
   if (const auto saved = storage.bootstrap(); saved && saved->founding().forced() > 0)
     facts.recovered_index = saved->founding().forced_at();
   return facts;
+}
+
+node_status status_of_node(const wire::Member& record, bool votes, const status_board::contents& board,
+                           node_id self, const cluster_spec& spec) {
+  auto node = published_status(record, votes, spec);
+  if (node.id == self) {
+    node.reachable = true;
+    node.disk_full = board.peers.disk >= disk_level::full;
+    node.state_differs = !board.replica.quarantine.empty();
+  } else if (const auto peer = board.peers.peers.find(node.id); peer != board.peers.peers.end()) {
+    node.reachable = peer->second.reachable;
+    node.disk_full = peer->second.disk >= disk_level::full;
+    node.state_differs = board.replica.not_served_by.contains(node.id);
+  }
+  return node;
 }
 
 }  // namespace

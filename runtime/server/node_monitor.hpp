@@ -14,7 +14,6 @@
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/actor_survey.hpp"
-#include "runtime/server/port_figures.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
 #include "runtime/tls/tls_watch.hpp"
@@ -31,6 +30,16 @@ class gateway;
 
 class cluster_clock;
 class history_watch;
+struct metric_facts;
+
+/// What a module's client port adds to the metrics and the console. None of the functions is null.
+struct port_figures {
+  std::function<void(metric_facts& facts)> add_to_metrics;
+  /// `all` is the object that `totals.http` refers to.
+  std::function<void(http_traffic& all, figures_sampler::counters& totals)> add_to_sample;
+  /// Returns further series, in Prometheus' text format, for monitor_backend::sampled_metrics.
+  std::function<std::string(const metric_facts& facts)> own_series;
+};
 
 /// Returns the facts that are known before the node's roles run.
 [[nodiscard]] page_facts static_facts(const cluster_spec& spec, const node_spec& self,

@@ -2,7 +2,7 @@
 #include "runtime/server/node_restore.hpp"
 
 #include "runtime/backup/cluster_snapshot.hpp"
-#include "runtime/server/backup_format.hpp"
+#include "runtime/server/node_modules.hpp"
 #include "runtime/server/restored_effects.hpp"
 #include "runtime/storage/durable_files.hpp"
 

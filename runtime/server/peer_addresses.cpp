@@ -70,4 +70,16 @@ connection_policy configured_policy(const cluster_spec& spec, const node_spec& s
   return policy_between(observers > limits::small_cluster_observers_max, self.votes, other.votes);
 }
 
+node_status published_status(const wire::Member& record, bool votes, const cluster_spec& spec) {
+  node_status node{node_id{record.id()}, disk_id{record.disk()}, record.name(),
+                   record.address(),     record.etcd(),          votes};
+  if (const auto* configured = spec.find(node.name)) {
+    if (node.peer_address.empty())
+      node.peer_address = address_of(*configured);
+    if (node.etcd_address.empty())
+      node.etcd_address = etcd_address_of(*configured);
+  }
+  return node;
+}
+
 }  // namespace quorate

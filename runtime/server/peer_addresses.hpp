@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/messages.pb.h"
+#include "runtime/gateway/cluster_status.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "runtime/transport/transport.hpp"
 
@@ -21,5 +22,8 @@ namespace quorate {
 /// The policy for a node of the spec until the cluster's record names it.
 [[nodiscard]] connection_policy configured_policy(const cluster_spec& spec, const node_spec& self,
                                                   const node_spec& other);
+
+/// A node's identity and addresses, which are the configured ones until it has published its own.
+[[nodiscard]] node_status published_status(const wire::Member& record, bool votes, const cluster_spec& spec);
 
 }  // namespace quorate

@@ -2,11 +2,14 @@
 #include "runtime/server/running_node.hpp"
 
 #include "runtime/edges/http/http_backend.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/files/process_limits.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
+#include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/server/capacity_meter.hpp"
@@ -21,7 +24,6 @@
 #include "runtime/server/node_data.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
-#include "runtime/server/part_settings.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/server/scale_down.hpp"
 #include "runtime/server/start_watch.hpp"
@@ -34,15 +36,63 @@
 #include <caf/actor_system_config.hpp>
 
 #include <algorithm>
-#include <thread>
 
 namespace quorate {
 
 namespace {
 
 constexpr std::chrono::milliseconds step_aside_within{1'000};
+constexpr edge_id http_edge{0};
 /// With this many commands, the fixed costs of a batch are a small part of the whole.
 constexpr std::uint64_t gathered_commands = 64;
+
+transport_peer peer_of(const node_spec& n) {
+  return {.id = n.id, .name = n.name, .host = n.host, .port = n.port};
+}
+
+http_options http_options_of(const booted_node& node, std::uint64_t lineage) {
+  using std::chrono::milliseconds;
+  const auto& spec = node.spec;
+  http_options options;
+  options.node = node.self.name;
+  options.edge = http_edge;
+  options.restricted = is_restricted(spec, node.self);
+  options.lineage = lineage == 0 ? "" : hexadecimal(lineage);
+  options.connections_max = node.files.connections;
+  options.streams_max = spec.limits.streams;
+  options.turned_away_max = node.files.turned_away;
+  options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
+  options.answer_timeout = std::chrono::duration_cast<milliseconds>(spec.timeouts.request);
+  options.requests_in_flight_max = spec.limits.requests_in_flight;
+  options.pages = http_pages();
+  options.converted_aside_above = 64 * 1024;
+  options.repeats_reads = true;
+  options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
+  options.trace_ratio = spec.observe.trace_ratio;
+  if (spec.observe.metrics_open)
+    options.open_page = "/metrics";
+  return options;
+}
+
+/// With the configured peers and new links to them, and without TLS and hooks.
+transport_setup transport_setup_of(const booted_node& node) {
+  const auto& self = node.self;
+  transport_setup t;
+  std::vector<node_id> ids;
+  for (const auto& n : node.spec.nodes) {
+    ids.push_back(n.id);
+    if (n.id != self.id && n.name != self.name)
+      t.others.emplace_back(peer_of(n)).policy = configured_policy(node.spec, self, n);
+  }
+  t.links = std::make_shared<links>(self.id, ids, node.spec.limits.link_bytes);
+  t.cluster = node.spec.name;
+  t.self = peer_of(self);
+  t.listen_host = self.listen_host;
+  t.listen_port = self.listen_port;
+  t.disk = node.storage.disk->disk();
+  t.boot = node.storage.disk->boot();
+  return t;
+}
 
 /// Removes the parts for one edge and returns them in their order.
 std::vector<feed_part> take_parts_of(std::vector<feed_part>& parts, edge_id edge) {
@@ -208,7 +258,8 @@ void running_node::assembly::connect_ports() {
   std::vector<port_figures> figures;
   figures.reserve(modules_.ports.size());
   for (const auto& port : modules_.ports)
-    figures.push_back(port->connect({boot_, hooks_, *data_, *admin_, *monitor_, *access_}));
+    figures.push_back(port->connect({boot_, hooks_, *data_, *admin_, *monitor_, *access_,
+                                     boot_.files.share_of_port(modules_.ports.size())}));
   const auto shown = modules_.mode->certificates_shown(boot_);
   monitor_->observe({.host = host_.get(),
                      .network = network_.get(),
@@ -274,8 +325,15 @@ status running_node::assembly::create_transport() {
   t.accounts = monitor_->accounts();
   t.log = [this](severity level, const std::string& line) { log_.write(level, "transport", line); };
   t.fatal = std::bind_front(&failure_latch::fail, &failure_);
+  wire::DirectoryPoint start;
+  start.set_boot(t.boot.value);
+  start.set_nonce(random_number());
+  start.set_commits(boot_.storage.journal->durable_commits());
+  wire::NodeStanding configured;
+  configured.set_node_pattern(setup_.spec.node_pattern);
+  configured.set_node_count(static_cast<std::uint32_t>(setup_.spec.nodes.size()));
   history_ = std::make_shared<history_watch>(
-      boot_.storage.journal, starting_point_of(boot_.storage),
+      boot_.storage.journal, start,
       history_watch::hooks{
           [this](std::vector<journal_op> rows, bool sync) { host_->save(std::move(rows), sync); },
           [this] {
@@ -284,7 +342,7 @@ status running_node::assembly::create_transport() {
           },
           [this](const std::string& line) { log_.write(severity::error, "node", line); },
           std::bind_front(&cluster_clock::heard, clock_.get())},
-      history_arbiter{t.disk, configured_standing(setup_.spec)});
+      history_arbiter{t.disk, configured});
   // No peer connects before `host_` and `admin_` exist.
   modules_.mode->guard_peers(t, boot_,
                              {*access_, *history_, [this] { return host_->figures().founded; },

@@ -55,10 +55,8 @@ public:
 
   /// Sets the node's TLS contexts.
   [[nodiscard]] virtual status load_certificates(booted_node& node) = 0;
-  /// Returns `node.self` with the addresses that its ports are to bind.
-  [[nodiscard]] virtual node_spec choose_addresses(const booted_node& node, node_logger& log) const = 0;
-  /// Binds the ports for peers and for HTTP.
-  [[nodiscard]] virtual status bind_ports(booted_node& node, const node_spec& addresses) = 0;
+  /// Binds the ports for peers and for HTTP. It may correct `addresses`, a copy of `node.self`, for all ports.
+  [[nodiscard]] virtual status bind_ports(booted_node& node, node_spec& addresses, node_logger& log) = 0;
   /// Brings the open databases to where the roles can start, for example by a join, a restore or an import.
   [[nodiscard]] virtual status prepare_directory(booted_node& node, const directory_context& context) = 0;
   /// The last check before the node takes on the settings that were fixed at bootstrap.
@@ -81,5 +79,11 @@ public:
   /// Ends the calls of `peer_context::propose`. It may be called after any step.
   virtual void stop() {}
 };
+
+/// The start from a config file, in which the node asks its peers over HTTP whether it is to bootstrap, join or restore.
+[[nodiscard]] std::unique_ptr<start_mode> native_start();
+
+/// False for a node with a single address in --join. It is about to follow another, so a recovery must not wait for it.
+[[nodiscard]] bool may_run_own_history(const running_node_setup& setup);
 
 }  // namespace quorate

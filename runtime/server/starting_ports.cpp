@@ -5,8 +5,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include <utility>
-
 namespace quorate {
 
 namespace {
@@ -15,9 +13,6 @@ std::string refusal_while_starting(bool is_loading) {
   return std::string{is_loading ? "This node is loading its data." : "This node is starting."} +
          " Try another node, or again later.";
 }
-
-/// The node's own servers log refused connections.
-void ignore_refusal(const std::string& /*address*/, const std::string& /*why*/) {}
 
 /// The error also has the fields of `edge_backend::cluster`, for the surveys of peers.
 page_result refuse_cluster_page(const page_request& /*request*/, const edge_backend& node) {
@@ -69,7 +64,7 @@ void starting_ports::open_http() try {
   options.connections_max = files_.connections;
   options.turned_away_max = files_.turned_away;
   if (node_.client_tls)
-    options.streams = node_.client_tls->streams_for_anybody(ignore_refusal);
+    options.streams = node_.client_tls->streams_for_anybody([](const std::string&, const std::string&) {});
   edge_backend backend;
   // No route gets that far, but the gateway requires it.
   backend.submit = [](const std::vector<client_request>&) {};
@@ -93,7 +88,7 @@ void starting_ports::open_http() try {
 void starting_ports::open_others() {
   for (std::size_t i = 0; i < ports_.size(); ++i)
     if (!others_[i])
-      others_[i] = ports_[i]->refuse_clients(node_, files_.connections_of_other_port());
+      others_[i] = ports_[i]->refuse_clients(node_, files_.share_of_port(ports_.size()));
 }
 
 }  // namespace quorate

@@ -7,7 +7,6 @@
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/founded_spec.hpp"
-#include "runtime/server/take_value.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/shards/map_claims.hpp"
 

@@ -42,7 +42,8 @@ class CheckConfig(unittest.TestCase):
     def test_mistakes_in_the_file(self):
         with Cluster(tls=False) as cluster:
             self.assert_valid(check(cluster), "no certificates")
-            self.assert_fault(check(cluster, change=("protocol", "protokol")), "check.conf:3:1: .*did you mean")
+            misspelled = check(cluster, change=("protocol", "protokol"))
+            self.assert_fault(misspelled, "check.conf:3:1: .*did you mean")
             self.assert_fault(check(cluster, "--node=n4"), "not in the cluster")
             http = f'"{cluster.nodes[2].address}"'
             open_port = (http, http + ', etcd = "0.0.0.0:2379"')

@@ -25,6 +25,5 @@ int main(int argc, char** argv) {
   if (const auto failed = node.start())
     fail(failed->message);
   std::cout << quorate::etcd::server_version << std::endl;
-  // NOLINTNEXTLINE(bugprone-command-processor): the test supplies the command.
   return std::system(argv[3]) == 0 ? 0 : 1;
 }

@@ -4,10 +4,10 @@
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/metrics_page.hpp"
-#include "runtime/server/native_start.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
+#include "runtime/server/start_mode.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/http_client.hpp"
@@ -159,15 +159,13 @@ public:
 
   [[nodiscard]] edge_id edge() const override { return edge_id{9}; }
   [[nodiscard]] status check(const booted_node&) const override { return record("check"); }
-  [[nodiscard]] status bind(booted_node& node, const node_spec&) override {
-    return record(node.files.connections_of_other_port() > 0 ? "bind" : "bind without descriptors");
-  }
+  [[nodiscard]] status bind(booted_node&, const node_spec&) override { return record("bind"); }
   [[nodiscard]] std::shared_ptr<void> refuse_clients(const booted_node&, std::uint64_t) const override {
     return {};
   }
   [[nodiscard]] port_figures connect(const services& node) override {
     data_ = &node.data;
-    record("connect");
+    record(node.connections_max > 0 ? "connect" : "connect without descriptors");
     return {[](metric_facts&) {}, [](http_traffic&, figures_sampler::counters&) {},
             [](const metric_facts&) { return "own_series 1\n"; }};
   }

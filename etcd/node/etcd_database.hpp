@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes etcd's database the state of a node that has no cluster yet.
+// Converts between etcd's database and a node's state.
 // Internal header: it may change in any release.
 #pragma once
 
@@ -23,11 +23,11 @@ struct etcd_import_setup {
 [[nodiscard]] std::variant<etcd_files::imported, failure>
 import_etcd_state(const node_storage& storage, const etcd_import_setup& setup, node_logger& log);
 
-[[nodiscard]] bool is_etcd_database(const std::string& file);
-
-/// `restore_snapshot` for such a file. The cluster's settings are those of `setup.spec`. \pre the node has no cluster
-[[nodiscard]] status restore_etcd_backup(const node_storage& storage, const etcd_import_setup& setup,
-                                         node_logger& log, const std::function<status()>& before_commit,
-                                         std::string_view origin);
+/// Returns the generator of admin_backend::etcd_backup, and sets `head.revision`. Destroying the generator ends the thread
+/// and then releases `ticket`. `machine` is the name of the cluster's state machine, which has a key-value store.
+[[nodiscard]] std::function<bool(std::string&)> begin_etcd_backup(const node_storage& storage,
+                                                                  std::string_view machine,
+                                                                  std::shared_ptr<void> ticket,
+                                                                  wire::SnapshotHead& head);
 
 }  // namespace quorate
