@@ -3,6 +3,7 @@
 """Recognizes released files, even moved and edited ones, without the Git history.
 
 Each line of released.manifest has a file's number of distinct lines, a sample of their hashes, and its path.
+A file that is moved after many changes gets its new path there, since it would no longer be recognized.
 As a program, prints the manifest of a checkout.
 """
 import argparse

@@ -141,7 +141,7 @@ class Doctor(unittest.TestCase):
             [node] = cluster.start()
             wait_until("the etcd address", lambda: "etcd" in node.ok("GET", "/cluster").json()["members"][0])
             report = cluster.cli("doctor").stdout
-            self.assertIn(b"access is open", report)
+            self.assertIn(b"start nodes with --join", report)
             self.assertNotIn(b"etcdctl", report)
             self.assertEqual(node.ok("GET", "/cluster").json()["mode"], "native")
 

@@ -122,7 +122,7 @@ TEST_CASE("typed values, maps and actors do not share names") {
 }
 
 TEST_CASE("a map's integer types can be widened, and other changes are errors") {
-  enum class colour : std::uint8_t { red = 3 };
+  enum class colour : std::uint8_t { none, red = 3 };
   actor_rows rows;
   rows.typed.map<colour, std::int16_t>("m").put(colour::red, -5);
   CHECK(rows.typed.map<std::int64_t, std::int64_t>("m").get(3) == -5);
