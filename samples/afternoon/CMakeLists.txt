@@ -5,7 +5,7 @@ cmake_minimum_required(VERSION 3.25)
 project(afternoon CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-if(NOT TARGET quorate::testing)
+if(NOT quorate_node_FOUND)
   find_package(quorate 0.5 REQUIRED)
 endif()
 find_package(Protobuf REQUIRED)

@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(blobs CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-if(NOT TARGET quorate::quorate)
+if(NOT quorate_node_FOUND)
   find_package(quorate 0.5 REQUIRED)
 endif()
 find_package(OpenSSL REQUIRED)

@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(orders CXX)
 
-if(NOT TARGET quorate::quorate)
+if(NOT quorate_node_FOUND)
   find_package(quorate 0.5 REQUIRED)
 endif()
 find_package(doctest REQUIRED)

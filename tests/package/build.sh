@@ -111,6 +111,7 @@ trap wait EXIT
 build_shared_clients
 project counter "$root/samples/counter" -DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON
 build_tutorial
+configure components "$here/components" -DCMAKE_PREFIX_PATH="$work/moved;$(cached CAF_DIR)"
 configure subproject "$here/subproject" -DCMAKE_PREFIX_PATH="$(cached CAF_DIR)"
 quietly cmake --build "$work/subproject" --target build.ninja
 wait "$others"
