@@ -95,6 +95,11 @@ class Histories(unittest.TestCase):
             wait_until("the reason", lambda: b"waits for n2" in n1.request_once("GET", "/readyz").body)
             self.assert_clients_can_retry(n1)
             self.assertRegex(cluster.cli("doctor").stdout, b"n1 is starting: .*waits for n2.*\tWait")
+            # A peer that misses a few surveys may be about to serve.
+            n3.kill()
+            time.sleep(2)
+            self.assertIn(b"waits for n2", n1.request_once("GET", "/readyz").body)
+            n3.start(**disk.variables)
             disk.release()
             wait_until_fenced(n1, "serving majority")
             put(n2, "of the majority")
