@@ -40,6 +40,13 @@ std::vector<std::string> nodes_with_keys_here(const cluster_spec& spec) {
   return names;
 }
 
+status check_all_nodes(const cluster_spec& spec) {
+  for (const auto& node : spec.nodes)
+    if (auto failed = check_node(spec, node.name))
+      return failed;
+  return std::nullopt;
+}
+
 status check_certificates(const cluster_spec& spec, const std::string& node, node_logger& log) {
   std::shared_ptr<tls_context> tls;
   if (auto failed = take_value(tls_context_of(spec, node), tls))
@@ -62,11 +69,8 @@ std::variant<std::string, failure> check_config(const cluster_spec& spec, const 
                                                 node_logger& log) {
   for (const auto& warning : spec.warnings)
     log.write(severity::warning, "node", warning);
-  if (auto failed = node.empty() ? status{} : check_node(spec, node))
+  if (auto failed = node.empty() ? check_all_nodes(spec) : check_node(spec, node))
     return *failed;
-  for (const auto& one : spec.nodes)
-    if (auto failed = node.empty() ? check_node(spec, one.name) : status{})
-      return *failed;
   if (spec.tls.ca.empty())
     return "the configuration is valid; it uses no certificates";
   const auto names = node.empty() ? nodes_with_keys_here(spec) : std::vector{node};

@@ -128,8 +128,7 @@ std::string flag_start::check_peer(const peer_hello& hello, const std::string& p
   if (peer_gate::have_forked(history_->describe(hello.disk), hello.history)) {
     history_->note_rival(hello.name, hello.history);
     return "a restore, a new bootstrap or --force-new-cluster has separated it from this member. Stop the "
-           "side "
-           "that is not to be kept";
+           "side that is not to be kept";
   }
   // With a majority, this node learns of new members from those that it knows.
   const auto ahead = history_->hears_majority() ? std::nullopt : history_->standing_if_ahead(hello.history);

@@ -106,8 +106,7 @@ public:
     if (spec.insecure)
       log.write(severity::warning, "node",
                 "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach "
-                "these ports "
-                "can read and write all data");
+                "these ports can read and write all data");
     else if (is_restricted(spec, *spec.find(setup.node)))
       log.write(
           severity::warning, "node",
