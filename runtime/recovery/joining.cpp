@@ -156,9 +156,8 @@ peer_report report_of_node(const member_to_ask& member, const std::string& name)
   const auto found = ask(member, {"GET", "/cluster"});
   if (found.status != 200) {
     report.why = found.status == 0 ? found.error : found.text("message");
-    report.is_loading = found.status == 503 && found.body.is_object() && found.body.contains("loading");
-    if (report.is_loading && name.empty())
-      report.name = member.at;
+    if (found.status == 503 && found.body.is_object() && found.body.contains("loading"))
+      mark_as_loading(report);
     return report;
   }
   if (!found.body.is_object() || found.text("name") != member.cluster ||

@@ -19,7 +19,6 @@ namespace {
 constexpr std::string_view spent_join_key = "oj";
 constexpr std::string_view spent_force_key = "of";
 constexpr duration surveyed_every = std::chrono::milliseconds{300};
-constexpr duration loading_remembered_for = std::chrono::seconds{15};
 /// The cluster may change or vanish while a node asks to join, so the decision is then made again.
 constexpr unsigned join_attempts_per_survey = 4;
 
@@ -96,24 +95,8 @@ private:
       return {action::wait};
     const auto targets_suffice = !room_ && !flags_.join.empty() && flags_.force_once.empty();
     auto peers = targets_suffice ? survey_.of_join_targets() : survey_.of_all();
-    remember_loading(peers);
+    survey_.remember_loading(peers);
     return decide_start(flags_, self, peers);
-  }
-
-  /// A peer that has loaded its data hands its port to another server, and may miss a survey just before it can form a majority.
-  void remember_loading(std::vector<peer_report>& peers) {
-    const auto now = std::chrono::steady_clock::now();
-    for (auto& peer : peers) {
-      auto& until = loading_until_[peer.address];
-      if (peer.is_loading)
-        until = now + loading_remembered_for;
-      else if (peer.what == peer_report::finding::silent)
-        peer.is_loading = now < until;
-      else
-        until = {};
-      if (peer.is_loading && peer.name.empty())
-        peer.name = peer.address;
-    }
   }
 
   [[nodiscard]] status carry_out(const start_decision& decision, const restore_step& restore) {
@@ -325,7 +308,6 @@ private:
   std::optional<waiting_room> room_;
   std::string reason_;
   std::string loading_peer_;
-  std::map<std::string, std::chrono::steady_clock::time_point> loading_until_;  ///< by address
   std::set<std::string> logged_;
   bool has_asked_ = false;
   bool is_done_ = false;

@@ -8,6 +8,12 @@
 
 namespace quorate {
 
+void mark_as_loading(peer_report& peer) {
+  peer.is_loading = true;
+  if (peer.name.empty())
+    peer.name = peer.address;
+}
+
 peer_survey::peer_survey(const cluster_spec& spec, const std::string& self, member_to_ask targets)
     : how_(std::move(targets)) {
   if (!how_.at.empty())
@@ -19,6 +25,20 @@ peer_survey::peer_survey(const cluster_spec& spec, const std::string& self, memb
     for (const auto& node : spec.nodes)
       if (node.name != self && node.votes == votes)
         nodes_.emplace_back(client_address_of(node), node.name);
+}
+
+void peer_survey::remember_loading(std::vector<peer_report>& peers) {
+  constexpr std::chrono::seconds remembered_for{15};
+  const auto now = std::chrono::steady_clock::now();
+  for (auto& peer : peers) {
+    auto& until = loading_until_[peer.address];
+    if (peer.is_loading)
+      until = now + remembered_for;
+    else if (peer.what != peer_report::finding::silent)
+      until = {};
+    else if (now < until)
+      mark_as_loading(peer);
+  }
 }
 
 std::vector<peer_report> peer_survey::of_first(std::size_t count) const {
