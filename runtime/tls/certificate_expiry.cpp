@@ -24,6 +24,14 @@ constexpr std::array role_wordings{
 
 }  // namespace
 
+bool certificate_expiry::needs_warning(std::time_t now) const {
+  return std::chrono::seconds{ends - now} <= warned_before;
+}
+
+bool certificate_expiry::disables_node(std::time_t now) const {
+  return ends <= now && role != certificate_role::users_ca;
+}
+
 std::string_view certificate_expiry::label() const {
   return role_wordings[static_cast<std::size_t>(role)].label;
 }

@@ -11,7 +11,7 @@ namespace {
 using days = std::chrono::days;
 
 constexpr std::chrono::minutes repeat_after{1};
-constexpr days warnings[] = {days{30}, days{14}, days{7}, days{1}, days{0}};
+constexpr days warnings[] = {certificate_expiry::warned_before, days{14}, days{7}, days{1}, days{0}};
 
 /// Returns when to warn next about a certificate, after a warning at `now`.
 std::time_t warning_after(std::time_t now, std::time_t ends) {
