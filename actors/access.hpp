@@ -13,6 +13,10 @@ namespace quorate {
 /// What the name of a principal begins with: "user/alice", "node/n1".
 inline constexpr std::string_view user_prefix = "user/";
 inline constexpr std::string_view node_prefix = "node/";
+/// The instances of a pool are "pool/NAME", or "pool/NAME/USER" if they have only that user's rights.
+inline constexpr std::string_view pool_prefix = "pool/";
+/// The `generation` in a shard's command that was admitted while access control was off.
+inline constexpr std::uint64_t unchecked_generation = UINT64_MAX;
 
 /// Who has asked, as the node that took the request in knows it. It travels with a command into the log, where it is judged
 /// again when the command is executed (runtime/access/rules.hpp).
@@ -30,7 +34,8 @@ struct principal_view {
   std::uint64_t generation = 0;
   std::uint64_t token = 0;
   bool direct = false;
-  bool is_admin = false;  ///< he may do everything; known where the command is executed
+  bool is_admin = false;    ///< he may do everything; known where the command is executed
+  bool is_checked = false;  ///< access control was on; known there too
 
   principal_view() = default;
   principal_view(

@@ -21,7 +21,8 @@ namespace quorate {
 [[nodiscard]] constexpr bool lives_in_process(role_kind role) {
   return role == role_kind::node || role == role_kind::founding || role == role_kind::gateway ||
          role == role_kind::client_service || role == role_kind::router || role == role_kind::shard_service ||
-         role == role_kind::planner || role == role_kind::reconciler;
+         role == role_kind::planner || role == role_kind::reconciler || role == role_kind::pool_router ||
+         role == role_kind::pool_service;
 }
 
 /// A role within a node: what messages are addressed to, and whose key space in the journal it is.

@@ -89,6 +89,8 @@ std::string_view to_string(errc code) {
     return "keyspace_exists";
   case errc::too_few_nodes:
     return "too_few_nodes";
+  case errc::no_instance:
+    return "no_instance";
   }
   return "unknown";
 }

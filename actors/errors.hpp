@@ -57,6 +57,8 @@ enum class errc : std::uint8_t {
   no_such_keyspace,  ///< it does not exist, or has been dropped: not executed
   keyspace_exists,   ///< with another number of shards or another machine
   too_few_nodes,     ///< for the keyspace's replicas
+  // Pools (docs/pools.md):
+  no_instance,  ///< none was reachable by the deadline: not executed
 };
 
 [[nodiscard]] std::string_view to_string(errc code);

@@ -43,6 +43,10 @@ std::string_view to_string(role_kind p) {
     return "planner";
   case role_kind::reconciler:
     return "reconciler";
+  case role_kind::pool_router:
+    return "pool_router";
+  case role_kind::pool_service:
+    return "pool_service";
   }
   return "unknown";
 }

@@ -41,6 +41,8 @@ enum class role_kind : std::uint8_t {
   shard_service,   ///< passes routers' requests to this node's shard replicas
   planner,         ///< decides which nodes hold each shard
   reconciler,      ///< starts and erases this node's shard replicas
+  pool_router,     ///< sends calls to the nodes that run a pool's instances
+  pool_service,    ///< passes pool routers' calls to this node's instances
 
   desk = client_service,  ///< the former name
 };

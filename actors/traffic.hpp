@@ -70,6 +70,9 @@ struct client_request {
   bool from_node = false;
   bool is_large = false;   ///< of a write to group 0 in etcd mode; see limits::large_command_bytes_max
   bool about_cut = false;  ///< of a write with `from_node`: `body` is a cuts::Command
+  /// A write is a call of a pool, and `body` is as for a replicated actor. A read returns a pool_wire::Survey.
+  bool for_pool = false;
+  bool is_idempotent = false;  ///< of such a call: it may run again if its node fails
 };
 
 /// All requests that one turn of the gateway's event loop has.

@@ -47,6 +47,9 @@ public:
   /// The position in `from.nodes` of the node that is to take a command with this routing key.
   /// \pre `nodes_changed` was called with the same nodes
   [[nodiscard]] virtual std::size_t pick(std::string_view key, const choice& from, prng& random) = 0;
+
+  /// Whether a key should stay with its node. A pool's call then waits for a full node instead of going to another.
+  [[nodiscard]] virtual bool uses_key() const { return false; }
 };
 
 using policy_options = std::map<std::string, std::string>;

@@ -74,6 +74,15 @@ struct event_info {
 struct consumer_options {
   /// A new consumer skips the events from before the call. An existing one continues at its cursor.
   bool start_at_newest = false;
+  /// The events of one shard that may be open at the worker, from 1 to 1,024. Above 1, only those with the same key stay
+  /// in order. It helps a worker that responds later, through a response promise or `delegate`.
+  std::size_t concurrency = 1;
+  /// After this time with one event, the worker lets another take the shard. It counts from the worker's last response to
+  /// an earlier event, so waiting in the mailbox is free. From 1 ms to 365 days.
+  std::chrono::milliseconds handler_timeout = std::chrono::minutes{5};
+  /// An event becomes a dead letter after this many attempts that failed, timed out or ended with their worker. Each is
+  /// stored before it begins, which costs a write. 0: it is repeated for ever. Needs feature level 8.
+  std::uint32_t attempts_max = 0;
 };
 
 namespace detail {

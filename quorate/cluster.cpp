@@ -10,6 +10,7 @@
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>
@@ -39,6 +40,18 @@ void check_cluster(const cluster_options& options, const std::vector<replicated_
     throw std::invalid_argument{failed->message};
 }
 
+shared_pools checked_pools(const cluster_program& program) {
+  auto pools = std::make_shared<const std::vector<pool_definition>>(program.pools);
+  const auto interfaces = interfaces_of(pools);
+  if (const auto failed = check_pools(interfaces, program.actors))
+    throw std::invalid_argument{failed->message};
+  for (std::size_t node = 1; node <= limits::members_max; ++node)
+    if (const auto roles = pools_of_spec({}, "n" + std::to_string(node), interfaces);
+        std::holds_alternative<failure>(roles))
+      throw std::invalid_argument{std::get<failure>(roles).message};
+  return pools;
+}
+
 }  // namespace
 
 cluster::cluster(caf::actor_system& system, const cluster_options& options,
@@ -47,7 +60,16 @@ cluster::cluster(caf::actor_system& system, const cluster_options& options,
 
 cluster::cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
                  std::vector<replicated_actor> actors)
-    : cluster_access(system), size_(options.nodes), first_size_(options.nodes) {
+    : cluster(cluster_program{std::move(actors)}, &internals, system, options) {}
+
+cluster::cluster(cluster_program program, const local_options* internals, caf::actor_system& system,
+                 const cluster_options& options)
+    : cluster_access(system), size_(options.nodes), first_size_(options.nodes),
+      has_pools_(!program.pools.empty()) {
+  auto& actors = program.actors;
+  auto settings = internals != nullptr ? *internals : local_options{};
+  settings.pools = has_pools_ ? checked_pools(program) : nullptr;
+  settings.pool_keyspace = options.handles.keyspace;
   check(options.handles);
   check_cluster(options, actors);
   auto spec = local_spec(std::string{actor_machine_name}, static_cast<std::size_t>(size_));
@@ -66,7 +88,7 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
                               std::min(keyspace_defaults::replicas, static_cast<std::uint32_t>(size_)),
                               spec.machine});
   // Never 0, which would ask for a random seed.
-  const auto seed = prng{internals.seed}.next() | 1U;
+  const auto seed = prng{settings.seed}.next() | 1U;
   backend_ = std::make_shared<in_process_backend>(
       system, in_process_backend::options{.cluster = spec.name,
                                           .nodes = spec.nodes.size(),
@@ -74,9 +96,8 @@ cluster::cluster(const local_options& internals, caf::actor_system& system, cons
                                           .seed = seed,
                                           .more_awaited_keyspaces = keyspaces_});
   connect(backend_, options.handles, seed);
-  auto with_actors = internals;
-  with_actors.make_machine = actor_machine(std::move(actors));
-  nodes_ = std::make_unique<local_cluster>(system, spec, std::move(with_actors));
+  settings.make_machine = actor_machine(std::move(actors));
+  nodes_ = std::make_unique<local_cluster>(system, spec, std::move(settings));
   for (const auto node : nodes_->nodes())
     backend_->attach(node.value - 1, nodes_->client_service_of(node));
 }
@@ -109,6 +130,12 @@ void cluster::set_program(int node, std::vector<replicated_actor> actors) {
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
   nodes_->set_program(id_of(node), actor_machine(std::move(actors)));
+}
+
+void cluster::set_pools(int node, const cluster_program& program) {
+  has_pools_ = has_pools_ || !program.pools.empty();
+  if (has_pools_)
+    nodes_->set_pools(id_of(node), checked_pools(program));
 }
 
 int cluster::add_node() {

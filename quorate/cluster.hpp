@@ -9,6 +9,7 @@
 #pragma once
 
 #include "quorate/cluster_access.hpp"
+#include "quorate/pool.hpp"
 
 #include <concepts>
 #include <map>
@@ -42,9 +43,10 @@ public:
   /// Starts the nodes with the key-value store, the log and these actors. Requests may be sent at once. Throws
   /// std::invalid_argument for an invalid option or actor name.
   cluster(caf::actor_system& system, const cluster_options& options, std::vector<replicated_actor> actors);
-  template <std::derived_from<replicated_actor>... Actors>
-  explicit cluster(caf::actor_system& system, const cluster_options& options = {}, Actors... actors)
-      : cluster(system, options, std::vector<replicated_actor>{std::move(actors)...}) {}
+  /// The same with actors, pools and singletons. The nodes are named "n1", "n2" and so on.
+  template <cluster_program_part... Parts>
+  explicit cluster(caf::actor_system& system, const cluster_options& options = {}, Parts... parts)
+      : cluster(make_program(std::move(parts)...), nullptr, system, options) {}
   ~cluster();
 
   /// Stops a node, which loses what it has not synced. Does nothing if the node is down.
@@ -59,13 +61,19 @@ public:
 protected:
   cluster(const local_options& internals, caf::actor_system& system, const cluster_options& options,
           std::vector<replicated_actor> actors);
+  /// `internals` may be null.
+  cluster(cluster_program program, const local_options* internals, caf::actor_system& system,
+          const cluster_options& options);
 
+  [[nodiscard]] const local_cluster& local_nodes() const { return *nodes_; }
   [[nodiscard]] int node_count() const { return size_; }
   [[nodiscard]] const std::set<std::string>& keyspaces() const { return keyspaces_; }
   /// Throws std::out_of_range for an unknown node.
   [[nodiscard]] node_id id_of(int node) const;
   /// The node runs these actors from its next start on. Throws std::invalid_argument for an invalid name.
   void set_program(int node, std::vector<replicated_actor> actors);
+  /// The same for its pools. Throws std::invalid_argument for an invalid name or option.
+  void set_pools(int node, const cluster_program& program);
   /// Adds a voting node and returns its number. Throws std::runtime_error if the cluster refuses. \pre `drive_` is set
   int add_node();
 
@@ -75,6 +83,7 @@ protected:
 private:
   int size_;
   int first_size_;  ///< handles connect to these nodes
+  bool has_pools_ = false;
   std::set<std::string> keyspaces_;
   std::unique_ptr<local_cluster> nodes_;
   std::shared_ptr<in_process_backend> backend_;

@@ -6,6 +6,7 @@
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/handle/event_reader.hpp"
 #include "runtime/handle/handle_actor.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/scheduled_actor.hpp>
@@ -137,6 +138,30 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
   return handle;
 }
 
+caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<std::string> signatures,
+                                              std::vector<handle_operation> operations,
+                                              std::chrono::milliseconds timeout) {
+  if (timeout.count() <= 0 || timeout > limits::pool_time_max)
+    throw std::invalid_argument{"the timeout of a pool's handle is " + std::to_string(timeout.count()) +
+                                " ms; it must be from 1 ms to 24 hours"};
+  // No keyspace has such a name.
+  auto kind = "pool " + std::to_string(timeout.count()) + " ";
+  for (const auto& operation : operations)
+    kind += operation.is_idempotent ? 'i' : '-';
+  const std::lock_guard lock{registry_->mutex};
+  auto& handle = registry_->handles[{kind, name, signatures}];
+  if (!handle)
+    handle = spawn_handle(system_, {.connection = registry_->connection,
+                                    .operations = std::move(operations),
+                                    .signatures = std::move(signatures),
+                                    .timeout = timeout,
+                                    .requests_max = registry_->options.requests_max,
+                                    .bytes_max = registry_->options.bytes_max,
+                                    .make_error = &detail::to_error,
+                                    .calls_pool = true});
+  return handle;
+}
+
 caf::expected<std::string> cluster_access::exchange(payload body, bool is_query, const std::string& keyspace,
                                                     std::optional<std::uint32_t> shard) {
   check_may_block();
@@ -216,7 +241,8 @@ caf::expected<std::vector<dead_letter>> cluster_access::dead_letters(const std::
     for (const auto& one : found.letters())
       letters.push_back({one.to().actor(), one.to().has_key() ? std::optional{one.to().key()} : std::nullopt,
                          one.type(), one.body(), one.reason(),
-                         one.has_timer() ? std::optional{one.timer()} : std::nullopt});
+                         one.has_timer() ? std::optional{one.timer()} : std::nullopt,
+                         one.has_job() ? std::optional{one.job().consumer()} : std::nullopt});
   }
   return letters;
 }

@@ -17,6 +17,7 @@
 #pragma once
 
 #include "quorate/builtin.hpp"
+#include "quorate/pool_handle.hpp"
 #include "quorate/replicate.hpp"
 #include "runtime/handle/handle_operation.hpp"
 #include "runtime/handle/handle_types.hpp"
@@ -51,14 +52,16 @@ struct handle_options {
   std::string keyspace = {};
 };
 
-/// A timer or a message between actors whose handler threw, and that no sender took back.
+/// A timer or a message between actors whose handler threw, and that no sender took back; or an event that a worker
+/// has set aside.
 struct dead_letter {
   std::string actor;
   std::optional<std::string> key;
   std::string message_name;
   std::string message;  ///< for `decode_value`
   std::string reason;
-  std::optional<std::string> timer;  ///< the name, if it was one
+  std::optional<std::string> timer;          ///< the name, if it was one
+  std::optional<std::string> consumer = {};  ///< of an event; `actor` and `key` are then its publisher
 };
 
 /// The timers and messages of one group.
@@ -206,6 +209,16 @@ public:
         name, detail::handle_of<Class, Messages...>::operations(name), keyspace);
   }
 
+  /// Returns the handle of the pool or singleton `name` (quorate/pool.hpp), without contacting the cluster. Each call
+  /// gets its response or an error within `timeout`. Throws std::invalid_argument unless that is 1 ms to 24 hours.
+  template <class Pool>
+  [[nodiscard]] typename Pool::handle pool(const std::string& name,
+                                           std::chrono::milliseconds timeout = std::chrono::seconds{30}) {
+    using handle = typename Pool::handle;
+    return caf::actor_cast<handle>(find_or_spawn_pool(
+        name, system_.message_types<handle>(), detail::pool_handle<Pool, handle>::operations(name), timeout));
+  }
+
   /// The handles of the key-value store and the log. See quorate/builtin.hpp.
   [[nodiscard]] kv_actor kv();
   [[nodiscard]] log_actor log();
@@ -270,6 +283,15 @@ public:
                        {detail::event_type_of<Event>(), detail::event_type_of<More>()...},
                        caf::actor_cast<caf::actor>(worker), options);
   }
+  /// Like `consume`, but returns at once, so an actor may call it. It waits out an outage, and sends every other error to
+  /// `worker` as `subscription_ended`. Throws std::invalid_argument if `worker` is null.
+  template <class Class, class Event, class... More, class Receiver>
+  subscription consume_async(const std::string& name, const std::string& consumer, const Receiver& worker,
+                             consumer_options options = {}) {
+    return start_worker(keyspace_for<Class>(), name, consumer,
+                        {detail::event_type_of<Event>(), detail::event_type_of<More>()...},
+                        caf::actor_cast<caf::actor>(worker), options);
+  }
   /// Erases a consumer's cursors, which otherwise keep its events for ever. Stop its workers first. It blocks like `call`.
   template <class Class>
   [[nodiscard]] caf::expected<void> remove_consumer(const std::string& name, const std::string& consumer) {
@@ -331,6 +353,9 @@ private:
                                           const std::optional<std::string>& consumer,
                                           const std::vector<detail::event_type>& types, caf::actor receiver,
                                           consumer_options options = {});
+  subscription start_worker(const std::string& keyspace, const std::string& actor,
+                            const std::string& consumer, const std::vector<detail::event_type>& types,
+                            caf::actor receiver, consumer_options options);
   /// Returns the position of each group's last event, if it has responded. It waits for the first success, or for `all`.
   caf::expected<std::vector<std::optional<std::uint64_t>>>
   reachable_streams(const std::string& keyspace, const std::string& actor, bool all);
@@ -355,6 +380,8 @@ private:
   }
   caf::actor find_or_spawn(const std::string& name, std::set<std::string> signatures,
                            std::vector<handle_operation> operations, const std::string& keyspace);
+  caf::actor find_or_spawn_pool(const std::string& name, std::set<std::string> signatures,
+                                std::vector<handle_operation> operations, std::chrono::milliseconds timeout);
   [[nodiscard]] const std::shared_ptr<backend>& connection() const;
   [[nodiscard]] subscription start_reader(event_reader_setup setup);
   [[nodiscard]] const std::string& default_keyspace() const;

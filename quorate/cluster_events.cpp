@@ -8,6 +8,7 @@
 
 #include <future>
 #include <mutex>
+#include <stdexcept>
 
 namespace quorate {
 
@@ -23,16 +24,19 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
     setup.types.push_back(type.name);
   setup.make_request = [types, keyspace](const effect_wire::Event& event, std::uint32_t shard,
                                          std::uint64_t epoch) {
+    const auto& retried = event.retried();
+    const auto is_retry = event.has_retried();
     event_info info{event.from().has_key() ? std::optional{event.from().key()} : std::nullopt,
                     {},
-                    keyspace + "/" + std::to_string(shard) + "/" + std::to_string(event.position()),
+                    keyspace + "/" + std::to_string(shard) + "/" +
+                        std::to_string(is_retry ? retried.job().position() : event.position()),
                     shard,
                     epoch};
-    info.time += std::chrono::milliseconds{event.time_ms()};
+    info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};
     // The user's `inspect` may throw.
     try {
-      return std::ranges::find(types, event.type(), &detail::event_type::name)
-          ->decode(event.body(), std::move(info));
+      return std::ranges::find(types, is_retry ? retried.type() : event.type(), &detail::event_type::name)
+          ->decode(is_retry ? retried.body() : event.body(), std::move(info));
     } catch (const std::exception&) {
       return caf::message{};
     }
@@ -41,6 +45,29 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
     return caf::make_message(subscription_ended{id, detail::to_error(why)});
   };
   return setup;
+}
+
+/// Checks the arguments, and copies them to `setup`.
+status configure_worker(event_reader_setup& setup, const std::string& consumer,
+                        const consumer_options& options) {
+  if (consumer.empty() || consumer.size() > consumer_name_bytes_max)
+    return failure{errc::invalid_command, "a consumer's name must have 1 to 255 bytes"};
+  if (setup.actor.empty())
+    return failure{errc::invalid_command, "the actor's name is empty"};
+  if (options.concurrency == 0 || options.concurrency > consumer_jobs_max)
+    return failure{errc::invalid_command, "consumer_options::concurrency is " +
+                                              std::to_string(options.concurrency) +
+                                              "; it must be from 1 to 1024"};
+  if (options.handler_timeout.count() <= 0 || options.handler_timeout > std::chrono::days{365})
+    return failure{errc::invalid_command, "consumer_options::handler_timeout is " +
+                                              std::to_string(options.handler_timeout.count()) +
+                                              " ms; it must be from 1 ms to 365 days"};
+  setup.consumer = consumer;
+  setup.start_at_newest = options.start_at_newest;
+  setup.concurrency = options.concurrency;
+  setup.handler_timeout = options.handler_timeout;
+  setup.attempts_max = options.attempts_max;
+  return {};
 }
 
 /// Responds to the current request with the first event of `setup`.
@@ -179,9 +206,8 @@ caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_consumer(cons
   effect_wire::Grant grant;
   if (!grant.ParseFromString(*allowed))
     return detail::to_error(unreadable_result());
-  if (options.start_at_newest && grant.time_ms() == 0)
-    return detail::to_error(
-        {errc::not_spoken, "start_at_newest needs feature level 7; upgrade all nodes and raise the level"});
+  if (const auto lacking = check_worker_level(setup, grant))
+    return detail::to_error(*lacking);
   ends->resize(grant.shards());
   std::vector<std::uint64_t> positions;
   // A position is at least its event's time in microseconds, so a shard that is down skips no later event.
@@ -196,19 +222,31 @@ caf::expected<subscription> cluster_access::read_events(const std::string& keysp
                                                         caf::actor receiver, consumer_options options) {
   if (!receiver)
     return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
-  if (consumer && (consumer->empty() || consumer->size() > consumer_name_bytes_max))
-    return detail::to_error({errc::invalid_command, "a consumer's name must have 1 to 255 bytes"});
   if (actor.empty())
     return detail::to_error({errc::invalid_command, "the actor's name is empty"});
   auto setup = reader_of(connection(), keyspace, actor, types);
   setup.receiver = std::move(receiver);
-  setup.consumer = consumer.value_or("");
+  if (const auto wrong = consumer ? configure_worker(setup, *consumer, options) : status{})
+    return detail::to_error(*wrong);
   const auto starts =
       consumer ? start_of_consumer(keyspace, setup, options) : start_of_subscriber(keyspace, actor);
   if (!starts)
     return starts.error();
   for (std::uint32_t shard = 0; const auto after : *starts)
     setup.groups.push_back({actor_shard(keyspace, shard++), after});
+  return start_reader(std::move(setup));
+}
+
+subscription cluster_access::start_worker(const std::string& keyspace, const std::string& actor,
+                                          const std::string& consumer,
+                                          const std::vector<detail::event_type>& types, caf::actor receiver,
+                                          consumer_options options) {
+  if (!receiver)
+    throw std::invalid_argument{"the receiver of the events is a null handle"};
+  auto setup = reader_of(connection(), keyspace, actor, types);
+  setup.receiver = std::move(receiver);
+  setup.keyspace_to_find = keyspace;
+  setup.refusal = configure_worker(setup, consumer, options);
   return start_reader(std::move(setup));
 }
 

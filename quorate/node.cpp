@@ -15,6 +15,7 @@
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/spec/spec_check.hpp"
+#include "runtime/transport/transport.hpp"
 
 #include <spdlog/logger.h>
 
@@ -68,8 +69,8 @@ void make_paths_absolute(running_node_setup& setup) {
     setup.restore = std::filesystem::absolute(setup.restore);
 }
 
-running_node_setup setup_of(const cluster_spec& given, const node_options& options,
-                            std::vector<replicated_actor> actors) {
+running_node_setup setup_of(const cluster_spec& given, const node_options& options, cluster_program program) {
+  auto& actors = program.actors;
   running_node_setup setup{.spec = spec_or_throw(check_spec(given, registered_names())),
                            .node = options.name,
                            .data_dir = options.data_dir,
@@ -84,6 +85,10 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
   if (setup.spec.machine != actor_machine_name)
     throw std::invalid_argument{"cluster.machine is " + quorate::quoted(setup.spec.machine) +
                                 "; an embedded node needs " + quorate::quoted(actor_machine_name)};
+  setup.pools = std::make_shared<const std::vector<pool_definition>>(std::move(program.pools));
+  setup.pool_keyspace = options.handles.keyspace;
+  if (const auto failed = check_pools(interfaces_of(setup.pools), actors))
+    throw std::invalid_argument{failed->message};
   setup.machine = actor_machine(std::move(actors));
   if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
     setup.files_max = files.rlim_cur;
@@ -115,9 +120,14 @@ std::shared_ptr<node_logger> logger_of(const node_options& options, const backen
 
 embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
                              std::vector<replicated_actor> actors)
+    : embedded_node(cluster_program{std::move(actors)}, system, spec, options) {}
+
+embedded_node::embedded_node(cluster_program program, caf::actor_system& system, const cluster_spec& spec,
+                             const node_options& options)
     : cluster_access(system) {
   check(options.handles);
-  auto setup = setup_of(spec, options, std::move(actors));
+  auto setup = setup_of(spec, options, std::move(program));
+  setup.pool_system = &system;
   guard_ = std::make_unique<host_process_guard>(*setup.spec.find(setup.node), setup.data_dir);
   if (options.report_crashes)
     install_crash_report();
@@ -136,7 +146,8 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
     client.more_awaited_keyspaces.insert(keyspace.name);
   supervised_node::events on;
   // The session runs in the node's actor system, so that no actor handle crosses from one system to the other.
-  on.started = [connection, client](running_node& node) {
+  on.started = [connection, client](running_node& node) mutable {
+    client.pool_loop = transport::loop(node.system());
     auto session = std::make_shared<in_process_backend>(node.system(), client);
     session->attach(0, node.client_service());
     connection->attach(std::move(session));
@@ -169,8 +180,11 @@ embedded_node::embedded_node(caf::actor_system& system, const cluster_spec& spec
 
 embedded_node::embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
                              const node_options& options, std::vector<replicated_actor> actors)
-    : embedded_node(system, spec_or_throw(load_spec(config_file, registered_names())), options,
-                    std::move(actors)) {}
+    : embedded_node(system, load(config_file), options, std::move(actors)) {}
+
+cluster_spec embedded_node::load(const std::filesystem::path& config_file) {
+  return spec_or_throw(load_spec(config_file, registered_names()));
+}
 
 embedded_node::~embedded_node() {
   if (host_process_guard::is_forked_child()) {
@@ -181,6 +195,7 @@ embedded_node::~embedded_node() {
   }
   check_may_block();
   guard_->cancel_stop();
+  node_->with_node(&running_node::drain_pools);
   disconnect();
 }
 

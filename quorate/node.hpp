@@ -22,6 +22,7 @@
 #pragma once
 
 #include "quorate/cluster_access.hpp"
+#include "quorate/pool.hpp"
 #include "runtime/log/logging.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/spec/cluster_spec.hpp"
@@ -102,16 +103,18 @@ public:
   embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
                 const node_options& options, std::vector<replicated_actor> actors);
 
-  template <std::derived_from<replicated_actor>... Actors>
+  /// The same with actors, pools and singletons. Their instances run in `system`.
+  template <cluster_program_part... Parts>
   embedded_node(caf::actor_system& system, const cluster_spec& spec, const node_options& options,
-                Actors... actors)
-      : embedded_node(system, spec, options, std::vector<replicated_actor>{std::move(actors)...}) {}
-  template <std::derived_from<replicated_actor>... Actors>
+                Parts... parts)
+      : embedded_node(make_program(std::move(parts)...), system, spec, options) {}
+  template <cluster_program_part... Parts>
   embedded_node(caf::actor_system& system, const std::filesystem::path& config_file,
-                const node_options& options, Actors... actors)
-      : embedded_node(system, config_file, options, std::vector<replicated_actor>{std::move(actors)...}) {}
+                const node_options& options, Parts... parts)
+      : embedded_node(make_program(std::move(parts)...), system, load(config_file), options) {}
 
-  /// Fails the handles' open requests, hands leadership over, completes HTTP requests in flight, and waits for the
+  /// Finishes the calls of pools within their `drain`, and hands singletons over. Then it
+  /// fails the handles' open requests, hands leadership over, completes HTTP requests in flight, and waits for the
   /// node's threads. This takes up to about 5 s. To restart the node, construct another with the same options.
   ~embedded_node();
 
@@ -141,6 +144,10 @@ public:
   static void accept_replay(const std::filesystem::path& data_dir);
 
 private:
+  embedded_node(cluster_program program, caf::actor_system& system, const cluster_spec& spec,
+                const node_options& options);
+  [[nodiscard]] static cluster_spec load(const std::filesystem::path& config_file);
+
   std::unique_ptr<host_process_guard> guard_;
   std::unique_ptr<supervised_node> node_;
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Includes the API for replicated actors, and the parts of CAF that most programs need.
+// Includes the API for replicated actors and pools, and the parts of CAF that most programs need.
 // Link the CMake target quorate::core, or quorate::quorate for `embedded_node`.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include "quorate/errors.hpp"
 #include "quorate/messages.hpp"
 #include "quorate/node.hpp"
+#include "quorate/pool.hpp"
 #include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/state.hpp"

@@ -303,6 +303,11 @@ public:
     effects_of(call_).publish(call_, {message_name<Event>(), encode_value(event)});
   }
 
+  /// Rejects the message if this entity has seen a higher token of the singleton `name`, and otherwise remembers `token`
+  /// (see instance_context::token). A message without a key has a fence for its actor. With access control, it also rejects
+  /// every client but that singleton. It needs feature level 8.
+  void fence(std::string_view name, std::uint64_t token) { effects_of(call_).fence(call_, name, token); }
+
 private:
   const handler_call& call_;
 };

@@ -83,9 +83,9 @@ public:
 
   /// Throws std::invalid_argument as `cluster` does.
   test_cluster(const test_options& options, std::vector<replicated_actor> actors);
-  template <std::derived_from<replicated_actor>... Actors>
-  explicit test_cluster(const test_options& options = {}, Actors... actors)
-      : test_cluster(options, std::vector<replicated_actor>{std::move(actors)...}) {}
+  template <cluster_program_part... Parts>
+  explicit test_cluster(const test_options& options = {}, Parts... parts)
+      : test_cluster(std::in_place, make_program(std::move(parts)...), options) {}
 
   /// Queues a request without running the cluster. All requests of a fixture have the same sender.
   template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
@@ -140,6 +140,27 @@ public:
   void restart(int node, replicated_actor first, Actors... more) {
     restart(node, std::vector<replicated_actor>{std::move(first), std::move(more)...});
   }
+  /// The same with pools. The two above keep the node's pools.
+  template <cluster_program_part... Parts>
+  requires(!std::derived_from<Parts, replicated_actor> || ...) void restart(int node, Parts... parts) {
+    restart_with(node, make_program(std::move(parts)...));
+  }
+
+  /// Stops a node as SIGTERM does: it finishes the calls of pools and hands its singletons over. `restart` starts it again.
+  void stop(int node);
+
+  /// Runs the cluster until an instance of this singleton runs, and returns its node. Throws std::runtime_error after 30 s.
+  [[nodiscard]] int node_of(const std::string& singleton);
+
+  /// Starts a successor of this singleton and leaves the old instance running, as after a freeze of its process. Calls go to
+  /// the successor. It returns the old instance, with its timers and its stale token; requests to it show whether the
+  /// replicated actors refuse it. Throws as `node_of` does.
+  template <class Singleton>
+  typename Singleton::handle duplicate_singleton(const std::string& name) {
+    return caf::actor_cast<typename Singleton::handle>(duplicate_singleton(name));
+  }
+  caf::actor duplicate_singleton(const std::string& name);
+
   /// Upgrades the cluster while its timers and messages run. It restarts one node after the other with these actors, upon
   /// which group 0 enables their versions, and then lets one shard after the other follow, in an order that the seed decides.
   /// `after_step` is called after each node and shard; send requests there. Messages to a shard that has not followed wait,
@@ -154,6 +175,9 @@ public:
   void set_network_faults(const network_faults& faults);
 
 private:
+  test_cluster(std::in_place_t, const cluster_program& program, const test_options& options);
+
+  void restart_with(int node, cluster_program program);
   void run_as_sender(std::function<void(caf::event_based_actor*)> task);
 
   std::chrono::nanoseconds response_time_max_;

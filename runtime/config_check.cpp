@@ -2,6 +2,7 @@
 #include "runtime/config_check.hpp"
 
 #include "actors/access.hpp"
+#include "actors/ensure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/command_line.hpp"
 #include "runtime/server/address_checks.hpp"
@@ -15,9 +16,6 @@
 namespace quorate {
 
 namespace {
-
-/// As long before as a running node begins to warn.
-constexpr std::chrono::days expiry_warned_before{30};
 
 /// The nodes that can run on this machine with its certificates. If there is none, the first node, whose error explains that.
 std::vector<std::string> nodes_with_keys_here(const cluster_spec& spec) {
@@ -54,9 +52,9 @@ status check_certificates(const cluster_spec& spec, const std::string& node, nod
   ENSURE(tls != nullptr, "certificates are checked without cluster.tls");
   const auto now = std::time(nullptr);
   for (const auto& one : tls->expiries()) {
-    if (one.ends <= now && one.role != certificate_role::users_ca)
+    if (one.disables_node(now))
       return failure{errc::bad_config, one.warning(now)};
-    if (std::chrono::seconds{one.ends - now} <= expiry_warned_before)
+    if (one.needs_warning(now))
       log.write(severity::warning, "node", one.warning(now));
   }
   check_advertised_hosts(spec, *spec.find(node), tls.get(), log);

@@ -17,6 +17,7 @@
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
+#include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/job_thread.hpp"
 #include "runtime/supervision/self_restart.hpp"
@@ -40,6 +41,7 @@ constexpr std::chrono::milliseconds log_written_within{500};
 constexpr timespec readiness_polled_every{0, 20'000'000};
 constexpr std::chrono::milliseconds stop_polled_every{250};
 constexpr std::chrono::seconds majority_awaited_for{5};
+/// Native nodes are started one by one, by a unit without a timeout, so they must not wait for each other for ever.
 constexpr std::chrono::seconds readiness_awaited_for{30};
 constexpr std::chrono::years no_further_round{10};
 /// Restarts in a row that may end without verification finding anything.
@@ -47,6 +49,11 @@ constexpr unsigned futile_restarts_max = 3;
 
 /// The value of `self_restarts` when the state was last found damaged.
 std::atomic<unsigned> confirmed_at_restart = 0;
+
+shared_pools& process_pools() {
+  static shared_pools pools;
+  return pools;
+}
 
 /// Tells the supervisor that the node has started. Thread-safe.
 /// Invariant: after `ready` or `stopping`, the supervisor is not told that the node is still starting.
@@ -124,7 +131,7 @@ bool awaits_other_starts(const node_monitor& monitor, duration waited) {
 
 /// Returns SIGTERM or SIGINT when one arrives, or SIGUSR2 when the node needs a restart. Meanwhile it reports readiness.
 /// \pre begin_process has blocked these signals
-int await_stop(running_node& node, start_report& report) {
+int await_stop(running_node& node, start_report& report, std::chrono::steady_clock::time_point ready_by) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const auto signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
@@ -137,7 +144,8 @@ int await_stop(running_node& node, start_report& report) {
       log(severity::info, "node", "ready to serve client requests");
       report.ready();
     } else if (!is_ready && !is_reported &&
-               awaits_other_starts(monitor, std::chrono::steady_clock::now() - began)) {
+               (std::chrono::steady_clock::now() >= ready_by ||
+                awaits_other_starts(monitor, std::chrono::steady_clock::now() - began))) {
       is_reported = true;
       report.not_serving_yet();
     }
@@ -165,6 +173,11 @@ status check_machine_runs_actors(const std::string& name, const std::string& sou
                                  const std::string& remedy) {
   const auto hosting = find_machine(actor_machine_name)->make();
   const auto actors = actors_of(*hosting);
+  if (!process_pools()->empty() && !is_services_machine(name))
+    return failure{errc::bad_config, source + " " + quorate::quoted(name) + ", but this program's pool " +
+                                         quorate::quoted(process_pools()->front().name()) +
+                                         " needs the machine " + quorate::quoted(actor_machine_name) + "; " +
+                                         remedy};
   if (actors.empty() || !actors_of(*find_machine(name)->make()).empty())
     return std::nullopt;
   return failure{errc::bad_config, source + " " + quorate::quoted(name) +
@@ -177,8 +190,13 @@ void end_stop_in_time() {
   end_after(stop_within_seconds, "shutdown timed out; exiting now", static_cast<int>(exit_code::stopped));
 }
 
-status start_node(running_node& node, const std::string& data_dir, start_report& report,
-                  const std::shared_ptr<job_thread>& timers) {
+status start_node(running_node& node, const std::string& data_dir, start_report& report) {
+  const auto timers = std::make_shared<job_thread>();
+  const job_thread::job start_limit{timers, readiness_awaited_for,
+                                    [&report](const std::stop_token&) -> duration {
+                                      report.not_serving_yet();
+                                      return no_further_round;
+                                    }};
   // A slow disk can hold this thread for any time. A start may be cut short anywhere, as by a crash.
   const job_thread::job stop_watch{timers, stop_polled_every, [&report](const std::stop_token&) -> duration {
                                      if (!is_stop_pending())
@@ -202,20 +220,14 @@ std::optional<int> run_once(const running_node_setup& setup) {
   std::atomic<bool> stopping = false;
   // As with etcd, a member in etcd mode reports only that it serves.
   start_report report{setup.etcd == nullptr};
-  // Native nodes are started one by one, by a unit without a timeout, so they must not wait for each other for ever.
-  const auto timers = std::make_shared<job_thread>();
-  const job_thread::job start_limit{timers, readiness_awaited_for,
-                                    [&report](const std::stop_token&) -> duration {
-                                      report.not_serving_yet();
-                                      return no_further_round;
-                                    }};
+  const auto ready_by = std::chrono::steady_clock::now() + readiness_awaited_for;
   running_node node{setup, process_hooks(stopping, report), etcd::modules_of};
-  if (const auto failed = start_node(node, setup.data_dir, report, timers)) {
+  if (const auto failed = start_node(node, setup.data_dir, report)) {
     node.stop();
     // Asked to stop while it waited to join.
     return failed->code == errc::shutting_down ? static_cast<int>(exit_code::stopped) : fail(*failed);
   }
-  const auto signal = await_stop(node, report);
+  const auto signal = await_stop(node, report, ready_by);
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
   if (!again)
@@ -232,6 +244,7 @@ std::optional<int> run_once(const running_node_setup& setup) {
       again              ? node.restart_reason()
       : signal == SIGINT ? "stopping: SIGINT"
                          : "stopping: SIGTERM");
+  node.drain_pools();
   // CAF cannot be told to give up a connection that it is making to a host which does not answer. Nothing is lost, since
   // what was acknowledged is durable already.
   if (again)  // a supervisor restarts only a process that has failed
@@ -295,7 +308,8 @@ int run(const options& opts, const cluster_spec& spec,
                            .restore_if_all_empty = opts.restore_if_empty,
                            .backup_key_file = opts.backup_key_file,
                            .has_restarted = restarted,
-                           .restore_paused = opts.restore_paused};
+                           .restore_paused = opts.restore_paused,
+                           .pools = process_pools()};
   if (const auto failed = read_forced_epoch(opts, setup))
     return fail(*failed);
   for (;;) {
@@ -337,6 +351,10 @@ status settle_machine(cluster_spec& spec) {
 int only_check(const options& opts, cluster_spec& spec) {
   if (const auto failed = settle_machine(spec))
     return fail(*failed);
+  for (const auto& node : spec.nodes)
+    if (const auto pools = pools_of_spec(spec, node.name, interfaces_of(process_pools()));
+        std::holds_alternative<failure>(pools) && (opts.node.empty() || opts.node == node.name))
+      return fail(std::get<failure>(pools));
   const auto warnings = callback_logger(log_level::warn, [](severity, const std::string& line) {
     std::fprintf(stderr, "warning: %s\n", line.substr(line.find(' ') + 1).c_str());
   });
@@ -409,6 +427,9 @@ status add(program_parts&& own) {
   for (auto& s : own.services)
     if (auto failed = add_service(std::move(s)))
       return failed;
+  process_pools() = std::make_shared<const std::vector<pool_definition>>(std::move(own.pools));
+  if (auto failed = check_pools(interfaces_of(process_pools()), own.actors))
+    return failed;
   if (auto failed = set_process_actors(std::move(own.actors)))
     return failed;
   if (!own.protocols.empty())

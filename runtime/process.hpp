@@ -7,6 +7,7 @@
 #include "runtime/command_line.hpp"
 #include "runtime/edges/http/http_page.hpp"
 #include "runtime/gateway/edge_backend.hpp"
+#include "runtime/instances/pool_definition.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/setup/registered_names.hpp"
@@ -27,6 +28,8 @@ struct program_parts {
   /// Results of quorate::replicate. With any, the node starts only if the cluster's machine is "services".
   std::vector<replicated_actor> actors = {};
   std::vector<sync::strategy> strategies = {};
+  /// Results of quorate::make_pool and make_singleton, which need the machine "services" too.
+  std::vector<pool_definition> pools = {};
 };
 
 /// Reads the command line, runs the node until SIGTERM or SIGINT, and returns the exit code. node_runtime is this without

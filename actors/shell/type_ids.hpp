@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // CAF's type IDs for the messages of actors/. They go over the wire: append only. Blocks begin at
 // first_internal_type_id + 100 k: k = 0 here, 1 runtime and sync, 2 paxos, 3 mencius, 4 raft, 5 protocols,
-// 6 clients, 7 and 8 shards. quorate/messages.hpp lists the IDs that a program may use.
+// 6 clients, 7 shards, 8 pools. quorate/messages.hpp lists the IDs that a program may use.
 #pragma once
 
 #include "actors/journal.hpp"

@@ -30,6 +30,7 @@ public:
 
   void nodes_changed(std::span<const candidate> nodes) override;
   [[nodiscard]] std::size_t pick(std::string_view key, const choice& from, prng& random) override;
+  [[nodiscard]] bool uses_key() const override { return true; }
 
 private:
   struct point {

@@ -15,6 +15,7 @@ class rendezvous : public policy {
 public:
   void nodes_changed(std::span<const candidate> nodes) override;
   [[nodiscard]] std::size_t pick(std::string_view key, const choice& from, prng& random) override;
+  [[nodiscard]] bool uses_key() const override { return true; }
 
 private:
   std::vector<std::uint64_t> seeds_;  ///< of the nodes, by position

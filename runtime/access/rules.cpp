@@ -19,6 +19,16 @@ bool ends_before(std::string_view a, std::string_view b) {
   return !a.empty() && (b.empty() || a < b);
 }
 
+/// The user whose rights an identity has; nothing for a node, and for a pool without a user.
+std::optional<std::string_view> user_behind(std::string_view identity) {
+  if (identity.starts_with(user_prefix))
+    return identity.substr(user_prefix.size());
+  const auto slash = identity.find('/', pool_prefix.size());
+  if (identity.starts_with(pool_prefix) && slash != std::string_view::npos)
+    return identity.substr(slash + 1);
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string end_of_prefix(std::string prefix) {
@@ -113,11 +123,10 @@ const access::Token* access_rules::find_token(std::uint64_t number) const {
 
 std::optional<principal> access_rules::recognize(std::string_view name, std::uint64_t token) const {
   principal out{std::string{name}, 0, token};
-  if (name.starts_with(node_prefix))
-    return out;
-  if (!name.starts_with(user_prefix))
-    return std::nullopt;
-  const auto* user = find_user(name.substr(user_prefix.size()));
+  const auto user_name = user_behind(name);
+  if (!user_name)
+    return name.starts_with(node_prefix) || name.starts_with(pool_prefix) ? std::optional{out} : std::nullopt;
+  const auto* user = find_user(*user_name);
   if (user == nullptr || user->disabled())
     return std::nullopt;
   out.generation = user->generation();
@@ -227,10 +236,14 @@ std::optional<std::string> access_rules::refuse(const principal_view& who,
     return "This needs a user, and nobody has said who asks.";
   if (!still(who))
     return std::string{who.name} + " is not known any more as he was when he asked.";
-  const auto node = who.name.starts_with(node_prefix);
-  const auto* user = node ? nullptr : find_user(who.name.substr(user_prefix.size()));
+  const auto user_name = user_behind(who.name);
+  const auto* user = user_name ? find_user(*user_name) : nullptr;
+  const auto is_built_in_right = [&](access_verb verb) {
+    return verb == access_verb::observe ||
+           (who.name.starts_with(pool_prefix) && (verb == access_verb::read || verb == access_verb::write));
+  };
   for (const auto& need : needs)
-    if (node ? need.what != access_verb::observe : !covers(*user, need))
+    if (user == nullptr ? !is_built_in_right(need.what) : !covers(*user, need))
       return std::string{who.name} + " may not " + described(need) + ".";
   return std::nullopt;
 }
@@ -248,10 +261,11 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
   std::vector<access_need> ranges{{access_verb::read, service, {}, {}, std::string{keyspace}}};
   if (!refuse(who, ranges))
     return ranges;
-  if (!who.name.starts_with(user_prefix) || !still(who))
+  const auto user_name = user_behind(who.name);
+  if (!user_name || !still(who))
     return {};
   ranges.clear();
-  for (const auto& name : find_user(who.name.substr(user_prefix.size()))->roles())
+  for (const auto& name : find_user(*user_name)->roles())
     if (const auto* role = roles_.find(name))
       for (const auto& grant : role->grants())
         if (has_verb(grant, access_verb::read) && is_for_keyspace(grant, keyspace) &&

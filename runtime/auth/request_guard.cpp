@@ -148,10 +148,10 @@ bool request_guard::authorize(const client_request& request) {
     return true;
   const auto why = rules_->refuse(who(), needs_);
   if (!why)
-    return request.kind != request_kind::write || !request.shards.keyspace.empty() ||
+    return request.kind != request_kind::write || !request.shards.keyspace.empty() || request.for_pool ||
            authorize_in_state(request.key, request.body.view());
   if (const auto& alternative_of = control_.setup().alternative_needs;
-      alternative_of && request.kind != request_kind::write)
+      alternative_of && request.kind != request_kind::write && !request.for_pool)
     if (const auto alternative = alternative_of(request, who());
         alternative && !rules_->refuse(who(), *alternative))
       return true;
@@ -215,7 +215,7 @@ client_request request_guard::catch_up_query(duration timeout) {
 void request_guard::name_keys(const client_request& request) {
   if (control_.setup().needs)
     needs_ = control_.setup().needs(request);
-  if (audited_ && control_.setup().subject)
+  if (audited_ && control_.setup().subject && !request.for_pool)
     subject_ = control_.setup().subject(request);
 }
 

@@ -17,6 +17,11 @@ void read_metrics(const std::string& page, node_report& report) {
       report.version = line.substr(at + label.size(), line.find('"', at + label.size()) - at - label.size());
     if (line.starts_with("quorate_quarantines_total"))
       report.quarantines = std::strtoull(line.c_str() + line.rfind(' ') + 1, nullptr, 10);
+    if (line.starts_with("quorate_pool_")) {
+      auto& waiting = report.pool_calls_waiting[split_words(line, "\"").at(1)];
+      if (line.starts_with("quorate_pool_calls_waiting{"))
+        waiting = std::strtoull(line.c_str() + line.rfind(' ') + 1, nullptr, 10);
+    }
     if (line.starts_with("quorate_tls_certificate_expiry_timestamp_seconds")) {
       const auto seconds = std::clamp(std::strtod(line.c_str() + line.rfind(' ') + 1, nullptr), 0.0, 1e12);
       report.certificate_expiry =

@@ -26,6 +26,8 @@ struct node_report {
   std::vector<waiting_keyspace_info> waiting_keyspaces = {};
   nlohmann::json keyspace_listing = {};  ///< GET /keyspaces, as this node sees it
   nlohmann::json actors = {};            ///< GET /actors/status; null if the node has no actors
+  /// The calls that wait at this node, by pool. Its keys are the pools that the node's metrics name.
+  std::map<std::string, std::uint64_t> pool_calls_waiting = {};
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

@@ -61,7 +61,8 @@ struct invocation {
   const command* root = nullptr;
   const command* chosen = nullptr;
   std::map<std::string, std::vector<std::string>> values;
-  bool has_separator = false;  ///< the command line contains "--"
+  bool has_separator = false;    ///< the command line contains "--"
+  bool has_own_timeout = false;  ///< the command line contains --timeout
 
   [[nodiscard]] bool has(const std::string& name) const { return values.contains(name); }
   /// These return an empty or zero value for a missing parameter.
@@ -112,6 +113,7 @@ void add_key_commands(command& root);
 void add_log_commands(command& root);
 void add_actor_commands(command& root);
 void add_effect_commands(command& actor);
+void add_pool_commands(command& root);
 void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);

@@ -102,6 +102,8 @@ void collect(const CLI::App& app, const command& described, invocation& out) {
     const auto name = p.long_name();
     for (const auto& word : app.get_option(name)->results())
       out.values[name].push_back(p.checked(unprotected(word)));
+    if (name == "--timeout" && out.has(name))
+      out.has_own_timeout = true;
     if (!out.has(name) && !p.fallback.empty())
       out.values[name].push_back(p.checked(std::string{p.fallback}));
   }

@@ -5,6 +5,7 @@
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/diagnosis.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/pool_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <cstring>
@@ -219,6 +220,7 @@ int run_doctor(const invocation& args) {
   auto findings = diagnose(reports, limits);
   std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
                     std::back_inserter(findings));
+  std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))
     if (stuck.contains(change))
       findings.push_back(

@@ -164,6 +164,7 @@ int run_list_dead_letters(const invocation& args) {
                                                          {"KEY", "key"},
                                                          {"MESSAGE", "message"},
                                                          {"TIMER", "timer"},
+                                                         {"CONSUMER", "consumer"},
                                                          {"REASON", "reason"}});
   return list_effects_in(args, "dead_letters", columns);
 }

@@ -24,12 +24,15 @@ public:
   using response = client::answer;
   struct request {
     bool is_query = false;
-    std::string routing_key;
+    std::string routing_key = {};
     payload body;  ///< begins with the service ID
     std::function<void(const response&)> done;
     std::string idempotency = {};  ///< of a command; see client::submit
     bool linearizable = true;      ///< of a query
     shard_selector shards = {};    ///< by default group 0
+    /// If positive, this is a call of a pool, and its timeout. One sender's calls reach a singleton in order.
+    duration pool_timeout = {};
+    bool is_idempotent = false;  ///< of such a call
   };
   /// Receives rows in order, each once, or finally a part whose code is not ok.
   using follower = std::function<void(const feed_part&)>;

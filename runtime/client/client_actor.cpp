@@ -4,6 +4,7 @@
 #include "actors/shell/actor_exceptions.hpp"
 #include "actors/shell/io_bound.hpp"
 #include "runtime/client/client_keyspaces.hpp"
+#include "runtime/client/client_pools.hpp"
 #include "runtime/client/client_reads.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
 
@@ -38,6 +39,7 @@ struct client_actor {
         streams_(setup_.nodes, setup_.limits.retry_after),
         keyspaces_({number_, setup_.limits, setup_.seed, setup_.connections == nullptr && setup_.nodes == 1,
                     setup_.awaited_keyspace, setup_.more_awaited_keyspaces}),
+        pools_({number_, setup_.nodes, setup_.connections == nullptr && setup_.nodes == 1}),
         why_(setup_.nodes), services_(setup_.nodes), attempts_(setup_.nodes) {}
 
   answerer_actor::behavior_type make_behavior() {
@@ -95,6 +97,12 @@ struct client_actor {
           for (std::size_t node = 0; node < services_.size(); ++node)
             if (services_[node] && services_[node] == self_->current_sender())
               keyspaces_.on(node, msg, now());
+          take_fresh();
+        },
+        [this](const pool_results& msg) {
+          for (std::size_t node = 0; node < services_.size(); ++node)
+            if (services_[node] && services_[node] == self_->current_sender())
+              pools_.on(node, msg, now());
           take_fresh();
         },
         [this](const routes_reply& msg) {
@@ -179,6 +187,7 @@ private:
     reads_.connected(node, now());
     streams_.connected(node, now());
     keyspaces_.connected(node, msg.node, msg.version >= client_keyspaces_version, now());
+    pools_.connected(node, msg.version >= client_pools_version);
     carry_out();
     set_connected(node, true);
   }
@@ -188,6 +197,7 @@ private:
     reads_.lost(node, now());
     streams_.lost(node, now());
     keyspaces_.lost(node, now());
+    pools_.lost(node);
     carry_out();
     set_connected(node, false);
   }
@@ -211,6 +221,7 @@ private:
       core_.add_node();
       reads_.add_node();
       streams_.add_node();
+      pools_.add_node();
       why_.emplace_back();
       services_.emplace_back();
       attempts_.emplace_back();
@@ -251,6 +262,7 @@ private:
       core_.refuse_waiting(errc::no_quorum);
       reads_.close(errc::no_quorum, payload{why});
       keyspaces_.fail_all(errc::no_quorum, why);
+      pools_.refuse_waiting({errc::no_quorum, why});
       carry_out();
     }
   }
@@ -291,7 +303,9 @@ private:
         keyspaces_.describe(keyspace, std::move(done), at);
       for (auto& r : list) {
         const auto id = keep_callback(r);
-        if (!r.shards.keyspace.empty())
+        if (r.pool_timeout > duration{})
+          pools_.submit(id, std::move(r.body), r.is_idempotent, at + r.pool_timeout);
+        else if (!r.shards.keyspace.empty())
           keyspaces_.submit(id, r, at);
         else if (r.is_query)
           reads_.submit(id, r.linearizable, std::move(r.body), at + setup_.limits.deadline, at);
@@ -305,6 +319,7 @@ private:
       core_.close();
       reads_.close(errc::shutting_down, {});
       streams_.close(errc::shutting_down);
+      pools_.close();
       keyspaces_.fail_all(errc::shutting_down, default_error_message(errc::shutting_down));
       carry_out();
       self_->quit();
@@ -369,6 +384,16 @@ private:
     for (auto& r : asked.results)
       respond(r.id, {.code = r.code, .body = std::move(r.body), .responder = r.responder});
     carry_out_keyspaces();
+    carry_out_pools();
+  }
+
+  void carry_out_pools() {
+    auto todo = pools_.take(now());
+    for (auto& [node, requests] : todo.requests)
+      if (services_[node])
+        enqueue(services_[node], std::move(requests));
+    for (auto& result : todo.results)
+      respond(result.id, {result.code, std::move(result.body)});
   }
 
   void carry_out_keyspaces() {
@@ -459,6 +484,7 @@ private:
   client_reads reads_;
   client_streams streams_;
   client_keyspaces keyspaces_;
+  client_pools pools_;
   struct reason {
     std::string why;
     time_point from{};       ///< ignored until then, because the node may be starting

@@ -46,8 +46,8 @@ struct client_actor_setup {
   std::set<std::string> more_awaited_keyspaces = {};
 };
 
-/// Spawns an `answerer_actor`, which carries out the decisions of client_core, client_reads, client_streams
-/// and client_keyspaces. It exits when it finds the inbox closed.
+/// Spawns an `answerer_actor`, which carries out the decisions of client_core, client_reads, client_streams,
+/// client_keyspaces and client_pools. It exits when it finds the inbox closed.
 [[nodiscard]] caf::strong_actor_ptr
 spawn_client_actor(caf::actor_system& system, std::shared_ptr<client_inbox> inbox, client_actor_setup setup);
 

@@ -4,6 +4,10 @@
 
 #include "runtime/client/client_session.hpp"
 
+#include <memory>
+#include <mutex>
+#include <optional>
+
 namespace quorate {
 
 /// The C++ client without its network layer: it talks to the `client_service` actors of local nodes directly.
@@ -21,6 +25,8 @@ public:
     std::function<void(const std::string&)> on_warning = {};
     std::string awaited_keyspace = {};  ///< one that is being created: its requests wait until it exists
     std::set<std::string> more_awaited_keyspaces = {};
+    /// The event loop of a single node. Calls of pools then get a second session there, which saves each two thread switches.
+    caf::execution_unit* pool_loop = nullptr;
   };
 
   /// Spawns one actor in `system`, which should be that of the nodes. Call `close` before `system` is destroyed.
@@ -32,10 +38,23 @@ public:
   /// The backend notices by itself when that actor exits.
   void attach(std::size_t node, const caf::strong_actor_ptr& client_service);
 
+  using client_session::submit;
+  /// \pre either all requests are calls of pools, or none
+  void submit(std::vector<request> requests) override;
+
   /// Does not wait.
   void close() final;
 
 private:
+  in_process_backend(caf::actor_system& system, options settings, caf::execution_unit* loop);
+  /// Returns null if there is none, and none can be opened.
+  [[nodiscard]] in_process_backend* pool_session();
+
+  caf::actor_system& system_;
+  std::mutex mutex_;                      ///< guards the next three
+  std::optional<options> pool_settings_;  ///< set while that session may still be opened
+  caf::strong_actor_ptr service_;         ///< likewise
+  std::unique_ptr<in_process_backend> pool_session_;
   std::atomic<std::uint64_t> attachments_{0};
 };
 

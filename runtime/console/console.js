@@ -12,12 +12,20 @@ import {Keyspaces} from "./keyspaces.js";
 import {RoundTrips} from "./latency.js";
 import {ask, exchangePassword, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
+import {Pools} from "./pools.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
 
 const every = 1000;
 const silentAfter = 3000;
 const noticeFor = 8000;
-const tabs = {cluster: "Cluster", keyspaces: "Keyspaces", actors: "Actors", data: "Data", access: "Access"};
+const allTabs = {
+  cluster: "Cluster",
+  keyspaces: "Keyspaces",
+  actors: "Actors",
+  pools: "Pools",
+  data: "Data",
+  access: "Access",
+};
 
 const view = emptyView();
 const page = {
@@ -33,7 +41,8 @@ const page = {
   notice: "",
 };
 
-const tab = () => Object.keys(tabs).find(id => location.hash.split("?")[0] === `#${id}`) ?? "cluster";
+const tabs = () => Object.entries(allTabs).filter(([id]) => id !== "pools" || view.hasPools);
+const tab = () => tabs().find(([id]) => location.hash.split("?")[0] === `#${id}`)?.[0] ?? "cluster";
 
 function say(notice) {
   page.notice = notice;
@@ -203,11 +212,11 @@ function App() {
   const {me, admin, dialog} = page;
   const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
   const keyspaces = view.cluster ? Keyspaces : Cluster;
-  const shown = {cluster: Cluster, keyspaces, actors: Actors, data: Data, access: Access}[tab()];
+  const shown = {cluster: Cluster, keyspaces, actors: Actors, pools: Pools, data: Data, access: Access}[tab()];
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>
-      <nav aria-label="Pages">${Object.entries(tabs).map(link)}</nav>
+      <nav aria-label="Pages">${tabs().map(link)}</nav>
       <p>
         ${me.judged ? me.principal.replace("user/", "") : "open access"}
         ${loggedIn() && html` <${Quiet} act=${leave}>Log out<//>`}

@@ -18,6 +18,7 @@ export const emptyView = () => ({
   nodes: {},
   store: {},
   keyspaces: [],
+  hasPools: false,
   samples: [],
   events: [],
   log: [],
@@ -36,6 +37,7 @@ export function takeIn(view, answer) {
   const {seq, boot, now_ms: now, health, cluster, nodes} = answer;
   Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}, keyspaces: answer.keyspaces ?? []});
   view.store = answer.store ?? {};
+  view.hasPools = answer.has_pools ?? false;
   for (const one of answer.samples ?? []) {
     // A clock that was set back writes the same seconds again.
     while (view.samples.length && view.samples.at(-1).t >= one.t) view.samples.pop();

@@ -6,6 +6,7 @@
 #include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/query_notice.hpp"
+#include "runtime/shards/pool_views.hpp"
 
 #include <algorithm>
 
@@ -105,7 +106,8 @@ void edge::flush(client_replies& replies, node_id self, out& o) const {
 
 std::pair<errc, payload> edge::judge(const client_request& r) {
   // The writes that a cut has paused must not crowd out its release, and a full disk must not prevent a backup.
-  if (r.about_cut && !may_.majority_lost)
+  // Neither a full disk nor an overload may end a singleton's lease.
+  if ((r.about_cut || (has_shard_roles_ && is_lease_token(r.id))) && !may_.majority_lost)
     return {errc::ok, {}};
   const auto write = r.kind == request_kind::write;
   // Each kind has room of its own: readers who do not fetch their answers must not stop those who write.

@@ -3,6 +3,8 @@
 
 #include "runtime/effects/event_retention.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/singleton_leases.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
@@ -95,7 +97,7 @@ void retry_dead_letter(effect_tables& tables, std::uint64_t number, effect_wire:
     tables.post(std::move(letter), true);
 }
 
-effect_wire::Repaired repair_letters(const store_view& rows, effect_tables& tables, const letter_table& table,
+effect_wire::Repaired repair_letters(machine_state& rows, effect_tables& tables, const letter_table& table,
                                      const effect_wire::Repair& repair) {
   effect_wire::Repaired result;
   // Letters that fail again get later numbers, so a series of retries ends.
@@ -122,6 +124,11 @@ effect_wire::Repaired repair_letters(const store_view& rows, effect_tables& tabl
     } else if (repair.of().table() == Selection::OUTBOX) {
       const auto erased = tables.acknowledge({&number, 1});
       ENSURE(erased, "a letter has left the outbox during a repair");
+    } else if (repair.action() == Repair::RETRY && letter.has_job()) {
+      if (event_table{rows, tables.head()}.retry(std::move(letter)))
+        tables.erase_dead_letter(number);
+      else
+        result.set_count(result.count() - 1);
     } else if (repair.action() == Repair::RETRY) {
       retry_dead_letter(tables, number, std::move(letter));
     } else {
@@ -149,6 +156,8 @@ bool repair_one(machine_state& rows, effect_tables& tables, const Repair& repair
       return false;
     head.set_paused(!head.paused());
     return true;
+  case Repair::RESET_FENCES:
+    return rows.level() >= pools_level && reset_fences(rows, repair.name());
   case Repair::SKIP:
     return events.skip(of.actor(), repair.name(), repair.from());
   case Repair::ERASE:

@@ -19,6 +19,11 @@ inline constexpr std::uint32_t actor_lifecycle_level = 7;
 inline constexpr duration consumer_lease = std::chrono::seconds{10};
 inline constexpr std::uint64_t consumer_lease_ms = consumer_lease / std::chrono::milliseconds{1};
 inline constexpr std::size_t consumer_name_bytes_max = 255;
+/// From this level on, workers store their attempts and set events aside.
+inline constexpr std::uint32_t consumer_jobs_level = 8;
+/// A worker takes this many of its events beyond the cursor.
+inline constexpr std::size_t consumer_jobs_max = 1'024;
+inline constexpr std::size_t set_aside_reason_bytes_max = 1'024;
 
 /// The first byte of a request for the service itself. No envelope of a message begins with it.
 inline constexpr std::string_view effects_request_tag = "\x80";
@@ -67,7 +72,10 @@ inline constexpr std::string_view outbox = "\1o";  ///< + number: a Letter to an
 inline constexpr std::string_view mark = "\1m";    ///< + source: letters below this number have been executed
 inline constexpr std::string_view dead = "\1d";    ///< + number: a Letter
 inline constexpr std::string_view event = "\1e";   ///< + position: an Event
-inline constexpr std::string_view consumer = "\1c";  ///< + "ACTOR/NAME": a Consumer
+inline constexpr std::string_view consumer = "\1c";    ///< + "ACTOR/NAME": a Consumer
+inline constexpr std::string_view lease = "\1p";       ///< + a singleton's name: a lease_wire::Lease
+inline constexpr std::string_view next_token = "\1k";  ///< the first token of the next lease
+inline constexpr std::string_view fence = "\1f";       ///< + "SINGLETON/ACTOR" + "/KEY" if any: a token
 /// Never stored. A view for queries returns its node's estimate of the time under this key.
 inline constexpr std::string_view query_time = "\1q";
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace quorate {
 
@@ -28,6 +29,25 @@ void clear_holder(effect_wire::Consumer& consumer) {
   consumer.clear_holder();
   consumer.clear_until_ms();
   consumer.clear_successor();
+}
+
+/// Returns the dead letter for a stored event; nothing if the event is not for this consumer.
+std::optional<effect_wire::Letter> as_dead_letter(std::string_view row, const effect_wire::Consumer& consumer,
+                                                  const effect_wire::Request::Consume& request) {
+  const auto event = effect_rows::parse<effect_wire::Event>(row);
+  auto letter = event.retried();
+  if (!event.has_retried()) {
+    *letter.mutable_to() = event.from();
+    letter.set_type(event.type());
+    letter.set_body(event.body());
+    letter.set_time_ms(event.time_ms());
+    letter.mutable_job()->set_consumer(request.name());
+    letter.mutable_job()->set_position(event.position());
+  }
+  if (letter.to().actor() != request.actor() || letter.job().consumer() != request.name() ||
+      std::ranges::count(consumer.types(), letter.type()) == 0)
+    return std::nullopt;
+  return letter;
 }
 
 }  // namespace
@@ -168,6 +188,60 @@ effect_wire::Grant event_table::update_lease(effect_wire::Consumer& consumer,
   return grant;
 }
 
+status event_table::update_jobs(effect_wire::Consumer& consumer, const effect_wire::Request::Consume& request,
+                                std::uint64_t before) {
+  if (request.has_set_aside() && request.done() > before && request.done() == consumer.cursor()) {
+    const auto row = rows_.get(effect_rows::key(effect_rows::event, request.done()));
+    auto letter = row ? as_dead_letter(*row, consumer, request) : std::nullopt;
+    if (!letter)
+      return failure{errc::precondition_failed, "The consumer has no event at the position " +
+                                                    std::to_string(request.done()) + " to set aside."};
+    letter->set_reason(request.set_aside().substr(0, set_aside_reason_bytes_max));
+    set_aside_.push_back(std::move(*letter));
+  }
+  const auto last = std::min(consumer.cursor(), consumer.retried_last());
+  if (!request.reports_jobs() && before < last)
+    rows_.scan(effect_rows::key(effect_rows::event, before + 1),
+               effect_rows::key(effect_rows::event, last + 1),
+               [&](std::string_view key, std::string_view row) {
+                 auto letter = as_dead_letter(row, consumer, request);
+                 if (letter && key != effect_rows::key(effect_rows::event, letter->job().position())) {
+                   letter->set_reason("the worker does not support retried events; upgrade it and retry");
+                   set_aside_.push_back(std::move(*letter));
+                 }
+                 return true;
+               });
+  const auto jobs = request.reports_jobs() ? request.jobs() : consumer.jobs();
+  consumer.clear_jobs();
+  for (const auto& job : jobs)
+    if (job.position() > consumer.cursor() && std::cmp_less(consumer.jobs_size(), consumer_jobs_max)) {
+      *consumer.add_jobs() = job;
+      consumer.mutable_jobs()->rbegin()->DiscardUnknownFields();
+    }
+  return {};
+}
+
+bool event_table::retry(effect_wire::Letter dead) {
+  effect_wire::Request::Consume owner;
+  owner.set_actor(dead.to().actor());
+  owner.set_name(dead.job().consumer());
+  for (auto& [key, consumer] : cursors_of(owner)) {
+    if (std::ranges::count(consumer.types(), dead.type()) == 0)
+      continue;
+    // A full table takes it too: it only moves within the group.
+    static_cast<void>(make_room());
+    dead.clear_reason();
+    effect_wire::Event event;
+    *event.mutable_from() = dead.to();
+    *event.mutable_retried() = std::move(dead);
+    append(std::move(event));
+    consumer.set_retried_last(head_.event_last());
+    rows_.put(std::move(key), consumer.SerializeAsString());
+    return true;
+  }
+  return false;
+}
+
 std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Request::Consume request) {
   const auto is_shared = rows_.level() >= shared_consumers_level;
   if (!is_shared) {
@@ -190,9 +264,18 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
   if (auto* failed = std::get_if<failure>(&found))
     return std::move(*failed);
   auto& [key, consumer] = std::get<cursor_row>(found);
+  const auto before = consumer.cursor();
+  const auto epoch_before = consumer.epoch();
   auto grant = update_lease(consumer, request);
   if (!types.empty())
     *consumer.mutable_types() = request.types();
+  grant.set_keeps_jobs(rows_.level() >= consumer_jobs_level);
+  if (grant.keeps_jobs() && grant.epoch() != 0) {
+    if (grant.epoch() == epoch_before)
+      if (auto failed = update_jobs(consumer, request, before))
+        return std::move(*failed);
+    *grant.mutable_jobs() = consumer.jobs();
+  }
   if (grant.epoch() != 0 || (is_shared && !request.release()))
     rows_.put(std::move(key), consumer.SerializeAsString());
   grant.set_cursor(consumer.cursor());

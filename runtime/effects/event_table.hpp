@@ -29,7 +29,8 @@ void count_erased_event(effect_wire::Head& head, std::string_view key, std::stri
 
 /// Invariants: positions and epochs ascend, and are not reused after a restore while the clocks are right. No event above a
 /// cursor is erased. A cursor moves only forward, and only with its current holder and epoch or by `skip`. A worker that
-/// names its types never moves a cursor that has others.
+/// names its types never moves a cursor that has others. An event becomes a dead letter in the command that moves
+/// the cursor past it, and so only once.
 class event_table {
 public:
   static constexpr std::size_t consumers_of_actor_max = 64;
@@ -43,6 +44,10 @@ public:
   void append(effect_wire::Event event);
   /// Fails with precondition_failed if it would exceed the number of consumers, or skip events of other types.
   [[nodiscard]] std::variant<effect_wire::Grant, failure> consume(effect_wire::Request::Consume request);
+  /// The dead letters that `consume` has produced. The caller stores them.
+  [[nodiscard]] const std::vector<effect_wire::Letter>& set_aside() const { return set_aside_; }
+  /// Appends an event that offers this dead letter to its consumer. Returns false if that no longer exists.
+  [[nodiscard]] bool retry(effect_wire::Letter dead);
 
   /// Returns whether the consumer existed.
   bool erase_consumer(const std::string& actor, const std::string& name);
@@ -64,11 +69,15 @@ private:
   find_cursor(const effect_wire::Request::Consume& request) const;
   [[nodiscard]] effect_wire::Grant update_lease(effect_wire::Consumer& consumer,
                                                 const effect_wire::Request::Consume& request) const;
+  /// Applies the holder's report, after the cursor has moved on from `before`.
+  [[nodiscard]] status update_jobs(effect_wire::Consumer& consumer,
+                                   const effect_wire::Request::Consume& request, std::uint64_t before);
   void change_consumers(const std::function<void(effect_wire::Consumer&)>& change);
 
   machine_state& rows_;
   effect_wire::Head& head_;
   event_retention retention_;
+  std::vector<effect_wire::Letter> set_aside_;
 };
 
 /// Returns the stored event if its key is readable, and otherwise only its place in the stream.

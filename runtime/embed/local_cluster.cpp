@@ -4,8 +4,10 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/embed/local_node.hpp"
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/setup/node_of_spec.hpp"
+#include "runtime/setup/pools_of_spec.hpp"
 
 #include <caf/actor_system.hpp>
 
@@ -76,7 +78,8 @@ local_cluster::local_cluster(caf::actor_system& system, const cluster_spec& spec
     if (!options_.make_machine && own.name == spec_.machine)
       options_.make_machine = own.make;
   }
-  options_.keyspaces = options_.keyspaces || !spec_.keyspaces.empty() || !options_.machines.empty();
+  options_.keyspaces =
+      options_.keyspaces || !spec_.keyspaces.empty() || !options_.machines.empty() || options_.pools;
   for (const auto& keyspace : spec_.keyspaces)
     configured_keyspaces_.insert(keyspace.name);
   check(spec_, options_);
@@ -126,7 +129,15 @@ void local_cluster::start(site& s) {
   h.node = node_of_spec(spec_, s.spec, s.disk, s.boot, s.program ? s.program : options_.make_machine,
                         options_.ordering);
   h.node.addresses.clear();  // nobody dials
-  if (options_.keyspaces) {
+  if (const auto& pools = s.pools ? s.pools : options_.pools) {
+    auto roles = pools_of_spec(spec_, s.spec.name, interfaces_of(pools));
+    ENSURE(std::holds_alternative<pool_setup>(roles), std::get<failure>(roles).message);
+    h.pools = std::make_shared<pool_host>(pool_host_setup{
+        pools, std::get<pool_setup>(std::move(roles)), s.spec.name, &system_, !options_.deterministic,
+        options_.pool_keyspace,
+        prng{options_.seed ^ (s.boot.value << 32U) ^ (std::uint64_t{s.spec.id.value} << 48U)}.next() | 1U});
+  }
+  if (options_.keyspaces || h.pools) {
     h.shards = s.shards;
     h.node.shards.may_follow_plan = options_.may_follow_plan;
     for (const auto& own : options_.machines)
@@ -276,6 +287,16 @@ void local_cluster::set_program(node_id node, machine_factory make_machine) {
   at(node).program = make_machine;
   const std::unique_lock lock{mutex_};
   newest_program_ = std::move(make_machine);
+}
+
+void local_cluster::set_pools(node_id node, shared_pools pools) {
+  at(node).pools = pools;
+  const std::unique_lock lock{mutex_};
+  newest_pools_ = std::move(pools);
+}
+
+std::shared_ptr<node_host> local_cluster::host_of(node_id node) const {
+  return at(node).running_host();
 }
 
 void local_cluster::update_link(site& s, site& other) const {

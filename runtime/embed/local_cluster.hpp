@@ -24,6 +24,8 @@
 
 namespace quorate {
 
+struct pool_definition;
+
 /// Makes CAF know our messages; call it first thing, before any `caf::actor_system_config` is made.
 void initialize();
 
@@ -59,6 +61,9 @@ struct local_options {
   /// Returns a node's calendar time since 1970 for a value of the actor system's clock. Empty: the system's clock.
   std::function<duration(node_id, time_point now)> wall_clock = {};
   plan_gate may_follow_plan = {};
+  /// The pools that the nodes run, in the cluster's actor system. If not null, it implies `keyspaces`.
+  std::shared_ptr<const std::vector<pool_definition>> pools = {};
+  std::string pool_keyspace = {};  ///< the handle_options::keyspace of their instances
 };
 
 namespace detail {
@@ -107,6 +112,10 @@ public:
   /// The node runs this machine from its next start on, and so do nodes that are added later. It stands for another release
   /// of the program. \pre it has the name of the spec's machine
   void set_program(node_id node, machine_factory make_machine);
+  /// The same for its pools. \pre `pools_of_spec` accepts them
+  void set_pools(node_id node, std::shared_ptr<const std::vector<pool_definition>> pools);
+  /// Null while the node is down.
+  [[nodiscard]] std::shared_ptr<node_host> host_of(node_id node) const;
   /// A new node of this name, on an empty disk: it follows the log, and is a member as soon as it has caught up. `done` of this and
   /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/membership.md.
   void add(const std::string& name, answer done);
@@ -167,8 +176,9 @@ private:
   std::map<node_id, std::shared_ptr<site>> sites_;  ///< guarded by `mutex_`
   /// The spec's keyspaces, until they are dropped. Guarded by `mutex_`.
   std::set<std::string, std::less<>> configured_keyspaces_;
-  std::uint64_t disks_ = 0;         ///< guarded by `mutex_`
-  machine_factory newest_program_;  ///< guarded by `mutex_`
+  std::uint64_t disks_ = 0;                                           ///< guarded by `mutex_`
+  machine_factory newest_program_;                                    ///< guarded by `mutex_`
+  std::shared_ptr<const std::vector<pool_definition>> newest_pools_;  ///< likewise
 };
 
 }  // namespace quorate

@@ -16,6 +16,7 @@ namespace quorate {
 struct local_cluster::site : std::enable_shared_from_this<local_cluster::site> {
   node_spec spec;           ///< only its name, ID and settings for shards; it has no addresses
   machine_factory program;  ///< empty: `local_options::make_machine`
+  std::shared_ptr<const std::vector<pool_definition>> pools;  ///< null: `local_options::pools`
   disk_id disk;
   boot_id boot;
   std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();

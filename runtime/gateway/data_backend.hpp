@@ -17,6 +17,7 @@ namespace quorate {
 
 class access_control;
 class state_machine;
+struct pool_interface;
 
 /// Commands, queries and event streams. Thread-safe, and no function blocks.
 /// Replies and stream parts go to the sink that the node has for the edge ID in the request's token.
@@ -50,6 +51,11 @@ public:
   [[nodiscard]] virtual bool has_services() const = 0;
   /// An instance of the node's state machine, for its functions that any thread may call. May be null.
   [[nodiscard]] virtual const state_machine* hosted_machine() const { return nullptr; }
+  /// Returns this program's pool or singleton of that name, or null. It lives as long as the backend.
+  [[nodiscard]] virtual const pool_interface* find_pool(std::string_view /*name*/) const { return nullptr; }
+  /// Returns the names of all of them.
+  [[nodiscard]] virtual std::vector<std::string> pool_names() const { return {}; }
+
   /// Fails if the cluster's state machine or feature level cannot serve the route with this path pattern.
   [[nodiscard]] virtual status check_route(std::string_view path) const = 0;
   /// The access control that all client ports share. Never null.

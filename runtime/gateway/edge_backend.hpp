@@ -88,6 +88,9 @@ struct edge_backend {
   data_backend* data = nullptr;
   admin_backend* admin = nullptr;
   monitor_backend* monitor = nullptr;
+
+  /// Optional: further fields for the error of a route that `check_route` has refused; see `error_answer`.
+  std::function<std::string(std::string_view path)> refusal_fields = {};
 };
 
 }  // namespace quorate

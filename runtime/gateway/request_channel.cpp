@@ -80,7 +80,8 @@ struct request_channel::entry {
 request_channel::request_channel(channel_settings settings, channel_backend backend, port_thread thread)
     : settings_(std::move(settings)), backend_(std::move(backend)), thread_(std::move(thread)),
       bytes_(settings_.limits.bytes_max), read_slots_(settings_.limits.in_flight_max),
-      write_slots_(settings_.limits.in_flight_max), in_flight_(settings_.edge, {SIZE_MAX, SIZE_MAX}, nullptr),
+      write_slots_(settings_.limits.in_flight_max), pool_slots_(settings_.limits.in_flight_max),
+      in_flight_(settings_.edge, {SIZE_MAX, SIZE_MAX}, nullptr),
       streams_(settings_.edge, settings_.streams_max, backend_.subscribe, backend_.credit),
       reporter_(settings_.trace_ratio, backend_.report, *backend_.access),
       checks_(*backend_.access, thread_) {}
@@ -93,7 +94,8 @@ void request_channel::execute(client_request&& request, std::unique_ptr<request_
                               duration patience) {
   const auto proceed = [this, patience](entry_ptr passed, const request_guard& guard) {
     assign_user(passed->request, guard.who());
-    passed->how = {guard.begun(), is_command(passed->request), !guard.enforced(), patience};
+    passed->how = {guard.begun(), is_command(passed->request) && !passed->request.for_pool, !guard.enforced(),
+                   patience};
     passed->how.repeats_stale_check = guard.enforced();
     admit(std::move(passed));
   };
@@ -140,7 +142,7 @@ void request_channel::admit(entry_ptr next) {
 /// Sends the request if its user has a slot.
 void request_channel::start(entry_ptr next) {
   const auto user = std::string_view{next->request.who.name};
-  auto& slots = next->reads() ? read_slots_ : write_slots_;
+  auto& slots = next->reads() ? read_slots_ : next->request.for_pool ? pool_slots_ : write_slots_;
   if (auto slot = slots.try_take(user)) {
     next->slot = std::move(*slot);
     return send(std::move(next));
@@ -172,6 +174,7 @@ void request_channel::start_waiting() {
   };
   write_slots_.serve(start_one);
   read_slots_.serve(start_one);
+  pool_slots_.serve(start_one);
 }
 
 void request_channel::send(entry_ptr next) {
@@ -346,9 +349,10 @@ void request_channel::record(const entry& ended, const client_reply& reply, std:
 
 bool request_channel::may_wait(const entry& refused) const {
   const auto& request = refused.request;
-  const auto is_repeatable = refused.reads() ? settings_.repeats_reads
-                                             : settings_.queues_requests && request.line == 0 &&
-                                                   !request.change && request.shards.keyspace.empty();
+  const auto is_repeatable = refused.reads()
+                                 ? settings_.repeats_reads
+                                 : settings_.queues_requests && request.line == 0 && !request.change &&
+                                       !request.for_pool && request.shards.keyspace.empty();
   return is_repeatable && !stopping_ && thread_.now() < refused.deadline && !refused.origin->is_gone();
 }
 

@@ -103,7 +103,7 @@ public:
   [[nodiscard]] bool stopping() const { return stopping_; }
   [[nodiscard]] std::size_t in_flight() const { return in_flight_.in_flight(); }
   [[nodiscard]] std::size_t waiting() const {
-    return read_slots_.waiting() + write_slots_.waiting() + parked_.size();
+    return read_slots_.waiting() + write_slots_.waiting() + pool_slots_.waiting() + parked_.size();
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_.used(); }
   /// Requests that were refused at a limit.
@@ -146,6 +146,7 @@ private:
   /// Reads have slots of their own, so that clients who do not fetch their answers cannot stop writes.
   fair_queue<entry_ptr> read_slots_;
   fair_queue<entry_ptr> write_slots_;
+  fair_queue<entry_ptr> pool_slots_;        ///< likewise, because the calls of a busy pool stay for long
   request_admission<entry_ptr> in_flight_;  ///< names them; the limits are those above
   std::vector<entry*> unsent_;              ///< those of them that wait for `flush`
 

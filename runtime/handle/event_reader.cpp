@@ -4,6 +4,7 @@
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/handle/actor_inbox.hpp"
+#include "runtime/handle/job_window.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
 #include <caf/actor_system.hpp>
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 
 namespace quorate {
 
@@ -26,13 +28,12 @@ public:
   caf::behavior make_behavior() override {
     monitor(setup_.receiver);
     set_down_handler([this](caf::down_msg&) { quit(); });
-    for (const auto& group : setup_.groups)
-      lanes_.emplace_back().shard = group.shard;
-    for (std::size_t i = 0; i < lanes_.size(); ++i) {
-      if (!is_consumer())
-        follow_after(lanes_[i], setup_.groups[i].after);
-      serve(lanes_[i]);
-    }
+    if (setup_.refusal)
+      end(*setup_.refusal);
+    else if (setup_.keyspace_to_find)
+      find_groups(0);
+    else
+      open_lanes();
     return {[this](caf::tick_atom) {
       for (const auto& task : tasks_.take())
         if (!ended_)
@@ -42,6 +43,7 @@ public:
 
   void on_exit() override {
     ended_ = true;
+    search_alarm_.dispose();
     for (auto& one : lanes_) {
       setup_.connection->unfollow(one.stream);
       one.alarm.dispose();
@@ -53,31 +55,34 @@ public:
 
 private:
   using instant = caf::actor_clock::time_point;
+  using job = job_window::job;
+  using stage = job_window::stage;
 
   /// The holder stops this much earlier than its lease ends, and renews it after as long.
   static constexpr duration lease_margin = consumer_lease / 5;
   static constexpr duration cursor_pause = std::chrono::milliseconds{50};
-  /// While events wait and another worker has the lease; and once that was asked to hand it over.
+  /// While events wait and the shards are not shared evenly; and just after the holder was asked to hand one over.
   static constexpr duration standby_pause = std::chrono::seconds{1};
   static constexpr duration successor_pause = std::chrono::milliseconds{200};
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
-  static constexpr duration retry_pause_min = std::chrono::milliseconds{100};
-  static constexpr duration retry_pause_max = std::chrono::seconds{10};
-  /// A worker that has not handled one event after this time lets its lease run out, so that another can try.
-  static constexpr duration handling_time_max = std::chrono::minutes{5};
+  /// After its share has changed, a worker expects more changes for this long.
+  static constexpr duration settling_time = std::chrono::seconds{3};
+  /// About this many workers ask for a shard whenever its lease could have ended.
+  static constexpr std::size_t watchers_per_shard = 4;
 
   enum class intent : std::uint8_t { hold, take_over, release };
 
   /// The events of one group.
   struct lane {
+    explicit lane(const event_reader_setup& setup) : window(setup.concurrency, setup.attempts_max) {}
+
     shard_selector shard;
     std::uint64_t stream = 0;
-    std::uint64_t round = 0;  ///< counts the streams, so that what belongs to an earlier one is ignored
-    std::deque<feed_row> rows;
-    std::uint64_t done = 0;  ///< the position of the last event that was handled or skipped
-    bool offering = false;
-    instant retry_at{};
-    duration retry_pause{};
+    std::uint64_t round = 0;    ///< counts the streams, so that what belongs to an earlier one is ignored
+    std::deque<feed_row> rows;  ///< not yet in the window, and not acknowledged
+    job_window window;
+    std::size_t calls = 0;
+    std::size_t stale_calls = 0;  ///< those of earlier rounds
     // Of a consumer:
     bool needs_stream = true;
     std::uint64_t owner = 0;              ///< see Grant::owner
@@ -85,46 +90,109 @@ private:
     std::optional<std::uint64_t> cursor;  ///< as the cluster last reported it
     std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
     instant holds_until{};
-    instant gives_up_at = instant::max();  ///< on the current event, until the others have had their chance
+    bool gives_way = false;  ///< it releases the lease, so that another worker can try
     bool claiming = false;
     std::uint64_t claimed_done = 0;  ///< `done` in the last claim
-    instant claim_at{};
+    instant granted_at{};            ///< the last response to a claim
+    instant claim_at{};              ///< the earliest time for the next
+    instant retry_claim_at{};        ///< the same for one that a job waits for
+    instant standby_until{};         ///< another worker has the lease
     instant alarm_at = instant::max();
     caf::disposable alarm;
   };
 
+  /// A request that is open at the receiver.
+  struct call {
+    lane* of = nullptr;
+    std::uint64_t round = 0;
+    std::uint64_t position = 0;
+    instant deadline{};
+  };
+
   [[nodiscard]] bool is_consumer() const { return !setup_.consumer.empty(); }
+
+  /// Returns a callback for the connection's threads, which runs `task` in this actor.
+  template <class Task>
+  auto in_actor(Task task) {
+    return [this, task, self = caf::actor{this}](const auto& value) {
+      tasks_.push(self, [task, value] { task(value); });
+    };
+  }
+
+  // --- the start ---------------------------------------------------------------------------------
+
+  void find_groups(std::uint32_t attempt) {
+    const auto ask = [this, attempt](const keyspace_description& found) {
+      if (found.code != errc::ok || found.shards == 0)
+        return search_failed({found.code, found.why}, attempt);
+      const auto begin = [this, attempt, shards = found.shards](const backend::response& response) {
+        if (response.code != errc::ok)
+          return search_failed({response.code, std::string{response.body.view()}}, attempt);
+        for (std::uint32_t shard = 0; shard < shards; ++shard)
+          setup_.groups.push_back(
+              {actor_shard(*setup_.keyspace_to_find, shard), setup_.start_at_newest ? UINT64_MAX : 0});
+        open_lanes();
+      };
+      // It fails unless the actor runs in this keyspace.
+      setup_.connection->submit({{true,
+                                  {},
+                                  to_service(actor_service, std::string{last_event_query} + setup_.actor),
+                                  in_actor(begin),
+                                  {},
+                                  true,
+                                  actor_shard(*setup_.keyspace_to_find, attempt % found.shards)}});
+    };
+    if (setup_.keyspace_to_find->empty())
+      ask({.shards = 1});
+    else
+      setup_.connection->describe(*setup_.keyspace_to_find, in_actor(ask));
+  }
+
+  [[nodiscard]] static bool is_lasting(errc code) {
+    return code == errc::forbidden || code == errc::precondition_failed || code == errc::invalid_command ||
+           code == errc::shutting_down;
+  }
+
+  void search_failed(const failure& why, std::uint32_t attempt) {
+    if (is_lasting(why.code) || why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
+      return end(why);
+    search_alarm_ = run_delayed(failure_pause, [this, attempt] { find_groups(attempt + 1); });
+  }
+
+  void open_lanes() {
+    for (const auto& group : setup_.groups)
+      lanes_.emplace_back(setup_).shard = group.shard;
+    for (std::size_t i = 0; i < lanes_.size(); ++i) {
+      if (!is_consumer()) {
+        lanes_[i].window.advance(setup_.groups[i].after);
+        follow(lanes_[i]);
+      }
+      serve(lanes_[i]);
+    }
+  }
+
+  // --- events ------------------------------------------------------------------------------------
 
   [[nodiscard]] bool wants(const effect_wire::Event& event) const {
     const auto& from = event.from();
-    return from.actor() == setup_.actor && std::ranges::count(setup_.types, event.type()) > 0 &&
+    const auto is_retry = event.has_retried() && event.retried().job().consumer() == setup_.consumer;
+    return from.actor() == setup_.actor &&
+           std::ranges::count(setup_.types, is_retry ? event.retried().type() : event.type()) > 0 &&
            (!setup_.entity ||
             (from.has_key() == setup_.entity->has_key() && from.key() == setup_.entity->key()));
   }
 
-  [[nodiscard]] bool must_hand_over(const lane& one) const {
-    return one.epoch != 0 && one.owner != 0 && one.owner != setup_.holder;
-  }
-
-  [[nodiscard]] std::ptrdiff_t active_lanes_of(std::uint64_t owner) {
-    return std::ranges::count_if(lanes_, [&, now = clock().now()](const lane& one) {
-      return one.owner == owner && (!one.rows.empty() || now < one.active_until);
-    });
-  }
-
-  void follow_after(lane& one, std::uint64_t position) {
+  void follow(lane& one) {
     setup_.connection->unfollow(one.stream);
     one.rows.clear();
-    one.done = position;
     one.needs_stream = false;
-    one.stream = setup_.connection->follow_shard(
-        one.shard, actor_service, position + 1,
-        [this, &one, self = caf::actor{this}, round = ++one.round](const feed_part& part) {
-          tasks_.push(self, [this, &one, round, part] {
-            if (round == one.round)
-              take(one, part);
-          });
-        });
+    one.stale_calls = one.calls;
+    one.stream =
+        setup_.connection->follow_shard(one.shard, actor_service, one.window.done() + 1,
+                                        in_actor([this, &one, round = ++one.round](const feed_part& part) {
+                                          if (round == one.round)
+                                            take(one, part);
+                                        }));
   }
 
   void take(lane& one, const feed_part& part) {
@@ -136,37 +204,57 @@ private:
       one.needs_stream = true;
       one.claim_at = std::max(one.claim_at, clock().now() + failure_pause);
     }
-    if (!part.rows.empty() && part.rows.back().position() > one.done)
+    if (!part.rows.empty() && part.rows.back().position() > one.window.done())
       one.active_until = clock().now() + consumer_lease;
     one.rows.insert(one.rows.end(), part.rows.begin(), part.rows.end());
     serve(one);
   }
 
+  feed_row pop_row(lane& one) {
+    auto row = std::move(one.rows.front());
+    one.rows.pop_front();
+    setup_.connection->acknowledge(one.stream, row.bytes.size());
+    return row;
+  }
+
+  void admit_next(lane& one) {
+    const auto row = pop_row(one);
+    const auto taken = one.window.taken();
+    effect_wire::Event event;
+    if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
+      return end({errc::corrupt, "an event cannot be read"});
+    if (event.previous() > taken && !is_consumer())
+      return end({errc::compacted, "events were erased before this subscriber received them"});
+    if (event.previous() < taken && row.position() > taken && !is_consumer())
+      return end({errc::compacted, "the group was restored or created again, and has lost earlier events"});
+    if (row.position() > taken && wants(event))
+      one.window.add(std::move(event), row.position(), row.bytes.size());
+    else
+      one.window.skip(row.position());
+  }
+
   void serve(lane& one) {
     const auto now = clock().now();
-    if (!one.offering && now - 2 * consumer_lease >= one.gives_up_at)
-      one.gives_up_at = instant::max();
-    while (!one.offering && !one.rows.empty() && one.rows.front().position() <= one.done)
-      finish_next(one);
-    const auto may_deliver = !is_consumer() || (now < one.holds_until && !must_hand_over(one));
-    while (may_deliver && !ended_ && !one.offering && !one.rows.empty() && now >= one.retry_at)
-      deliver_next(one);
+    auto again_at = is_consumer() ? check_deadlines(one, now) : instant::max();
+    const auto is_stuck = again_at <= now;
+    if (is_stuck)
+      again_at = instant::max();
+    while (!one.rows.empty() && one.rows.front().position() <= one.window.taken())
+      pop_row(one);
+    if (!is_consumer() ||
+        (now < one.holds_until && !must_release(one) && !is_stuck && one.stale_calls == 0)) {
+      while (!ended_ && !one.rows.empty() && one.window.has_room())
+        admit_next(one);
+      for (const auto& [position, next] : one.window.running())
+        if (!ended_)
+          again_at = std::min(again_at, begin_attempt(one, *next, now));
+    }
     if (ended_ || !is_consumer())
       return;
-    auto again_at = one.retry_at > now ? one.retry_at : instant::max();
-    if (!one.offering && now >= one.gives_up_at)
-      again_at = std::min(again_at, one.gives_up_at + 2 * consumer_lease);
-    const auto is_urgent =
-        one.cursor != one.done || one.needs_stream || (must_hand_over(one) && !one.offering);
-    if (!one.claiming && (is_urgent || (!one.rows.empty() && now < one.gives_up_at))) {
-      const auto due = is_urgent
-                           ? one.claim_at
-                           : std::max(one.claim_at, one.holds_until - (consumer_lease - 2 * lease_margin));
-      if (due <= now)
-        claim(one);
-      else
-        again_at = std::min(again_at, due);
-    }
+    if (const auto due = claim_due(one, is_stuck, now); due <= now)
+      claim(one);
+    else
+      again_at = std::min(again_at, due);
     if (again_at >= one.alarm_at)
       return;
     one.alarm.dispose();
@@ -177,115 +265,242 @@ private:
     });
   }
 
-  void deliver_next(lane& one) {
-    const auto row = one.rows.front();
-    effect_wire::Event event;
-    if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
-      return end({errc::corrupt, "an event cannot be read"});
-    if (event.previous() > one.done && !is_consumer())
-      return end({errc::compacted, "events were erased before this subscriber received them"});
-    if (event.previous() < one.done && row.position() > one.done && !is_consumer())
-      return end({errc::compacted, "the group was restored or created again, and has lost earlier events"});
-    if (row.position() <= one.done || !wants(event))
-      return finish_next(one);
-    auto message = setup_.make_request(event, one.shard.shard, one.epoch);
-    if (message.empty())
-      return end({errc::invalid_command,
-                  "an event of the type " + quorate::quoted(event.type()) +
-                      " cannot be decoded; check that this program and the nodes use compatible types"});
-    one.offering = true;
-    one.gives_up_at = std::min(one.gives_up_at, clock().now() + handling_time_max);
+  /// Whether this job may be the one that has ended earlier workers. Two of them never run together, so that it
+  /// does not take others with it to the dead letters.
+  [[nodiscard]] bool is_suspect(const job& next) const {
+    return next.was_interrupted && next.attempts + (next.at == stage::open ? 0 : 1) == setup_.attempts_max;
+  }
+
+  [[nodiscard]] bool runs_suspect() const {
+    return std::ranges::any_of(lanes_, [&](const lane& one) {
+      return one.epoch != 0 && std::ranges::any_of(one.window.running(), [&](const auto& other) {
+               return other.second->at != stage::due && is_suspect(*other.second);
+             });
+    });
+  }
+
+  /// Returns when to call it again.
+  instant begin_attempt(lane& one, job& next, instant now) {
+    if (next.at == stage::due && now < next.retry_at)
+      return next.retry_at;
+    if (next.at == stage::due && is_suspect(next) && runs_suspect())
+      return now + successor_pause;
+    if (next.at == stage::due)
+      next.at = setup_.attempts_max == 0 ? stage::stored : stage::announced;
+    if (next.at != stage::stored)
+      return instant::max();
+    auto message = setup_.make_request(next.event, one.shard.shard, one.epoch);
+    if (message.empty()) {
+      const auto& type = next.event.has_retried() ? next.event.retried().type() : next.event.type();
+      end({errc::invalid_command,
+           "an event of the type " + quorate::quoted(type) +
+               " cannot be decoded; check that this program and the nodes use compatible types"});
+      return instant::max();
+    }
+    next.at = stage::open;
+    ++next.attempts;
+    ++one.calls;
+    const auto number = ++calls_sent_;
+    calls_.emplace(number, call{&one, one.round, next.position, now + setup_.handler_timeout});
     request(setup_.receiver, caf::infinite, std::move(message))
-        .then([this, &one, round = one.round] { handled(one, round, {}); },
-              [this, &one, round = one.round](const caf::error& error) { handled(one, round, error); });
+        .then([this, number] { handled(number, {}); },
+              [this, number](const caf::error& error) { handled(number, error); });
+    return now + setup_.handler_timeout;
   }
 
-  void finish_next(lane& one) {
-    one.done = std::max(one.done, one.rows.front().position());
-    setup_.connection->acknowledge(one.stream, one.rows.front().bytes.size());
-    one.rows.pop_front();
+  /// Forgets an open call, and returns its job unless the window has dropped that.
+  job* close_call(std::uint64_t number) {
+    const auto closed = calls_.extract(number).mapped();
+    auto& one = *closed.of;
+    --one.calls;
+    if (closed.round != one.round) {
+      --one.stale_calls;
+      return nullptr;
+    }
+    const auto found = one.window.running().find(closed.position);
+    return found == one.window.running().end() ? nullptr : found->second;
   }
 
-  void handled(lane& one, std::uint64_t round, const caf::error& error) {
+  void handled(std::uint64_t number, const caf::error& error) {
     if (ended_)
       return;
     // These two mean that the handler has the wrong signature, which no retry can change.
     if (error &&
         (!is_consumer() || error == caf::sec::unexpected_message || error == caf::sec::unexpected_response))
       return end({errc::invalid_command, "the receiver failed to handle an event: " + caf::to_string(error)});
-    one.offering = false;
-    one.retry_pause = error ? std::clamp(2 * one.retry_pause, retry_pause_min, retry_pause_max) : duration{0};
-    one.retry_at = clock().now() + one.retry_pause;
-    if (!error)
-      one.gives_up_at = instant::max();
-    if (!error && round == one.round)
-      finish_next(one);
+    const auto now = clock().now();
+    // Later requests may have waited for this one in the receiver's mailbox.
+    for (auto later = calls_.upper_bound(number); later != calls_.end(); ++later)
+      if (now < later->second.deadline)
+        later->second.deadline = now + setup_.handler_timeout;
+    if (!calls_.contains(number))
+      return;
+    auto& one = *calls_.at(number).of;
+    if (auto* ended = close_call(number); ended != nullptr && error) {
+      ended->gives_up_at = std::min(ended->gives_up_at, now + setup_.handler_timeout);
+      one.gives_way = one.gives_way || (now >= ended->gives_up_at && setup_.attempts_max == 0);
+      one.window.fail(*ended, caf::to_string(error), now);
+    } else if (ended != nullptr) {
+      one.window.finish(*ended);
+    }
     serve(one);
   }
 
-  void submit(const lane& one, intent wanted, std::function<void(const backend::response&)> done) {
+  /// Returns the earliest deadline of the lane's calls. If attempts are counted, it first fails those that are overdue.
+  instant check_deadlines(lane& one, instant now) {
+    auto earliest = instant::max();
+    for (auto next = calls_.begin(); next != calls_.end();) {
+      const auto [number, open] = *next++;
+      if (open.of != &one)
+        continue;
+      if (now < open.deadline || setup_.attempts_max == 0) {
+        earliest = std::min(earliest, open.deadline);
+      } else if (auto* overdue = close_call(number)) {
+        one.window.fail(*overdue, "the worker did not respond within its handler_timeout", now);
+        one.gives_way = true;
+      }
+    }
+    return earliest;
+  }
+
+  // --- leases ------------------------------------------------------------------------------------
+
+  [[nodiscard]] bool must_release(const lane& one) const {
+    return one.epoch != 0 && (one.gives_way || (one.owner != 0 && one.owner != setup_.holder));
+  }
+
+  [[nodiscard]] static bool has_events(const lane& one) { return !one.rows.empty() || !one.window.empty(); }
+
+  /// Returns the number of active lanes of each known owner, and of this worker.
+  [[nodiscard]] std::map<std::uint64_t, std::size_t> shares(instant now) const {
+    std::map<std::uint64_t, std::size_t> counts{{setup_.holder, 0}};
+    for (const auto& one : lanes_)
+      if (one.owner != 0 && (has_events(one) || now < one.active_until))
+        ++counts[one.owner];
+    return counts;
+  }
+
+  /// Returns the time of the next claim, or at which to ask again.
+  [[nodiscard]] instant claim_due(const lane& one, bool is_stuck, instant now) const {
+    if (one.claiming)
+      return instant::max();
+    const auto& window = one.window;
+    const auto awaits_claim = [](const auto& next) {
+      return next.second->at == stage::announced || next.second->at == stage::claimed;
+    };
+    if (one.epoch != 0 && (window.to_set_aside() != nullptr ||
+                           (!must_release(one) && std::ranges::any_of(window.running(), awaits_claim))))
+      return one.retry_claim_at;
+    if (one.cursor != window.done() || one.needs_stream || (must_release(one) && one.calls == 0))
+      return one.claim_at;
+    // A stuck worker lets its lease run out, so that another can try.
+    if (!has_events(one) || is_stuck)
+      return instant::max();
+    if (one.epoch != 0)
+      return std::max(one.claim_at, one.holds_until - (consumer_lease - 2 * lease_margin));
+    if (now < one.claim_at || now >= one.standby_until || now < settled_at_ || one.owner == setup_.holder)
+      return one.claim_at;
+    const auto counts = shares(now);
+    const auto lacks_share = std::ranges::any_of(
+        counts, [&](const auto& other) { return other.second > counts.at(setup_.holder) + 1; });
+    return lacks_share ? now : std::min(one.standby_until, now + standby_pause);
+  }
+
+  /// Returns for how many leases this worker leaves it to others to notice that the lane's holder has gone.
+  [[nodiscard]] std::int64_t leases_unwatched(const lane& one, instant now) const {
+    const auto counts = shares(now);
+    const auto stride = (counts.size() + watchers_per_shard - 1) / watchers_per_shard;
+    const auto rank = static_cast<std::size_t>(std::distance(counts.begin(), counts.find(setup_.holder)));
+    const auto watches = counts.at(setup_.holder) == 0 || (rank + one.shard.shard) % stride == 0;
+    return watches ? 0 : static_cast<std::int64_t>(stride) - 1;
+  }
+
+  void submit(lane& one, intent wanted, std::function<void(const backend::response&)> done) {
     auto request = consumer_request(setup_.actor, setup_.consumer, setup_.types);
     auto& consume = *request.mutable_consume();
     consume.set_holder(setup_.holder);
     consume.set_epoch(one.epoch);
-    consume.set_done(one.done);
-    consume.set_start_after(setup_.groups[one.shard.shard].after);
+    consume.set_start_after(std::min(setup_.groups[one.shard.shard].after, start_after_max_));
     consume.set_take_over(wanted == intent::take_over);
     consume.set_release(wanted == intent::release);
+    one.window.report(consume);
+    one.claimed_done = consume.done();
     setup_.connection->submit(
         {{false, {}, encode_effects_request(request), std::move(done), {}, true, one.shard}});
   }
 
-  /// Takes, renews or hands over the lease, and moves the cursor.
+  /// Takes, renews or hands over the lease, and stores the progress.
   void claim(lane& one) {
+    const auto now = clock().now();
     one.claiming = true;
-    one.claimed_done = one.done;
-    auto wanted = must_hand_over(one) && !one.offering ? intent::release : intent::hold;
-    if (one.epoch == 0 && one.owner != 0 && active_lanes_of(one.owner) > active_lanes_of(setup_.holder) + 1) {
-      wanted = intent::take_over;
-      one.owner = setup_.holder;  // so that the other lanes do not ask for too much
+    const auto releases = must_release(one) && one.calls == 0 && one.window.to_set_aside() == nullptr;
+    auto wanted = releases ? intent::release : intent::hold;
+    if (one.epoch == 0 && one.owner != 0 && now < one.granted_at + 2 * standby_pause) {
+      if (auto counts = shares(now); counts[one.owner] > counts[setup_.holder] + 1) {
+        wanted = intent::take_over;
+        one.owner = setup_.holder;  // so that the other lanes do not ask for too much
+        settled_at_ = now + settling_time;
+      }
     }
-    submit(one, wanted,
-           [this, &one, wanted, self = caf::actor{this},
-            sent_at = clock().now()](const backend::response& response) {
-             tasks_.push(
-                 self, [this, &one, wanted, sent_at, response] { claimed(one, wanted, sent_at, response); });
-           });
+    submit(one, wanted, in_actor([this, &one, wanted, now](const backend::response& response) {
+             claimed(one, wanted, now, response);
+           }));
   }
 
   void claimed(lane& one, intent wanted, instant sent_at, const backend::response& response) {
     if (response.code == errc::forbidden)
       return end(worker_forbidden(setup_.actor));
-    for (const auto lasting : {errc::precondition_failed, errc::invalid_command, errc::shutting_down})
-      if (response.code == lasting)
-        return end({response.code, std::string{response.body.view()}});
+    if (is_lasting(response.code))
+      return end({response.code, std::string{response.body.view()}});
     one.claiming = false;
     effect_wire::Grant grant;
     if (response.code != errc::ok || !grant.ParseFromString(std::string{response.body.view()})) {
-      one.claim_at = clock().now() + failure_pause;
+      one.claim_at = one.retry_claim_at = clock().now() + failure_pause;
       return serve(one);
     }
     if (grant.shards() != lanes_.size())
       return end({errc::no_such_keyspace, "the keyspace was created again with " +
                                               std::to_string(grant.shards()) +
                                               " shards; call consume again"});
+    if (const auto lacking = check_worker_level(setup_, grant))
+      return end(*lacking);
+    // A shard that is reached later must not skip the events that it publishes until then.
+    if (setup_.keyspace_to_find && start_after_max_ == UINT64_MAX)
+      start_after_max_ = grant.time_ms() * 1'000 - 1;
     if (wanted == intent::release)
       grant.clear_epoch();
+    accept(one, grant, sent_at);
+    serve(one);
+  }
+
+  void accept(lane& one, const effect_wire::Grant& grant, instant sent_at) {
+    const auto now = clock().now();
     // The cursor stays behind if the group was recovered from an earlier state.
     const auto continues =
         grant.epoch() != 0 && grant.epoch() == one.epoch && grant.cursor() >= one.claimed_done;
-    const auto stands_by = grant.epoch() == 0 && grant.cursor() >= one.done;
-    if (one.needs_stream || (!continues && !stands_by))
-      follow_after(one, grant.cursor());
-    one.done = std::max(one.done, grant.cursor());
+    const auto stands_by = grant.epoch() == 0 && grant.cursor() >= one.window.done();
+    if (one.needs_stream || (!continues && !stands_by)) {
+      one.window.reset(grant.cursor(), grant.jobs());
+      follow(one);
+    }
+    one.window.advance(grant.cursor());
+    if (continues)
+      one.window.confirm();
+    if ((one.owner == setup_.holder) != (grant.owner() == setup_.holder))
+      settled_at_ = now + settling_time;
     one.owner = grant.owner();
     one.cursor = grant.cursor();
     one.epoch = grant.epoch();
+    one.granted_at = now;
     one.holds_until = one.epoch != 0 ? sent_at + consumer_lease - lease_margin : instant{};
-    one.claim_at =
-        clock().now() + std::clamp<duration>(std::chrono::milliseconds{grant.wait_ms()}, cursor_pause,
-                                             one.owner == setup_.holder ? successor_pause : standby_pause);
-    serve(one);
+    const duration wait = std::chrono::milliseconds{grant.wait_ms()};
+    const auto is_next = one.owner == setup_.holder && now < settled_at_;
+    one.claim_at = now + std::clamp(wait, cursor_pause, is_next ? successor_pause : standby_pause);
+    if (one.epoch != 0)
+      return;
+    one.standby_until = now + wait + leases_unwatched(one, now) * consumer_lease;
+    if (std::exchange(one.gives_way, false))
+      one.claim_at = now + 2 * consumer_lease;
   }
 
   void end(const failure& why) {
@@ -297,6 +512,11 @@ private:
 
   event_reader_setup setup_;
   std::deque<lane> lanes_;
+  std::map<std::uint64_t, call> calls_;  ///< numbered in the order of sending
+  std::uint64_t calls_sent_ = 0;
+  instant settled_at_{};
+  std::uint64_t start_after_max_ = UINT64_MAX;
+  caf::disposable search_alarm_;
   actor_inbox<std::function<void()>> tasks_;  ///< from the connection's threads
   bool ended_ = false;
 };
@@ -322,6 +542,15 @@ effect_wire::Request consumer_request(const std::string& actor, const std::strin
 failure worker_forbidden(const std::string& actor) {
   return {errc::forbidden, "a worker needs the grants read and write for the prefix " +
                                quorate::quoted(actor + '/') + " of the service actors"};
+}
+
+status check_worker_level(const event_reader_setup& setup, const effect_wire::Grant& grant) {
+  const std::string remedy = "; upgrade all nodes and raise the level";
+  if (setup.attempts_max != 0 && !grant.keeps_jobs())
+    return failure{errc::not_spoken, "attempts_max needs feature level 8" + remedy};
+  if (setup.start_at_newest && grant.time_ms() == 0)
+    return failure{errc::not_spoken, "start_at_newest needs feature level 7" + remedy};
+  return {};
 }
 
 caf::actor spawn_event_reader(caf::actor_system& system, event_reader_setup setup) {

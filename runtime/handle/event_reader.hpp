@@ -29,6 +29,14 @@ struct event_reader_setup {
   std::string consumer = {};                        ///< empty for a subscription, which stores nothing
   std::uint64_t holder = 0;                         ///< random
   std::optional<effect_wire::Address> entity = {};  ///< only the events with its key, or like it without one
+  // See consumer_options.
+  bool start_at_newest = false;
+  std::size_t concurrency = 1;
+  duration handler_timeout = std::chrono::minutes{5};
+  std::uint32_t attempts_max = 0;
+  /// Instead of `groups`: the worker looks up the shards itself.
+  std::optional<std::string> keyspace_to_find = {};
+  status refusal = {};  ///< the reader only reports this as its end
 };
 
 /// Selects a shard of a keyspace of actors, or else all of them; group 0 if the name is empty.
@@ -37,8 +45,10 @@ struct event_reader_setup {
 [[nodiscard]] effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer,
                                                     const std::vector<std::string>& types = {});
 [[nodiscard]] failure worker_forbidden(const std::string& actor);
+/// Fails if the worker's options need a higher feature level than that of the group which has sent `grant`.
+[[nodiscard]] status check_worker_level(const event_reader_setup& setup, const effect_wire::Grant& grant);
 
-/// Spawns an actor that has one request at the receiver per group, and sends the group's next event after the response.
+/// Spawns an actor that has up to `concurrency` requests at the receiver per group.
 /// As a consumer it does so only while it holds the group's lease, which it renews only while there are events: an idle
 /// shard can sleep. It asks a worker with at least two more active shards to hand one over, which that does between events.
 /// The actor ends with the receiver, the connection, or an exit message.

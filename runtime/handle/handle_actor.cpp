@@ -36,7 +36,10 @@ public:
     return {[this](caf::tick_atom) { flush(); }};
   }
 
-  void on_exit() override { open_.clear(); }
+  void on_exit() override {
+    open_.clear();
+    pool_calls_.clear();
+  }
 
 private:
   struct open_request {
@@ -106,13 +109,35 @@ private:
       deadline_ = current_time() + setup_.timeout;
       send(this, caf::tick_atom_v);
     }
-    pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body), deadline_,
-                           std::move(encoded.idempotency), encoded.linearizable});
+    if (setup_.calls_pool)
+      pool_calls_.push_back({.body = std::move(encoded.body),
+                             .done = callback_for({0, slot.value}),
+                             .pool_timeout = setup_.timeout,
+                             .is_idempotent = operation->is_idempotent});
+    else
+      pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body),
+                             deadline_, std::move(encoded.idempotency), encoded.linearizable});
     return caf::delegated<caf::message>{};
+  }
+
+  [[nodiscard]] std::function<void(const backend::response&)> callback_for(request_pipeline::ticket ticket) {
+    return [this, self = caf::actor{this}, ticket](const backend::response& response) {
+      arrivals_.push(self, {ticket, response});
+    };
+  }
+
+  /// A pool's call has its token as its ticket's position.
+  void flush_pool_calls() {
+    if (!pool_calls_.empty())
+      setup_.connection->submit(std::exchange(pool_calls_, {}));
+    for (auto& [ticket, response] : arrivals_.take())
+      respond({token{ticket.position}, std::move(response)});
   }
 
   void flush() {
     flush_scheduled_ = false;
+    if (setup_.calls_pool)
+      return flush_pool_calls();
     const auto at = current_time();
     for (auto& [ticket, response] : arrivals_.take())
       pipeline_.on_response(ticket, std::move(response), at);
@@ -132,9 +157,7 @@ private:
           {one.is_query,
            std::move(one.routing_key),
            std::move(one.body),
-           [this, self = caf::actor{this}, ticket = one.id](const backend::response& response) {
-             arrivals_.push(self, {ticket, response});
-           },
+           callback_for(one.id),
            std::move(one.idempotency),
            one.linearizable,
            {.keyspace = setup_.keyspace,
@@ -182,6 +205,7 @@ private:
 
   const handle_setup setup_;
   request_pipeline pipeline_;
+  std::vector<backend::request> pool_calls_;  ///< since the last flush
   actor_inbox<arrival> arrivals_;
   std::vector<open_request> open_;  ///< indexed by token
   std::vector<token> free_;

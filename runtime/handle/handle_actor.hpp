@@ -26,6 +26,7 @@ struct handle_setup {
   caf::type_id_t wait_type = caf::invalid_type_id;
   caf::actor (*spawn_wait)(const completed_request&, const actor_envelope&,
                            const std::string& keyspace) = nullptr;
+  bool calls_pool = false;  ///< the backend keeps such calls in order, so they skip the pipeline
 };
 
 /// Spawns an actor that encodes its messages, sends them through a request_pipeline and responds to each once.

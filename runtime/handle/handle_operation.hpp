@@ -33,6 +33,7 @@ struct handle_operation {
   /// A std::exception rejects the request.
   std::function<actor_request(const caf::message&)> encode;
   message_or_failure (*decode)(const completed_request&) = nullptr;
+  bool is_idempotent = false;  ///< of a pool's call
 };
 
 /// The failure for a result that cannot be decoded.

@@ -7,7 +7,9 @@
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/singleton_leases.hpp"
 #include "runtime/replicated/actor_features.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 
 namespace quorate {
 
@@ -85,6 +87,9 @@ std::optional<machine_answer> check_placement(const replicated_actor& actor, con
 machine_answer actor_batch::execute(const command_view& command) {
   if (state_.level() >= actor_effects_level && command.body.starts_with(effects_request_tag))
     return execute_request(command);
+  if (command.kind == command_kind::node && command.body.starts_with(lease_request_tag) &&
+      state_.level() >= pools_level)
+    return execute_lease_request(command.body, state_);
   const auto envelope = parse_envelope(command.body);
   if (!envelope || (envelope->awaits_event && state_.level() < event_waits_level))
     return malformed_envelope();
@@ -92,10 +97,11 @@ machine_answer actor_batch::execute(const command_view& command) {
   if (type.enabled < (envelope->key ? actor_features::keyed : actor_features::unkeyed))
     return unknown_command(*envelope, type);
   const auto last_event = envelope->awaits_event ? read_effects_head(state_).event_last() : 0;
-  auto answer = invoke(
-      type, *envelope,
-      {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value), true},
-      false);
+  auto answer =
+      invoke(type, *envelope,
+             {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value),
+              true, command.who},
+             false);
   if (envelope->awaits_event && answer.code == errc::ok)
     answer.body = encode_stream_position(last_event, at_.shard);
   return answer;
@@ -294,9 +300,12 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
     return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
   effect_tables tables{state_};
   tables.advance_time(time_ms);
-  auto result = event_table{state_, tables.head()}.consume(request);
+  event_table events{state_, tables.head()};
+  auto result = events.consume(request);
   if (const auto* failed = std::get_if<failure>(&result))
     return {failed->code, failed->message};
+  for (const auto& letter : events.set_aside())
+    tables.add_dead_letter(letter);
   tables.save();
   auto& grant = std::get<effect_wire::Grant>(result);
   grant.set_shards(at_.shards);

@@ -5,6 +5,7 @@
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/singleton_leases.hpp"
 #include "runtime/machines/actor_batch.hpp"
 #include "runtime/replicated/actor_features.hpp"
 
@@ -84,6 +85,8 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     return {errc::ok, read_effects_head(view).SerializeAsString()};
   if (request.starts_with(last_event_query))
     return last_event(request.substr(last_event_query.size()), view);
+  if (request == lease_request_tag)
+    return {errc::ok, read_leases(view).SerializeAsString()};
   if (request == dead_letters_query)
     return {errc::ok, read_dead_letters(view).SerializeAsString()};
   if (effect_wire::Inspection wanted;
@@ -199,6 +202,8 @@ std::optional<std::vector<access_need>> actor_host::revised_needs(const command_
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
   if (request.starts_with(effects_request_tag) && !request.starts_with(last_event_query))
     return {{access_verb::admin}};
+  if (request == lease_request_tag)
+    return {{access_verb::observe}};
   return actor_needs(access_verb::read, request);
 }
 

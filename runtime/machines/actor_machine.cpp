@@ -2,6 +2,7 @@
 #include "runtime/machines/actor_machine.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/effects/singleton_leases.hpp"
 #include "runtime/machines/actor_host.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
@@ -21,7 +22,9 @@ public:
 
   [[nodiscard]] bool runs_actors() const override { return !host_.actors().empty(); }
   [[nodiscard]] bool needs_time(const command_view& command) const override {
-    return unwrapped(command).body.starts_with(static_cast<char>(actor_service));
+    // Leases must not wait for the members' clocks, which those without actors do not report.
+    return unwrapped(command).body.starts_with(static_cast<char>(actor_service)) &&
+           (command.kind != command_kind::node || !is_lease_request(command.body));
   }
 
   [[nodiscard]] feature_set features() const override { return host_.features(); }

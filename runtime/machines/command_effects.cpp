@@ -4,7 +4,9 @@
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/singleton_leases.hpp"
 #include "runtime/replicated/actor_features.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 namespace quorate {
@@ -173,6 +175,21 @@ void command_effects::publish(const handler_call& by, outgoing_message event) {
   stored.set_type(std::move(event.type));
   stored.set_body(std::move(event.body));
   events.append(std::move(stored));
+}
+
+void command_effects::fence(const handler_call& by, std::string_view singleton, std::uint64_t token) {
+  if (rows_.level() < pools_level)
+    throw effect_refused{errc::not_spoken,
+                         "A fence needs feature level 8; upgrade all nodes and raise the level."};
+  if (!is_pool_name(singleton))
+    throw rejection{"A fence needs the name of a singleton, and " + quoted(singleton) + " cannot be one."};
+  // A forged token would lock the singleton out.
+  const auto own = std::string{pool_prefix}.append(singleton);
+  if (cause_.who.is_checked && cause_.who.name != own && !cause_.who.name.starts_with(own + '/'))
+    throw rejection{"Only the singleton " + quoted(singleton) + " may send this message."};
+  if (const auto fence = raise_fence(rows_, singleton, by.actor, by.key, token))
+    throw rejection{"The token " + std::to_string(token) + " of the singleton " + quoted(singleton) +
+                    " is stale: a later instance has used " + std::to_string(*fence) + "."};
 }
 
 std::int64_t query_effects::now_ms() {

@@ -39,6 +39,7 @@ public:
     std::uint64_t time_ms = 0;
     std::uint64_t identity = 0;  ///< unique in the group, and independent of the position in the batch
     bool is_client = false;
+    principal_view who = {};  ///< of a client's command
   };
 
   /// `rows` is the invocation's undo layer.
@@ -57,6 +58,7 @@ public:
   void cancel_all(const handler_call& by) override;
   void send(const handler_call& by, outgoing_message message) override;
   void publish(const handler_call& by, outgoing_message event) override;
+  void fence(const handler_call& by, std::string_view singleton, std::uint64_t token) override;
 
 private:
   [[nodiscard]] effect_tables& tables();

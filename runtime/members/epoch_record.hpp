@@ -24,7 +24,8 @@ namespace quorate {
 ///  5  keyspaces
 ///  6  keyspace identities, and recovery that keeps the shards; docs/upgrading.md has the list
 ///  7  a delete in parts keeps the keys that are written meanwhile
-inline constexpr std::uint32_t level_newest = 7;
+///  8  pools, singletons and fences; events that a consumer has set aside
+inline constexpr std::uint32_t level_newest = 8;
 
 /// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
 [[nodiscard]] wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,

@@ -29,6 +29,8 @@
 
 namespace quorate {
 
+struct pool_setup;
+
 /// Everything that a node is made from.
 struct node_setup {
   std::string cluster;  ///< the cluster's name
@@ -93,6 +95,8 @@ struct node_setup {
 
   /// What the disk can take for a group. Called from its sync role.
   std::function<sync::intake(group_id)> intake = [](group_id) { return sync::intake{}; };
+  /// If null, or without `shard_host`, the node has no pool roles.
+  std::shared_ptr<const pool_setup> pools = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

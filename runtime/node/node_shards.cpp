@@ -5,6 +5,8 @@
 #include "runtime/node/node.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
+#include "runtime/pools/pool_router.hpp"
+#include "runtime/pools/pool_service.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/routing/shard_service.hpp"
 #include "runtime/state/store_keys.hpp"
@@ -17,10 +19,17 @@ void node::run_shard_roles() {
   run(std::make_unique<role_host<shard_service>>(shard_service_setup{setup_.self, setup_.boot}));
   run(std::make_unique<role_host<router>>(router_setup{setup_.self, setup_.boot, setup_.shards,
                                                        setup_.clients, setup_.sessions.window, setup_.account,
-                                                       setup_.answers}));
+                                                       setup_.answers, setup_.pools != nullptr}));
   run(std::make_unique<role_host<planner>>(planner_setup_of(setup_)));
   run(std::make_unique<role_host<reconciler>>(
       reconciler_setup{setup_.self, setup_.shards.move_bytes, setup_.measured}));
+  if (!setup_.pools)
+    return;
+  const pool_role_setup pools{setup_.self,   setup_.boot,    setup_.name,
+                              setup_.pools,  setup_.clients, setup_.timings.suspect_after,
+                              setup_.account};
+  run(std::make_unique<role_host<pool_service>>(pools));
+  run(std::make_unique<role_host<pool_router>>(pools));
 }
 
 void node::on(const start_shard& message) {

@@ -63,6 +63,7 @@ struct page_facts {
   bool has_wrong_clock = false;   ///< the offset is beyond the tolerance
   std::uint64_t calendar_ms = 0;  ///< the time that the node uses; 0: the system's
   std::string mode = "native";    ///< how the node was started
+  bool has_pools = false;         ///< set only for the console
 };
 
 /// Whether the node is about to vote, or has not executed its own admission yet.

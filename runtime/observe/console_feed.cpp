@@ -220,7 +220,7 @@ std::string console_state(const console_board& console, std::uint64_t since, con
          nodes.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + R"(,"store":)" +
          store.dump() + R"(,"keyspaces":)" +
          placement_json(facts.shards).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "," +
-         console.news(since) + "}";
+         (facts.has_pools ? R"("has_pools":true,)" : "") + console.news(since) + "}";
 }
 
 }  // namespace quorate

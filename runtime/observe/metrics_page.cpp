@@ -297,6 +297,30 @@ void put_keyspaces(page_writer& out, const metric_facts& f) {
   each("shard_forwarded_total", &keyspace_figures::forwarded);
 }
 
+void put_pools(page_writer& out, const pool_figures& pools) {
+  using hosted = hosted_pool_figures;
+  for (const auto& [metric, field] : {std::pair{"pool_instances", &hosted::instances},
+                                      {"pool_instances_running", &hosted::running},
+                                      {"pool_capacity", &hosted::capacity},
+                                      {"pool_load", &hosted::load},
+                                      {"pool_completed_total", &hosted::completed},
+                                      {"pool_restarts_total", &hosted::restarts},
+                                      {"pool_leases_total", &hosted::leases}})
+    for (const auto& [name, pool] : pools.hosted)
+      if (pool.is_singleton || field != &hosted::leases)
+        out.put(metric, static_cast<double>(pool.*field), {name});
+  for (const auto& [name, pool] : pools.routed)
+    for (const auto& [code, count] : pool.results)
+      out.put("pool_calls_total", static_cast<double>(count), {name, std::string{to_string(code)}});
+  for (const auto& [name, pool] : pools.routed)
+    out.put("pool_call_seconds_total", seconds(pool.time), {name});
+  for (const auto& [metric, field] : {std::pair{"pool_calls_waiting", &routed_pool_figures::waiting},
+                                      {"pool_calls_open", &routed_pool_figures::open},
+                                      {"pool_repeats_total", &routed_pool_figures::repeats}})
+    for (const auto& [name, pool] : pools.routed)
+      out.put(metric, static_cast<double>(pool.*field), {name});
+}
+
 void put_actor_load(page_writer& out, const std::vector<actor_figures::actor>& actors) {
   const auto each = [&](std::string_view name, auto value_of) {
     for (const auto& actor : actors)
@@ -412,6 +436,7 @@ std::string metrics_page(const metric_facts& facts) {
   put_keyspaces(out, facts);
   put_actor_load(out, facts.actors.actors);
   put_actor_backlog(out, facts.actors);
+  put_pools(out, facts.pools);
   put_measures(out, facts);
   put_process(out, facts);
   put_resource_usage(out, facts);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/messages/etcd_traffic.hpp"
+#include "runtime/messages/pool_figures.hpp"
 #include "runtime/messages/rocks_figures.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/observe/actor_figures.hpp"
@@ -41,6 +42,7 @@ struct metric_facts {
   std::optional<etcd_traffic> etcd = std::nullopt;  ///< empty if the node has no etcd port
   actor_figures actors = {};
   time_counts state_writes = {};  ///< of group 0, one for each batch
+  pool_figures pools = {};
 };
 
 /// In Prometheus' text format 0.0.4.

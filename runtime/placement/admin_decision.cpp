@@ -9,6 +9,7 @@
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/pool_members.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -148,7 +149,7 @@ public:
     drain.set_expect(map_.version());
     drain.set_force(force);
     // The mark also makes the node fail its readiness probe.
-    auto may_hold = setup_.shards.removal_delay > duration{};
+    auto may_hold = removal_delay_in(view_, setup_.shards.removal_delay) > duration{};
     auto begun = true;
     // While a member is being replaced, two nodes have its name.
     for (auto& node : nodes_)

@@ -5,6 +5,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/cluster_state.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
+#include "runtime/shards/pool_members.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -104,7 +105,9 @@ void planner::note_drained_nodes(time_point now) {
     const node_id node{one.node()};
     const auto is_down = view_->health.contains(node) && !view_->health.at(node).reachable;
     if (!one.forced() && !is_down && view_->map->held_by(node).empty())
-      serves_until_[node] = before.contains(node) ? before.at(node) : now + setup_.shards.removal_delay;
+      serves_until_[node] = before.contains(node)
+                                ? before.at(node)
+                                : now + removal_delay_in(*view_, setup_.shards.removal_delay);
   }
 }
 
@@ -130,7 +133,8 @@ void planner::on(node_id, const keyspace_admin& msg, out& o) {
   // Without keyspaces or a delay, removing a node works as it does below level 5. If it gets a replica meanwhile, the
   // executor refuses the removal, and the caller drains it again.
   if (msg.what == keyspace_admin::action::drain && view_ && view_->map->keyspaces().empty() &&
-      (setup_.shards.removal_delay == duration{} || view_->record->level() < drain_cancellation_level))
+      (removal_delay_in(*view_, setup_.shards.removal_delay) == duration{} ||
+       view_->record->level() < drain_cancellation_level))
     return respond(msg.id, errc::ok, {}, o);
   if (jobs_.size() >= planner_jobs_max)
     return respond(msg.id, errc::overloaded, "too many changes of keyspaces are in progress; retry later", o);

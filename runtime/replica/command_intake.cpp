@@ -2,8 +2,11 @@
 #include "runtime/replica/command_intake.hpp"
 
 #include "actors/machine_extensions.hpp"
+#include "actors/program_features.hpp"
 #include "runtime/effects/service_rows.hpp"
+#include "runtime/effects/singleton_leases.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/cut_state.hpp"
 
 #include <utility>
@@ -25,6 +28,9 @@ std::optional<outcome> outcome_on_arrival(const command& c, const replica_view& 
     return outcome{c.id, errc::not_spoken, payload{level_required("A consistent backup", cuts::level)}};
   // Another machine might take an actor's message for a command of its own. In etcd mode, nodes send the key-value store
   // its quota and compactions.
+  if (c.kind == command_kind::node && level >= pools_level && is_lease_request(c.body.view()) &&
+      program_features::of(*group.setup.machine) != nullptr)
+    return std::nullopt;  // a member needs no actors to keep the leases of singletons
   if (c.kind == command_kind::node && (group.setup.shard || group.setup.seat.etcd_member.empty()) &&
       (level < actor_effects_level || !machine_extensions::of(*group.setup.machine).runs_actors()))
     return outcome{c.id, errc::not_spoken, payload{"this group runs no replicated actors"}};

@@ -464,9 +464,14 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   if (!c.idempotency.empty())
     batch.keys.insert(c.idempotency);
   batch.add_fresh(position);
-  batch.fresh.back().who.is_admin = is_admin;
+  auto& who = batch.fresh.back().who;
+  who.is_admin = is_admin;
+  who.is_checked =
+      is_shard_ ? !who.name.empty() && who.generation != unchecked_generation : access_->judged();
+  if (who.generation == unchecked_generation)
+    who.generation = 0;
   if (!checks_owners())
-    batch.fresh.back().who = {};
+    who = {};
   return std::nullopt;
 }
 

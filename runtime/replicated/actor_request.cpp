@@ -64,6 +64,13 @@ std::optional<actor_envelope> parse_envelope(std::string_view bytes) {
   return envelope;
 }
 
+access_need need_of_pool_call(const actor_envelope& envelope) {
+  const auto key = qualified_key(envelope);
+  // '0' follows '/'.
+  return {access_verb::write, actor_service, key,
+          envelope.key ? key + '\0' : std::string{envelope.actor} + '0'};
+}
+
 std::string qualified_key(const actor_envelope& envelope) {
   return std::string{envelope.actor}.append("/").append(envelope.key.value_or(""));
 }

@@ -2,6 +2,7 @@
 // The format of commands and queries for replicated actors.
 #pragma once
 
+#include "actors/access.hpp"
 #include "actors/payload.hpp"
 #include "actors/service.hpp"
 
@@ -56,5 +57,8 @@ struct actor_request {
 
 /// Returns "ACTOR/KEY", which is the routing key and the key that grants refer to.
 [[nodiscard]] std::string qualified_key(const actor_envelope& envelope);
+
+/// Returns the right to write the request's key, or all keys of its actor if it has none, as a call of a pool needs it.
+[[nodiscard]] access_need need_of_pool_call(const actor_envelope& envelope);
 
 }  // namespace quorate

@@ -81,6 +81,10 @@ public:
   virtual void cancel_all(const handler_call& by) = 0;
   virtual void send(const handler_call& by, outgoing_message message) = 0;
   virtual void publish(const handler_call& by, outgoing_message event) = 0;
+  /// See state::fence.
+  virtual void fence(const handler_call& /*by*/, std::string_view /*singleton*/, std::uint64_t /*token*/) {
+    throw std::logic_error{"only a command in a cluster can check a fence"};
+  }
 };
 
 /// Throws std::logic_error if the call has none, as in a test that invokes a handler directly.

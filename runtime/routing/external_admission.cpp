@@ -59,6 +59,7 @@ struct external_admission::shard_step {
   group_replies refused = {};
   stream_table begun = {};
   bool look_again = false;
+  bool is_unchecked = false;  ///< see marks_unchecked
 
   /// Returns whether the verdict admits the call.
   bool note(const routing_policy::verdict& verdict) {
@@ -72,6 +73,8 @@ void external_admission::admit_commands(shard_step& step) {
     command_call own{call.what, call.what.kind == command_kind::open_session};
     auto& c = own.what;
     c.who = step.who;
+    if (step.is_unchecked)
+      c.who.generation = unchecked_generation;
     // Each user has idempotency keys of their own, as over HTTP.
     if (!c.idempotency.empty())
       c.idempotency.insert(0, c.who.name + (c.idempotency.starts_with('\n') ? "" : "\n"));
@@ -176,6 +179,7 @@ std::optional<external_admission::verdicts> external_admission::admit(const exte
                     row->shard(),  disks_full,
                     now,           {group.group, group.timeout},
                     {group.group}, std::move(begun)};
+    step.is_unchecked = !who.name.empty() && marks_unchecked(view);
     admit_commands(step);
     admit_queries(step);
     admit_streams(step);

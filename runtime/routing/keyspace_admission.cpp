@@ -6,6 +6,7 @@
 #include "actors/probe_view.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/keyspace_needs.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_position.hpp"
 
 namespace quorate {
@@ -36,6 +37,10 @@ command_view command_of_request(const client_request& request) {
 }
 
 }  // namespace
+
+bool marks_unchecked(const shard_view& view) {
+  return !view.rules->judged() && view.record->level() >= pools_level;
+}
 
 keyspace_admission::keyspace_admission(const shard_settings& settings)
     : factories_(settings.machines), valid_for_(settings.rules_valid_for) {}

@@ -13,6 +13,9 @@
 
 namespace quorate {
 
+/// Whether named users' commands for shards get `unchecked_generation`, by which a fence learns that access control is off.
+[[nodiscard]] bool marks_unchecked(const shard_view& view);
+
 /// Checks a request's scope with the machine's `needs`, and authorizes it by this node's copy of group 0.
 /// Shards hold no users, so this is the only authorization that a keyspace request gets.
 /// Invariant: with access control, nothing is admitted later than `rules_valid_for` after the start of the

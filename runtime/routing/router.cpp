@@ -41,13 +41,26 @@ shard_router_setup core_setup_of(const router_setup& setup, std::shared_ptr<rout
   return core;
 }
 
+std::size_t bytes_of_submission(const pool_submission& held) {
+  auto bytes = sizeof held;
+  for (const auto& call : held.calls.list)
+    bytes += sizeof call + call.body.size();
+  return bytes;
+}
+
+client_request as_unchecked(client_request request) {
+  request.who.generation = unchecked_generation;
+  return request;
+}
+
 }  // namespace
 
 router::router(const router_setup& setup)
     : self_(setup.self), barrier_timeout_(std::clamp(setup.settings.rules_valid_for,
                                                      router_barrier_timeout_min, router_barrier_timeout_max)),
       admission_(std::make_shared<keyspace_admission>(setup.settings)),
-      core_(core_setup_of(setup, admission_)), external_(*admission_) {}
+      core_(core_setup_of(setup, admission_)), external_(*admission_), has_pool_roles_(setup.has_pool_roles) {
+}
 
 // send_now, everywhere in this role: it saves nothing.
 
@@ -57,6 +70,8 @@ void router::on(node_id, const keyspace_requests& msg, out& o) {
   for (const auto& request : msg.list)
     if (request.from_node && request.shards.keyspace.empty())
       o.send_now(self_, client_requests{{request}});  // from a shard to an actor in group 0
+    else if (!request.who.name.empty() && view_ && marks_unchecked(*view_))
+      core_.submit(as_unchecked(request), o.now());
     else
       core_.submit(request, o.now());
   renew_rules(o.now());
@@ -171,11 +186,50 @@ void router::answer(const routes_request& request, bool current, out& o) const {
   o.send_now(self_, std::move(reply));
 }
 
+// --- pools ---------------------------------------------------------------------------------------
+
+void router::on(node_id, const pool_submission& msg, out& o) {
+  const auto has_earlier = [&](const barrier_waiters& waiters) {
+    return msg.calls.client != 0 && std::ranges::any_of(waiters.pool_calls, [&](const auto& held) {
+             return held.calls.client == msg.calls.client;
+           });
+  };
+  if (has_earlier(next_waiters_) || (barrier_ && has_earlier(barrier_->waiters)) || !admit(msg, false, o)) {
+    next_waiters_.pool_calls.push_back(msg);
+    next_waiters_.bytes += bytes_of_submission(msg);
+    if (next_waiters_.bytes >= held_external_bytes_max)
+      release_pool_calls(o);
+  }
+  renew_rules(o.now());
+  finish_turn(o);
+}
+
+bool router::admit(const pool_submission& msg, bool final, out& o) {
+  auto admitted = admit_pool_calls(msg, *admission_, view_.get(), final, o.now());
+  if (admitted)
+    o.send_now(self_, std::move(*admitted));
+  return admitted.has_value();
+}
+
+void router::release_pool_calls(out& o) {
+  if (barrier_)
+    for (const auto& held : std::exchange(barrier_->waiters.pool_calls, {}))
+      admit(held, true, o);
+  for (const auto& held : std::exchange(next_waiters_.pool_calls, {})) {
+    next_waiters_.bytes -= bytes_of_submission(held);
+    admit(held, true, o);
+  }
+}
+
 // --- the view ------------------------------------------------------------------------------------
 
 void router::on(node_id, const router_view& msg, out& o) {
   const auto before = std::exchange(view_, msg.view);
   admission_->set_view(view_);
+  if (has_pool_roles_) {
+    o.send_now(self_, pool_router_view{view_});
+    o.send_now(self_, pool_service_view{view_});
+  }
   if (!before || before->map != view_->map)
     update_routes(before ? before->map.get() : nullptr);
   update_hints(before ? &before->health : nullptr, o.now());
@@ -243,6 +297,8 @@ void router::on(node_id, const router_replies& msg, out& o) {
   auto replies = msg.list;
   return_to_couriers(replies, self_, o);
   for (const auto& reply : replies) {
+    if (is_lease_token(reply.id))
+      o.send_now(self_, lease_reply{reply});
     if (!barrier_ || reply.id != barrier_->id)
       continue;
     byte_reader in{reply.body.view()};
@@ -311,6 +367,8 @@ void router::end_barrier(shard_router::lookup result, out& o) {
     core_.looked_up(keyspace, result, o.now());
   // Clients retry by themselves, so they wait for one barrier only.
   for (const auto& calls : waiters.calls)
+    admit(calls, true, o);
+  for (const auto& calls : waiters.pool_calls)
     admit(calls, true, o);
   for (const auto& request : waiters.routes)
     answer(request, result == shard_router::lookup::done, o);

@@ -5,8 +5,10 @@
 #include "actors/role.hpp"
 #include "runtime/messages/edge_limits.hpp"
 #include "runtime/routing/external_admission.hpp"
+#include "runtime/routing/pool_admission.hpp"
 #include "runtime/routing/shard_router.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/pool_views.hpp"
 
 namespace quorate {
 
@@ -18,20 +20,23 @@ struct router_setup {
   std::uint64_t session_window = limits::session_window;  ///< sequences that replicas remember of a session
   std::shared_ptr<const link_account> account = nullptr;  ///< see shard_router_setup; may be null
   std::shared_ptr<answer_budget> answers = nullptr;       ///< likewise
+  bool has_pool_roles = false;
 };
 
 /// Admits the gateway's keyspace requests and routes them with a `shard_router`, and admits the calls of C++
 /// clients for this node's replicas. If the keyspace is unknown, or the access rules are too old or deny a
 /// request, it decides again behind a barrier of group 0. One barrier is in progress at a time, and serves
 /// all that arrived before it began. A node that is not in the cluster responds with `moved`.
+/// It authorizes the calls of pools likewise, and passes them to the `pool_router`.
 /// Invariants: those of `shard_router` and `keyspace_admission`.
 /// Durability: it saves nothing. Each boot opens new sessions.
 class router {
 public:
   using out = outbox<shard_calls, client_replies, feed_parts, client_requests, external_replies, routes_reply,
-                     routing_stats, courier_replies>;
+                     routing_stats, courier_replies, admitted_calls, pool_router_view, pool_service_view,
+                     lease_reply>;
   using handles = messages<keyspace_requests, keyspace_subscribe, keyspace_credit, shard_replies, router_view,
-                           router_replies, external_calls, external_gone, routes_request>;
+                           router_replies, external_calls, external_gone, routes_request, pool_submission>;
   static constexpr role_kind kind = role_kind::router;
 
   explicit router(const router_setup& setup);
@@ -45,6 +50,7 @@ public:
   void on(node_id from, const external_calls& msg, out& o);
   void on(node_id from, const external_gone& msg, out& o);
   void on(node_id from, const routes_request& msg, out& o);
+  void on(node_id from, const pool_submission& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -57,7 +63,8 @@ private:
     std::vector<std::string> lookups;
     std::vector<external_calls> calls;
     std::vector<routes_request> routes;
-    std::size_t bytes = 0;  ///< of `calls` and `routes`
+    std::vector<pool_submission> pool_calls;
+    std::size_t bytes = 0;  ///< of `calls`, `routes` and `pool_calls`
     bool renewal = false;
 
     [[nodiscard]] bool empty() const { return lookups.empty() && bytes == 0 && !renewal; }
@@ -84,6 +91,9 @@ private:
   [[nodiscard]] bool has_streams() const { return core_.streams() > 0 || external_.has_streams(); }
   /// Returns false if the calls must wait for a barrier.
   bool admit(const external_calls& msg, bool final, out& o);
+  bool admit(const pool_submission& msg, bool final, out& o);
+  /// Decides on the waiting calls of pools, in their order.
+  void release_pool_calls(out& o);
   void answer(const routes_request& request, bool current, out& o) const;
   void send(external_admission::verdicts result, out& o, node_id relay_to = {}) const;
   /// Ends every handler: sends what is ready, and sets the timers.
@@ -103,6 +113,7 @@ private:
   time_point next_barrier_from_ = distant_past;  ///< there is a pause after a failure
 
   bool stats_due_ = false;
+  bool has_pool_roles_;
   time_point alarm_ = distant_future;
 };
 

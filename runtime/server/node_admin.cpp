@@ -17,7 +17,7 @@ namespace {
 /// The words that log lines begin with.
 std::vector<std::string> log_areas() {
   std::vector<std::string> out{"transport"};
-  for (auto role = role_kind::node; role <= role_kind::reconciler;
+  for (auto role = role_kind::node; role <= role_kind::pool_service;
        role = static_cast<role_kind>(static_cast<std::uint8_t>(role) + 1))
     out.emplace_back(to_string(role));
   std::ranges::sort(out);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_data.hpp"
 
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/placement/admin_decision.hpp"
@@ -46,6 +47,14 @@ health_state node_data::health() const {
 std::uint32_t node_data::level() const {
   const auto record = parts_.host.figures().replica.epoch;
   return record ? record->level() : 0;
+}
+
+const pool_interface* node_data::find_pool(std::string_view name) const {
+  return parts_.host.pools() != nullptr ? parts_.host.pools()->find(name) : nullptr;
+}
+
+std::vector<std::string> node_data::pool_names() const {
+  return parts_.host.pools() != nullptr ? parts_.host.pools()->names() : std::vector<std::string>{};
 }
 
 status node_data::check_route(std::string_view path) const {

@@ -29,7 +29,7 @@ constexpr std::array<std::string_view, 5> level_names{"trace", "debug", "info", 
 health_check certificate_check(const std::vector<certificate_expiry>& certificates) {
   const auto now = std::time(nullptr);
   for (const auto& one : certificates)
-    if (one.ends <= now && one.role != certificate_role::users_ca) {
+    if (one.disables_node(now)) {
       auto sentence = one.warning(now) + ".";
       sentence.front() = static_cast<char>(std::toupper(sentence.front()));
       return {"certificate", std::move(sentence), errc::not_caught_up};
@@ -311,6 +311,7 @@ metric_facts node_monitor::metric_facts_with(http_traffic http) const {
     f.machine = machine_figures();
   f.actors = disk_.read([this, shards = f.page.shards] { return actors_.figures(shards); })
                  .value_or(actor_figures{});
+  f.pools = parts_.host->figures_of_pools();
   f.process = read_process_figures();
   if (parts_.state_writes != nullptr)
     f.state_writes = parts_.state_writes->get();
@@ -331,7 +332,10 @@ std::string node_monitor::console(std::uint64_t since) const {
   std::vector<std::pair<std::string, double>> machine;
   if (board.founded)
     machine = machine_figures();
-  return console_state(*console_, since, facts(), board, readiness(board), sampler_.latest(), measures_.get(),
+  auto shown = facts();
+  const auto pools = parts_.host->figures_of_pools();
+  shown.has_pools = !pools.routed.empty() || !pools.hosted.empty();
+  return console_state(*console_, since, shown, board, readiness(board), sampler_.latest(), measures_.get(),
                        machine);
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_removal.hpp"
 
+#include "runtime/shards/pool_members.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -35,9 +37,10 @@ public:
   void start() {
     const auto view = backend_.view();
     const auto& expect = request_.change.expect;
+    const auto delay = view ? removal_delay_in(*view, backend_.delay) : backend_.delay;
     const auto is_delayed =
-        backend_.delay > duration{} && !request_.change.force &&
-        (!request_.timeout_is_error || backend_.delay + removal_follows_within <= request_.timeout);
+        delay > duration{} && !request_.change.force &&
+        (!request_.timeout_is_error || delay + removal_follows_within <= request_.timeout);
     // A request for an epoch that has ended is about to be refused, and must not move anything.
     if (view && (is_delayed || !view->map->keyspaces().empty()) &&
         (!expect || expect->value == view->record->number()))

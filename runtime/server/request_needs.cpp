@@ -5,8 +5,21 @@
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/replicated/actor_request.hpp"
 
 namespace quorate {
+
+namespace {
+
+/// As for a replicated actor's command, whichever state machine the cluster runs.
+std::vector<access_need> needs_of_pool_request(const client_request& request) {
+  if (request.kind != request_kind::write)
+    return {{access_verb::observe}};
+  const auto envelope = request.body.empty() ? std::nullopt : parse_envelope(request.body.view().substr(1));
+  return envelope ? std::vector{need_of_pool_call(*envelope)} : std::vector<access_need>{};
+}
+
+}  // namespace
 
 request_needs::request_needs(const std::string& name, std::shared_ptr<const state_machine> machine,
                              std::function<shared_view()> shards)
@@ -27,6 +40,8 @@ request_needs::named_machine request_needs::machine_of(const std::string& keyspa
 }
 
 std::vector<access_need> request_needs::of(const client_request& request) {
+  if (request.for_pool)
+    return needs_of_pool_request(request);
   const auto& keyspace = request.shards.keyspace;
   const auto [name, machine] = machine_of(keyspace);
   if (machine == nullptr)

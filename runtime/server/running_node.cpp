@@ -4,6 +4,7 @@
 #include "runtime/edges/http/http_backend.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/files/process_limits.hpp"
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
@@ -29,6 +30,7 @@
 #include "runtime/server/start_watch.hpp"
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
+#include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/logger_release.hpp"
 
@@ -122,6 +124,7 @@ public:
 
   status open();
   status start();
+  void drain_pools();
   void stop();
 
 private:
@@ -150,6 +153,8 @@ private:
   std::atomic<const char*> restart_reason_ = "";
   std::optional<status> opened_;
   bool stopped_ = false;
+  bool has_drained_ = false;
+  pool_setup pools_;
 
   node_modules modules_;
   booted_node boot_;
@@ -183,6 +188,8 @@ status running_node::assembly::guarded(const std::function<status()>& step) {
 status running_node::assembly::open() {
   if (opened_.has_value())
     return *opened_;
+  if (auto failed = take_value(pools_of_spec(setup_.spec, setup_.node, interfaces_of(setup_.pools)), pools_))
+    return opened_.emplace(std::move(failed));
   return opened_.emplace(guarded([this] { return boot_node(boot_, setup_, hooks_, modules_); }));
 }
 
@@ -403,6 +410,9 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.restart = [this] {
     request_restart("restarting with the node ID that the cluster assigned to this data directory");
   };
+  pools_.lease_clock = [](time_point now) { return time_since_boot(now); };
+  h.pools = std::make_shared<pool_host>(
+      pool_host_setup{setup_.pools, pools_, setup_.node, setup_.pool_system, true, setup_.pool_keyspace});
   monitor_->instrument(h);
   connect_replies(h);
   // Reported like a failed read, because a write also fails after a compaction could not read its input.
@@ -487,9 +497,18 @@ void running_node::assembly::request_restart(const char* reason) {
   hooks_.restart();
 }
 
+void running_node::assembly::drain_pools() {
+  if (!std::exchange(has_drained_, true) && host_ && !failure_.is_set() && history_->fence().empty() &&
+      host_->begin_pool_drain())
+    host_->pools()->await_drain();
+}
+
 void running_node::assembly::stop() {
   if (std::exchange(stopped_, true))
     return;
+  drain_pools();
+  if (host_)
+    host_->pools()->close();
   // First, because clients of other nodes would also wait for a leader that is gone.
   if (host_ && !failure_.is_set() && history_->fence().empty())
     host_->step_aside(step_aside_within);
@@ -542,6 +561,10 @@ running_node::part_list running_node::parts() {
 status running_node::start() {
   const logger_release release;
   return assembly_->start();
+}
+
+void running_node::drain_pools() {
+  assembly_->drain_pools();
 }
 
 void running_node::stop() {

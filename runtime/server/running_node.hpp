@@ -23,6 +23,7 @@ struct settings;
 
 struct booted_node;
 struct node_modules;
+struct pool_definition;
 class http_gateway;
 class links;
 class node_host;
@@ -54,6 +55,10 @@ struct running_node_setup {
   std::optional<std::uint64_t> force_at_index = std::nullopt;
   bool has_restarted = false;   ///< the node itself has asked for this start
   bool restore_paused = false;  ///< a restore pauses the actors' timers and messages in group 0
+  std::shared_ptr<const std::vector<pool_definition>> pools = {};  ///< may be null
+  caf::actor_system* pool_system =
+      nullptr;                     ///< runs their instances, and outlives the node; null: one of its own
+  std::string pool_keyspace = {};  ///< the handle_options::keyspace of the instances
 };
 
 /// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or
@@ -101,6 +106,9 @@ public:
   /// Opens the node unless `open` has, and starts serving. It does not wait for a quorum.
   /// Errors: bad_config, in_use, corrupt, io_failed, and shutting_down if `node_hooks::wait` gave up.
   [[nodiscard]] status start();
+  /// Finishes the calls of pools and hands singletons over, within about the longest `drain`. `stop` does this unless it was done.
+  void drain_pools();
+
   /// Hands leadership over, completes requests in flight and ends all roles. Does nothing the second time.
   void stop();
 

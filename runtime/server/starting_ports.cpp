@@ -3,8 +3,6 @@
 
 #include "runtime/edges/http/pages/pages.hpp"
 
-#include <nlohmann/json.hpp>
-
 namespace quorate {
 
 namespace {
@@ -14,29 +12,11 @@ std::string refusal_while_starting(bool is_loading) {
          " Try another node, or again later.";
 }
 
-/// The error also has the fields of `edge_backend::cluster`, for the surveys of peers.
-page_result refuse_cluster_page(const page_request& /*request*/, const edge_backend& node) {
-  auto answer = error_answer(http_error::not_founded, node.health().reason);
-  auto body = nlohmann::ordered_json::parse(answer.body);
-  body.update(nlohmann::ordered_json::parse(node.cluster()));
-  answer.body = body.dump();
-  return answer;
-}
-
-std::vector<http_page> pages_while_starting() {
-  std::vector<http_page> pages{http_pages().begin(), http_pages().end()};
-  for (auto& page : pages)
-    if (page.path == "/cluster")
-      page.handle = refuse_cluster_page;
-  return pages;
-}
-
 }  // namespace
 
 starting_ports::starting_ports(const booted_node& node, std::span<const std::unique_ptr<client_port>> ports,
                                bool is_loading)
-    : node_(node), ports_(ports), files_(node.files), is_loading_(is_loading), pages_(pages_while_starting()),
-      others_(ports.size()),
+    : node_(node), ports_(ports), files_(node.files), is_loading_(is_loading), others_(ports.size()),
       opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) {
         const std::lock_guard lock{mutex_};
         open_http();
@@ -60,7 +40,7 @@ void starting_ports::open_http() try {
   if (http_ || has_waiting_room_ || !node_.http_port.is_open())
     return;
   http_options options;
-  options.pages = pages_;
+  options.pages = http_pages();
   options.connections_max = files_.connections;
   options.turned_away_max = files_.turned_away;
   if (node_.client_tls)
@@ -71,10 +51,13 @@ void starting_ports::open_http() try {
   backend.health = [this] {
     return health_state{false, refusal_while_starting(is_loading_), errc::not_founded};
   };
-  backend.cluster = [this] { return is_loading_ ? R"({"loading":true})" : "{}"; };
+  // For the surveys of peers.
+  backend.refusal_fields = [this](std::string_view path) {
+    return path == "/cluster" && is_loading_ ? R"("loading":true)" : "";
+  };
   backend.check_route = [this](std::string_view path) -> status {
     // Liveness probes pass, because a restart would only begin the start again.
-    if (path == "/livez" || path == "/cluster")
+    if (path == "/livez")
       return std::nullopt;
     return failure{errc::not_founded, refusal_while_starting(is_loading_)};
   };

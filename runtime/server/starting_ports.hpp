@@ -40,7 +40,6 @@ private:
   /// A copy, because the start changes it. Clients must leave descriptors for the stores.
   const file_budget files_;
   std::atomic<bool> is_loading_;
-  const std::vector<http_page> pages_;
   std::mutex mutex_;
   bool has_waiting_room_ = false;
   std::optional<http_gateway> http_;

@@ -56,6 +56,22 @@ struct keyspace_spec {
   friend bool operator==(const keyspace_spec&, const keyspace_spec&) = default;
 };
 
+/// Overrides the pool_options of a program's pool. Unset fields keep the program's values.
+struct pool_spec {
+  std::string name;
+  std::optional<std::vector<std::string>> nodes = {};
+  std::optional<std::uint32_t> instances = {};
+  std::optional<std::string> balancer = {};
+  std::optional<std::uint32_t> concurrency = {};
+  std::optional<bool> detached = {};
+  std::optional<std::string> user = {};
+  std::optional<duration> drain = {};
+  std::optional<duration> handler_timeout = {};
+  std::optional<duration> lease = {};
+  std::map<std::string, std::string> balancer_options = {};
+  friend bool operator==(const pool_spec&, const pool_spec&) = default;
+};
+
 /// What it is there for, as long as it has no vote.
 [[nodiscard]] observer_purpose purpose_of(const node_spec& node);
 /// Where other nodes reach it, "host:port"; empty where the spec does not say.
@@ -151,6 +167,7 @@ struct cluster_spec {
   /// The pattern of the nodes' names, such as "quorate-{i}"; `nodes` is then in index order. Empty for a list.
   std::string node_pattern = {};
   bool replace_empty = false;  ///< the members accept a member's new, empty disk without an operator
+  std::vector<pool_spec> pools = {};
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

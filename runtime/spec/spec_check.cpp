@@ -46,6 +46,28 @@ caf::config_value node_values(const node_spec& node) {
   return caf::config_value{std::move(out)};
 }
 
+caf::config_value pool_values(const pool_spec& pool) {
+  caf::settings out;
+  const auto set_optional = [&out](const std::string& key, const auto& value) {
+    if (value)
+      set_value(out, key, *value);
+  };
+  set_value(out, "name", pool.name);
+  if (pool.nodes)
+    set_value(out, "nodes", caf::config_value::list(pool.nodes->begin(), pool.nodes->end()));
+  set_optional("instances", pool.instances);
+  set_optional("balancer", pool.balancer);
+  set_optional("concurrency", pool.concurrency);
+  set_optional("detached", pool.detached);
+  set_optional("user", pool.user);
+  set_optional("drain", pool.drain);
+  set_optional("handler-timeout", pool.handler_timeout);
+  set_optional("lease", pool.lease);
+  for (const auto& [name, value] : pool.balancer_options)
+    set_value(out["balancer-options"].as_dictionary(), name, value);
+  return caf::config_value{std::move(out)};
+}
+
 /// Returns the values of an equivalent config file, except those that cannot be invalid.
 caf::settings cluster_values(const cluster_spec& spec) {
   caf::settings out;
@@ -66,6 +88,9 @@ caf::settings cluster_values(const cluster_spec& spec) {
   caf::config_value::list nodes;
   std::ranges::transform(spec.nodes, std::back_inserter(nodes), node_values);
   set_value(out, "nodes", std::move(nodes));
+  caf::config_value::list pools;
+  std::ranges::transform(spec.pools, std::back_inserter(pools), pool_values);
+  set_value(out, "pools", std::move(pools));
 
   set_if_given(out, "replace_after", spec.timeouts.replace_after);
   set_value(section("timeouts"), "request", spec.timeouts.request);
@@ -121,6 +146,7 @@ spec_result check_spec(cluster_spec spec, const known_names& known) {
   spec.balancer_options = std::move(read->balancer_options);
   spec.sync_options = std::move(read->sync_options);
   spec.nodes = std::move(read->nodes);
+  spec.pools = std::move(read->pools);
   spec.timeouts.replace_empty = read->timeouts.replace_empty;
   spec.limits = read->limits;
   spec.users = read->users;

@@ -75,6 +75,8 @@ status spec_reader::check_value(const std::string& path, value_kind kind) {
   if (const auto* text = caf::get_if<std::string>(value)) {
     if (parent_of(path) == "cluster.nodes" && std::ranges::count(pattern_fields, leaf_of(path)) > 0)
       return {};  // expanded for each node
+    if (pattern_of(path) == "cluster.pools[].nodes")
+      return {};  // stands for a list of one
     if (has_variable(path, kind, *text))
       return expand_value(path, *text, {});
   }

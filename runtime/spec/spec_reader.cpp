@@ -68,7 +68,7 @@ spec_result spec_reader::run() {
        {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::expand_node_pattern,
         &spec_reader::read_nodes, &spec_reader::read_options, &spec_reader::read_timeouts,
         &spec_reader::read_replacement, &spec_reader::read_limits, &spec_reader::read_tls,
-        &spec_reader::read_access, &spec_reader::read_keyspaces})
+        &spec_reader::read_access, &spec_reader::read_keyspaces, &spec_reader::read_pools})
     if (auto problem = (this->*step)())
       return std::move(*problem);
   return std::move(spec_);
@@ -120,6 +120,8 @@ status spec_reader::check_keys() {
     if (contains(known_.protocols, section) || contains(known_.balancers, section) ||
         contains(known_.syncs, section))
       continue;  // read_options judges these
+    if (pattern.starts_with("cluster.pools[].balancer-options."))
+      continue;  // read_pool_balancer checks these
     const auto kind = kind_of_key(pattern);
     const auto selects_section = [&](const char* path) {
       const auto* value = value_at(path);

@@ -49,6 +49,11 @@ private:
   [[nodiscard]] status read_placement(const std::string& path, node_spec& node) const;
   [[nodiscard]] status read_keyspaces();
   [[nodiscard]] status read_keyspace(const std::string& path);
+  [[nodiscard]] status read_pools();
+  [[nodiscard]] status read_pool(const std::string& path);
+  [[nodiscard]] status read_pool_limits(const std::string& path, pool_spec& pool) const;
+  [[nodiscard]] status read_pool_nodes(const std::string& path, pool_spec& pool);
+  [[nodiscard]] status read_pool_balancer(const std::string& path, pool_spec& pool) const;
   [[nodiscard]] status read_options();
   [[nodiscard]] status read_options_of(const std::string& what, const std::string& used,
                                        const std::vector<std::string>& names,

@@ -167,12 +167,12 @@ frame_verdict judge_single(caf::type_id_t type, byte_reader in, const frame_head
       return own_handles_only<welcome_text>(in, parties);
     if (is<client_refusal>(type) || is<client_results>(type) || is<client_answers>(type) ||
         is<client_members>(type) || is<client_rows>(type) || is<shard_replies>(type) ||
-        is<routes_reply>(type))
+        is<routes_reply>(type) || is<pool_results>(type))
       return {};
     return refuse("it sent a message " + name_of(type) + ", which clients do not accept");
   }
   if (is<client_commands>(type) || is<client_queries>(type) || is<client_withdraw>(type) ||
-      is<client_follow>(type) || is<shard_calls>(type) || is<routes_request>(type))
+      is<client_follow>(type) || is<shard_calls>(type) || is<routes_request>(type) || is<pool_requests>(type))
     return standing == peer_standing::client ? frame_verdict{} : not_for_unidentified(type);
   const auto introduces =
       is<peer_hello>(type) || is<peer_roles>(type) || is<peer_received>(type) || is<client_hello>(type);

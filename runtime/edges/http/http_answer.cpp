@@ -30,12 +30,18 @@ std::string_view sentence_of(errc code) {
     return "Too few members have free disk space; the command was not executed and never will be.";
   case errc::state_differs:
     return "This node's state has diverged from the majority; the command was not executed.";
+  case errc::no_instance:
+    return "No instance of the pool was available before the deadline; the call was not executed.";
   default:
     return "The node failed to process the request.";
   }
 }
 
 http_answer error_answer(http_error error, std::string_view message) {
+  return error_answer(error, message, {});
+}
+
+http_answer error_answer(http_error error, std::string_view message, std::string_view fields) {
   const auto& [_, status, code] = row_of(error);
   http_answer answer;
   answer.status = status;
@@ -43,6 +49,8 @@ http_answer error_answer(http_error error, std::string_view message) {
   append_json_string(answer.body, code);
   answer.body += R"(,"message":)";
   append_json_string(answer.body, message);
+  if (!fields.empty())
+    answer.body.append(",").append(fields);
   answer.body += '}';
   answer.retry = status == 429 || status == 503;
   return answer;

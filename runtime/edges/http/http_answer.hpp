@@ -29,6 +29,9 @@ struct http_answer {
 /// Retry-After.
 [[nodiscard]] http_answer error_answer(http_error error, std::string_view message);
 
+/// The same with further `fields`, which are JSON text such as `"loading":true`, or empty.
+[[nodiscard]] http_answer error_answer(http_error error, std::string_view message, std::string_view fields);
+
 /// The same for a failure of the cluster; where `message` is empty, with a sentence of ours.
 [[nodiscard]] http_answer error_answer(errc code, std::string_view message);
 

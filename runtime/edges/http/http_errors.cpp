@@ -73,6 +73,7 @@ constexpr std::array rows{
     http_error_row{http_error::not_founded, 503, "not_founded"},
     http_error_row{http_error::session_expired, 503, "session_expired"},
     http_error_row{http_error::moved, 503, "moved"},
+    http_error_row{http_error::no_instance, 503, "no_instance"},
     http_error_row{http_error::unknown_outcome, 504, "unknown_outcome"},
     http_error_row{http_error::version_not_supported, 505, "version_not_supported"},
     http_error_row{http_error::disk_full, 507, "disk_full"},
@@ -176,6 +177,8 @@ http_error http_error_of(errc code) {
     return http_error::keyspace_exists;
   case errc::too_few_nodes:
     return http_error::too_few_nodes;
+  case errc::no_instance:
+    return http_error::no_instance;
   case errc::ok:
   case errc::bad_config:
   case errc::io_failed:

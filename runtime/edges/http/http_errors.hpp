@@ -78,6 +78,7 @@ enum class http_error : std::uint8_t {
   not_founded,
   session_expired,
   moved,
+  no_instance,
   unknown_outcome,
   version_not_supported,
   disk_full,

@@ -326,7 +326,8 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
     administer(std::move(from), slot, std::move(call));
   } else {
     submit_options how{.audited = std::move(call.audited)};
-    how.is_metered = call.page->kind == page_class::write && call.request.kind == request_kind::write;
+    how.is_metered = call.page->kind == page_class::write && call.request.kind == request_kind::write &&
+                     !call.request.for_pool;
     // Trying an ordered write again could let a later one overtake it.
     how.is_unchecked = call.ignored_authorization && call.page->right == page_right::content && !call.ordered;
     auto origin = std::make_unique<http_origin>(*this, std::move(from), slot, call);

@@ -104,9 +104,9 @@ std::variant<patience, http_answer> read_patience(const http_query& query,
 std::variant<http_call, http_answer> call(const http_page& page, const page_request& asked,
                                           const edge_backend& backend, std::chrono::milliseconds timeout) {
   if (const auto unsupported = backend.check_route ? backend.check_route(page.path) : std::nullopt)
-    return error_answer(unsupported->code == errc::not_founded ? http_error::not_founded
-                                                               : http_error::not_spoken,
-                        unsupported->message);
+    return error_answer(
+        unsupported->code == errc::not_founded ? http_error::not_founded : http_error::not_spoken,
+        unsupported->message, backend.refusal_fields ? backend.refusal_fields(page.path) : "");
   auto read = read_patience(asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);
@@ -139,7 +139,9 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   else if (out.reconfiguration)
     out.request.change = out.reconfiguration;
   const auto& how = std::get<patience>(read);
-  out.request.timeout = how.timeout;
+  // The calls of pools have a default of their own.
+  if (!out.request.for_pool || out.request.timeout == duration{} || asked.query.find("timeout_ms") != nullptr)
+    out.request.timeout = how.timeout;
   out.request.wait = how.wait;
   out.ordered = how.ordered;
   out.request.who = asked.who;

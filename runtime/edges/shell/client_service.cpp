@@ -96,6 +96,8 @@ client_service_actor::behavior_type client_service::make_behavior() {
       [this](const origin&, const client_admission& msg) { may_ = msg.may; },
       [this](shard_calls& msg) { on(msg); },
       [this](const origin&, external_replies& msg) { on(msg); },
+      [this](pool_requests& msg) { on(msg); },
+      [this](const origin&, pool_results& msg) { on(msg); },
       [this](routes_request& msg) { on(msg); },
       [this](const origin&, const routes_reply& msg) { on(msg); },
   };
@@ -167,6 +169,9 @@ void client_service::on(client_hello& msg) {
                          caf::actor_cast<caf::strong_actor_ptr>(self_), *version});
   if (!members_.addresses.empty())
     enqueue(self_, msg.answerer, client_members{members_});
+  c.has_pools = *version >= client_pools_version;
+  if (c.has_pools && is_leaving_)
+    enqueue(self_, msg.answerer, pool_results{msg.client, true});
 }
 
 void client_service::on(client_members& msg) {
@@ -446,6 +451,7 @@ void client_service::forget(std::uint64_t number) {
     by_opening_.erase(opening);
   stop_streams(c->second);
   end_shard_calls(number, c->second);
+  end_pool_calls(c->second);
   clients_.erase(c);
 }
 

@@ -35,6 +35,7 @@ struct client_service_setup {
   /// The access control that the node's client ports share. If null, the service builds its own from `rules`.
   std::shared_ptr<access_control> access = {};
   std::function<shared_view()> shards = {};  ///< names keyspaces in the audit log; may be null, and give null
+  bool has_pool_roles = false;               ///< once the node has a cluster
 };
 
 /// Passes commands of clients on to the replica, and outcomes back to the client whose session they belong
@@ -64,7 +65,10 @@ private:
         {};  ///< commands whose outcome is still to be recorded
     /// The same for commands and queries in shards.
     std::map<std::pair<group_id, command_id>, std::shared_ptr<audit_entry>> shard_audits = {};
-    fair_share::ticket share = {};  ///< of the connections
+    fair_share::ticket share = {};     ///< of the connections
+    bool has_pools = false;            ///< its release knows their messages
+    std::uint64_t returned_round = 0;  ///< see pool_requests::round
+    std::map<std::uint64_t, std::shared_ptr<audit_entry>> pool_audits = {};
   };
   struct stream {
     std::uint64_t client;
@@ -87,6 +91,11 @@ private:
   void on(const routes_reply& msg);
   void on(shard_calls& msg);
   void on(external_replies& msg);
+  void on(pool_requests& msg);
+  void on(pool_results& msg);
+  /// Returns why a rate limit, the audit log or the client's connection denies the call.
+  [[nodiscard]] status admit(client& c, const pool_request& call, request_guard& guard);
+  void end_pool_calls(client& of) const;
   /// Removes the calls that a rate limit or the audit log denies, and returns their refusals. `row` may be
   /// null.
   [[nodiscard]] group_replies admit(client& c, group_calls& calls, const shard_row& row);
@@ -133,6 +142,7 @@ private:
   std::map<token, stream> streams_;  ///< with the feed, until one of the two ends them
   std::uint64_t query_count_ = 0;    ///< streams, too
   bool keeps_tokens_in_use_ = false;
+  bool is_leaving_ = false;  ///< see pool_results
   admission may_;
   command_classifier classifier_{setup_.make_machine};
   client_members members_;

@@ -6,6 +6,7 @@
 #include "runtime/messages/client_traffic.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/shell/command_lists.hpp"
+#include "runtime/messages/shell/pool_type_ids.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/shell/version_range.hpp"
 #include "runtime/routing/shell/type_ids.hpp"
@@ -17,9 +18,11 @@
 namespace quorate {
 
 /// Of the messages between clients and nodes.
-inline constexpr std::uint32_t client_wire_version = 5;
+inline constexpr std::uint32_t client_wire_version = 6;
 /// From this version on, a client may send `routes_request` and `shard_calls` (runtime/routing).
 inline constexpr std::uint32_t client_keyspaces_version = 5;
+/// From this version on, a client may send `pool_requests`, and a node `pool_results`.
+inline constexpr std::uint32_t client_pools_version = 6;
 /// Release 4716c50 accepts only a range that starts at 4.
 inline constexpr version_range client_versions{4, client_wire_version};
 
@@ -252,12 +255,13 @@ using client_service_actor =
                      caf::result<void>(client_withdraw), caf::result<void>(client_follow),
                      caf::result<void>(feed_parts), caf::result<void>(origin, client_admission),
                      caf::result<void>(shard_calls), caf::result<void>(origin, external_replies),
-                     caf::result<void>(routes_request), caf::result<void>(origin, routes_reply)>;
+                     caf::result<void>(routes_request), caf::result<void>(origin, routes_reply),
+                     caf::result<void>(pool_requests), caf::result<void>(origin, pool_results)>;
 /// A client's actor.
-using answerer_actor = caf::typed_actor<caf::result<void>(client_welcome), caf::result<void>(client_refusal),
-                                        caf::result<void>(client_results), caf::result<void>(client_dialled),
-                                        caf::result<void>(client_wake), caf::result<void>(client_answers),
-                                        caf::result<void>(client_members), caf::result<void>(client_rows),
-                                        caf::result<void>(shard_replies), caf::result<void>(routes_reply)>;
+using answerer_actor = caf::typed_actor<
+    caf::result<void>(client_welcome), caf::result<void>(client_refusal), caf::result<void>(client_results),
+    caf::result<void>(client_dialled), caf::result<void>(client_wake), caf::result<void>(client_answers),
+    caf::result<void>(client_members), caf::result<void>(client_rows), caf::result<void>(shard_replies),
+    caf::result<void>(routes_reply), caf::result<void>(pool_results)>;
 
 }  // namespace quorate

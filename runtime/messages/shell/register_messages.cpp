@@ -19,6 +19,7 @@ void register_messages() {
   caf::init_global_meta_objects<caf::id_block::quorate_epochs>();
   caf::init_global_meta_objects<caf::id_block::quorate_shards>();
   caf::init_global_meta_objects<caf::id_block::quorate_routing>();
+  caf::init_global_meta_objects<caf::id_block::quorate_pools>();
   caf::init_global_meta_objects<caf::id_block::quorate_protocols>();
   caf::init_global_meta_objects<caf::id_block::quorate_protocols_more>();
   register_protocol_messages();

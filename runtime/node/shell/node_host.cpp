@@ -7,6 +7,7 @@
 #include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
 #include "runtime/files/process_limits.hpp"
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
@@ -122,6 +123,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
     if (setup.loop != nullptr && disk_backed::of(*setup.node.state) != nullptr)
       spread_work(setup.node);
   }
+  attach_pools(setup);
   journal_actor_setup writer{setup.target, setup.fatal, setup.threads};
   writer.unit = journal_pool_.get();
   intake_ = limit_intake(*environment_, setup, writer);
@@ -161,6 +163,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.node.machine,
                                setup.node.make_machine,
                                setup.access};
+  service.has_pool_roles = pools_ != nullptr;
   service.shards = [board = shard_board_] { return board->view(); };
   const auto clients = spawn_client_service(system, setup.loop, std::move(service));
   setup.replies.add(external_clients, [clients, aside = aside_](std::vector<client_reply> list) {
@@ -268,6 +271,8 @@ void node_host::step_aside(std::chrono::milliseconds within) {
 
 void node_host::stop() {
   vital_.stop();
+  if (pools_)
+    pools_->close();
   // The node's actor first. Under a deterministic scheduler it may get to start its roles only after this: it
   // finds that it is too late.
   if (const auto node = std::exchange(node_, nullptr)) {
@@ -391,6 +396,13 @@ void node_host::change(std::vector<change_request> requests) {
 }
 
 void node_host::submit(std::vector<client_request> requests) {
+  const auto pool_calls = std::erase_if(requests, [this](const client_request& request) {
+    if (request.for_pool)
+      submit_to_pools(request);
+    return request.for_pool;
+  });
+  if (pool_calls > 0 && requests.empty())
+    return;
   const auto in_group_0 = [](const client_request& r) { return r.shards.keyspace.empty(); };
   if (std::ranges::all_of(requests, in_group_0))
     return submit_to_edge(std::move(requests));

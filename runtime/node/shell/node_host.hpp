@@ -5,6 +5,7 @@
 #include "actors/shell/shell.hpp"
 #include "actors/shell/vital_parts.hpp"
 #include "runtime/gateway/reply_router.hpp"
+#include "runtime/messages/pool_figures.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/node/node.hpp"
@@ -23,6 +24,7 @@ class access_control;
 class keyspace_streams;
 class live_actors;
 class peer_intake;
+class pool_host;
 class user_query_pool;
 class worker_pool;
 
@@ -65,6 +67,8 @@ struct node_host_setup {
   /// The stores of this node's shards. Null: the node neither holds shards nor routes to them.
   std::shared_ptr<shard_stores> shards = {};
   std::function<duration(time_point now)> wall_clock = {};  ///< see shell_environment
+  std::shared_ptr<pool_host> pools =
+      {};  ///< null: the node neither runs pools nor routes to them; needs `shards`
 };
 
 /// A node's actors: node, gateway, journal and all roles. Destroying it ends them; where one of them ends
@@ -76,7 +80,7 @@ public:
   node_host(const node_host&) = delete;
   node_host& operator=(const node_host&) = delete;
 
-  /// Hands requests to the node's edge, or to its router if they name a keyspace. From any thread.
+  /// Hands requests to the node's edge, or to its router if they name a keyspace or a pool. From any thread.
   void submit(std::vector<client_request> requests);
   /// Event streams, of group 0 or of the keyspace that the request names: parts come by `feeds`. From any thread.
   void subscribe(feed_subscribe request);
@@ -108,6 +112,12 @@ public:
   /// Queues rows for the journal, without waiting for them. From any thread.
   void save(std::vector<journal_op> rows, bool sync);
   [[nodiscard]] status_board::contents figures() const { return board_->get(); }
+  /// Null if the node has no pool roles.
+  [[nodiscard]] pool_host* pools() const { return pools_.get(); }
+  [[nodiscard]] pool_figures figures_of_pools() const;
+  /// Begins to finish the calls of pools and to hand singletons over. Returns false if the pool roles do not run.
+  bool begin_pool_drain();
+
   /// Has others take over what only this node does for them, in group 0 and in its shards, before it stops; returns when that is done, at the latest
   /// after `within`. From any thread but the scheduler's.
   void step_aside(std::chrono::milliseconds within);
@@ -121,6 +131,8 @@ private:
   [[nodiscard]] reader_offload offload_of(group_id group) const;
   void submit_to_edge(std::vector<client_request> requests);
   void submit_to_router(std::vector<client_request> requests);
+  void submit_to_pools(const client_request& request);
+  void attach_pools(node_host_setup& setup);
   /// The reply to a keyspace request while the shard roles do not run.
   [[nodiscard]] client_reply without_shard_roles(token request) const;
 
@@ -146,6 +158,7 @@ private:
   bool has_shards_;
   struct aside_count;
   std::shared_ptr<aside_count> aside_;
+  std::shared_ptr<pool_host> pools_;
 };
 
 }  // namespace quorate

@@ -57,6 +57,10 @@ nlohmann::ordered_json letter_json(const effect_wire::Letter& letter, Selection:
     set_bytes_field(entry, "key", letter.to().key());
   if (letter.has_timer())
     set_bytes_field(entry, "timer", letter.timer());
+  if (letter.has_job()) {
+    set_bytes_field(entry, "consumer", letter.job().consumer());
+    entry["position"] = letter.job().position();
+  }
   entry[table == Selection::TIMERS ? "due_ms" : "time_ms"] = letter.time_ms();
   entry["message"] = letter.type();
   if (table == Selection::DEAD_LETTERS)

@@ -20,16 +20,55 @@ http_answer grant_answer(const effect_wire::Request::Consume& request, std::stri
   const auto holds = grant.epoch() != 0 && !request.release();
   // Below feature level 7 there is no owner.
   const auto is_mine = grant.owner() == 0 ? holds : grant.owner() == request.holder();
-  const nlohmann::ordered_json page{{"epoch", holds ? grant.epoch() : 0},
-                                    {"cursor", grant.cursor()},
-                                    {"lease_ms", holds ? consumer_lease_ms : grant.wait_ms()},
-                                    {"shards", grant.shards()},
-                                    {"time_ms", grant.time_ms()},
-                                    {"types", request.types()},
-                                    {"owner", hexadecimal(grant.owner())},
-                                    {"mine", is_mine},
-                                    {"hand_over", holds && !is_mine}};
+  nlohmann::ordered_json page{{"epoch", holds ? grant.epoch() : 0},
+                              {"cursor", grant.cursor()},
+                              {"lease_ms", holds ? consumer_lease_ms : grant.wait_ms()},
+                              {"shards", grant.shards()},
+                              {"time_ms", grant.time_ms()},
+                              {"types", request.types()},
+                              {"owner", hexadecimal(grant.owner())},
+                              {"mine", is_mine},
+                              {"hand_over", holds && !is_mine}};
+  if (grant.keeps_jobs())
+    page["jobs"] = nlohmann::ordered_json::array();
+  for (const auto& job : grant.jobs())
+    page["jobs"].push_back(
+        {{"position", job.position()}, {"attempts", job.attempts()}, {"finished", job.finished()}});
   return {.body = page.dump()};
+}
+
+bool read_job_state(const nlohmann::json& from, effect_wire::JobState& job) {
+  if (!from.is_object())
+    return false;
+  for (const auto& [name, value] : from.items()) {
+    if (name == "position" && value.is_number_unsigned())
+      job.set_position(value.get<std::uint64_t>());
+    else if (name == "attempts" && value.is_number_unsigned() && value.get<std::uint64_t>() <= UINT32_MAX)
+      job.set_attempts(value.get<std::uint32_t>());
+    else if (name == "finished" && value.is_boolean())
+      job.set_finished(value.get<bool>());
+    else
+      return false;
+  }
+  return job.position() != 0;
+}
+
+/// Reads the body of a request for a lease. Returns whether it is valid.
+bool read_job_report(std::string_view body, effect_wire::Request::Consume& consume) {
+  // Programs for earlier releases may send anything else.
+  if (body.find(R"("jobs")") == std::string_view::npos &&
+      body.find(R"("set_aside")") == std::string_view::npos)
+    return true;
+  const auto report = nlohmann::json::parse(body, nullptr, false);
+  const auto jobs = report.find("jobs");
+  if (jobs == report.end() || !jobs->is_array() || jobs->size() > consumer_jobs_max)
+    return false;
+  consume.set_reports_jobs(true);
+  if (const auto reason = report.find("set_aside"); reason != report.end() && reason->is_string())
+    consume.set_set_aside(reason->get<std::string>().substr(0, set_aside_reason_bytes_max));
+  return report.size() == (consume.has_set_aside() ? 2U : 1U) &&
+         std::all_of(jobs->begin(), jobs->end(),
+                     [&](const auto& job) { return read_job_state(job, *consume.add_jobs()); });
 }
 
 page_result consumer_command(const page_request& asked, effect_wire::Request::Consume consume) {
@@ -77,6 +116,14 @@ page_result change_consumer_lease(const page_request& asked, const edge_backend&
       return std::move(*refusal);
     consume.set_start_after(std::max<std::uint64_t>(first, 1) - 1);
   }
+  if (!read_job_report(asked.body, consume))
+    return bad_parameter(R"(The body must have "jobs", a list of up to 1024 objects with "position", )"
+                         R"("attempts" and "finished", and may have the text "set_aside".)");
+  if (consume.has_set_aside() && done == 0)
+    return bad_parameter(R"("set_aside" needs the event's position as the parameter "done".)");
+  if (consume.has_set_aside())
+    if (auto refusal = refuse_below_level(node, consumer_jobs_level, "Setting an event aside"))
+      return std::move(*refusal);
   consume.set_holder(hash_bytes(0, *worker));
   consume.mutable_types()->Assign(types.begin(), types.end());
   consume.set_epoch(epoch);

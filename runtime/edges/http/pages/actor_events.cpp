@@ -24,15 +24,20 @@ namespace {
 
 /// It depends only on the event and its group, so all streams of that group can share it.
 void append_actor_event(std::string& out, const effect_wire::Event& event, const shard_selector& group) {
+  const auto& retried = event.retried();
+  const auto is_retry = event.has_retried();
+  const auto& type = is_retry ? retried.type() : event.type();
   out += R"({"id":)";
   append_json_string(out, group.keyspace + "/" + std::to_string(group.shard) + "/" +
-                              std::to_string(event.position()));
+                              std::to_string(is_retry ? retried.job().position() : event.position()));
   append_number(out += R"(,"position":)", event.position());
-  append_number(out += R"(,"time_ms":)", event.time_ms());
+  append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
+  if (is_retry)
+    append_bytes_field(out += ',', "consumer", retried.job().consumer());
   if (event.from().has_key())
     append_bytes_field(out += ',', "key", event.from().key());
-  append_json_string(out += R"(,"type":)", event.type());
-  out.append(",").append(stored_body_fields(event.type(), event.body())) += '}';
+  append_json_string(out += R"(,"type":)", type);
+  out.append(",").append(stored_body_fields(type, is_retry ? retried.body() : event.body())) += '}';
 }
 
 bool begin_after_command(std::string_view result, stream_wish& stream) {
@@ -171,9 +176,11 @@ std::optional<failure> actor_events(std::string& out, const feed_row& row, strea
   wish.from = event.position() + 1;
   wish.seen = std::to_string(event.position());
   const auto key = qualified_key(event.from());
-  if (is_old || !(wish.key ? event.from().has_key() && key == *wish.key : key.starts_with(wish.prefix)))
+  if (is_old || (wish.key && event.has_retried()) ||
+      !(wish.key ? event.from().has_key() && key == *wish.key : key.starts_with(wish.prefix)))
     return std::nullopt;
-  out.append("id: ").append(wish.seen).append("\ndata: ");
+  // Readers of server-sent events ignore a field that they do not know.
+  out.append("id: ").append(wish.seen).append(event.has_retried() ? "\nretried: " : "\ndata: ");
   wish.progress.append(out, row, row.bytes.view(),
                        [&](std::string& text) { append_actor_event(text, event, wish.shards); });
   wish.progress.tail(out) += "\n\n";

@@ -78,6 +78,7 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {change_consumer_lease, shard_choice::none, "services"},
     {remove_consumer, shard_choice::none, "services"},
     {watch_actor_events, shard_choice::by_key_parameter, "services"},
+    {delete_pool_fences, shard_choice::none, "services"},
     {post_lease, shard_choice::refused},
     {get_leases, shard_choice::refused},
     {renew_lease, shard_choice::refused},

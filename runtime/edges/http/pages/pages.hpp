@@ -121,6 +121,10 @@ handler resume_actors;
 /// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
 [[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,
                                                                 const std::string* actor);
+handler get_pools;
+/// `page_request::name` is "POOL/MESSAGE".
+handler post_pool_message;
+handler delete_pool_fences;
 handler post_node;
 handler replace_node;
 handler delete_node;

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How the handle of a pool converts its calls and their responses.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "quorate/actor_traits.hpp"
+#include "quorate/codec.hpp"
+#include "runtime/handle/handle_operation.hpp"
+
+#include <caf/typed_actor.hpp>
+
+#include <string>
+#include <vector>
+
+namespace quorate::detail {
+
+template <class Pool, class Message>
+inline constexpr bool is_idempotent = [] {
+  if constexpr (requires { typename Pool::idempotent; })
+    return is_among<Message>(typename Pool::idempotent{});
+  else
+    return false;
+}();
+
+template <class Pool, class Handle>
+struct pool_handle {
+  static_assert(sizeof(Pool) == 0,
+                "quorate: a pool's `handle` must be a caf::typed_actor whose signatures have one "
+                "message and at most one response, like caf::result<Pdf>(Render)");
+};
+
+template <class Pool, class... Responses, class... Messages>
+struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> {
+  template <class Response>
+  static message_or_failure decode([[maybe_unused]] const completed_request& done) {
+    if constexpr (std::is_void_v<Response>) {
+      return caf::message{};
+    } else {
+      auto value = decode_value<Response>(done.result);
+      return value ? message_or_failure{caf::make_message(std::move(*value))} : unreadable_result();
+    }
+  }
+
+  template <class Message>
+  static actor_request encode(const std::string& pool, const Message& message) {
+    static const auto name = message_name<Message>();
+    const auto key = message_key<Pool>(message);
+    return make_actor_request({pool, name, key, encode_value(message)}, false);
+  }
+
+  static std::vector<handle_operation> operations(const std::string& pool) {
+    return {{caf::type_id_v<Messages>,
+             [pool](const caf::message& m) { return encode(pool, m.get_as<Messages>(0)); },
+             &decode<Responses>, is_idempotent<Pool, Messages>}...};
+  }
+};
+
+}  // namespace quorate::detail

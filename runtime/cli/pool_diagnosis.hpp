@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The rules of `quorate doctor` for pools and singletons.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/cli/diagnosis.hpp"
+
+namespace quorate::cli {
+
+/// Sends GET /pools to one node whose metrics name a pool, and no request if there is none.
+[[nodiscard]] std::vector<finding> diagnose_pools(common settings, const std::vector<node_report>& reports);
+
+}  // namespace quorate::cli

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The tab "Pools": the instances and load of each pool and singleton, by node.
+// @ts-expect-error The build fetches this module.
+import {html, useEffect, useState} from "./preact-htm.js";
+import {Failed, Table} from "./controls.js";
+import {number} from "./format.js";
+import {ask} from "./node.js";
+
+/**
+ * @typedef {{name: string, reachable: boolean, draining: boolean, instances: number, running: number,
+ *            concurrency: number, load: number, completed: number, restarts: number, failures_in_a_row: number,
+ *            last_failure: string, token?: number}} Host
+ * @typedef {{name: string, singleton: boolean, balancer: string, waiting: number, nodes: Host[]}} Pool
+ */
+
+const pollMs = 1000;
+const head = ["Node", "State", "#Instances", "#Load", "#Capacity", "#Completed", "#Restarts", "Last failure"];
+
+/** @type {(pool: Pool, host: Host) => string} */
+function stateOf(pool, host) {
+  if (!host.reachable) return "unreachable";
+  if (host.draining) return "draining";
+  if (pool.singleton && host.token === undefined) return "standby";
+  if (host.running >= host.instances) return "running";
+  return host.failures_in_a_row > 0 ? "failing" : "starting";
+}
+
+/** @type {(pool: Pool, host: Host) => unknown} */
+function hostRow(pool, host) {
+  const state = stateOf(pool, host);
+  const figures = [host.load, host.running * host.concurrency, host.completed, host.restarts];
+  return html`<tr key=${host.name} data-host=${`${pool.name}/${host.name}`}>
+    <th scope="row" class="left">${host.name}</th>
+    <td class=${["unreachable", "failing"].includes(state) ? "left warn" : "left"}>${state}</td>
+    <td>${host.reachable ? `${number(host.running)} of ${number(host.instances)}` : "–"}</td>
+    ${figures.map(figure => html`<td>${host.reachable ? number(figure) : "–"}</td>`)}
+    <td class="left">${host.last_failure || "–"}</td>
+  </tr>`;
+}
+
+/** @param {{pools: Pool[]}} props */
+export const PoolTables = ({pools}) =>
+  pools.map(
+    pool => html`<section key=${pool.name}>
+      <h2>
+        ${pool.name}
+        <small> ${pool.singleton ? "singleton" : pool.balancer}, ${number(pool.waiting)} waiting at this node</small>
+      </h2>
+      <${Table} look="actors" head=${head} none="No node is selected for it.">
+        ${pool.nodes.map(host => hostRow(pool, host))}
+      <//>
+    </section>`,
+  );
+
+export function Pools() {
+  const [pools, setPools] = useState([]);
+  const [problem, setProblem] = useState("");
+  useEffect(() => {
+    let shown = true;
+    async function poll() {
+      try {
+        if (!document.hidden) setPools((await ask("/pools", {timeout: 3 * pollMs})).pools);
+        setProblem("");
+      } catch (error) {
+        setProblem(/** @type {Error} */ (error).message);
+      }
+      setTimeout(() => shown && poll(), pollMs);
+    }
+    poll();
+    return () => {
+      shown = false;
+    };
+  }, []);
+  return html`${problem && html`<${Failed} text=${problem} />`}<${PoolTables} pools=${pools} />`;
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/edges/http/pages/actor_messages.hpp"
+
+#include "actors/limits.hpp"
+#include "runtime/edges/http/http_options.hpp"
+#include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/json_body.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/machines/actor_host.hpp"
+#include "runtime/replicated/codec/json_codec.hpp"
+#include "runtime/replicated/codec/struct_json.hpp"
+
+namespace quorate::pages {
+
+namespace {
+
+constexpr std::size_t json_error_bytes_max = 300;
+
+/// Finds a message type by its full name, or by its name without the package if that is unique.
+const message_handler* find_message(const replicated_actor& actor, std::string_view name) {
+  if (const auto* exact = actor.find(name))
+    return exact;
+  const message_handler* found = nullptr;
+  for (const auto& handler : actor.handlers)
+    if (detail::names_type(name, handler.name)) {
+      if (found != nullptr)
+        return nullptr;
+      found = &handler;
+    }
+  return found;
+}
+
+std::variant<actor_request, http_answer>
+read_actor_request(const replicated_actor& actor, const message_handler& handler, std::string_view body) {
+  if (body.starts_with("\xEF\xBB\xBF"))
+    body.remove_prefix(3);
+  if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
+    body = "{}";
+  const auto document = parse_json_body(body);
+  if (document.is_discarded())
+    return body_error_answer(json_fault_of(body));
+  std::string message;
+  std::optional<std::string> key;
+  try {
+    message = handler.prototype != nullptr ? message_from_json(*handler.prototype, body)
+                                           : detail::struct_from_json(*handler.message_type, document);
+    key = handler.key_of ? handler.key_of(message) : std::nullopt;
+  } catch (const std::exception& e) {
+    return error_answer(http_error::wrong_field, "The body is not a valid " + handler.name + ": " +
+                                                     printable(e.what()).substr(0, json_error_bytes_max));
+  } catch (...) {
+    return error_answer(http_error::wrong_field,
+                        "The inspect function of " + handler.name + " refuses the body.");
+  }
+  if (key && key->size() > limits::actor_key_bytes_max)
+    return too_large_answer("key of the message", "actor_key_bytes_max", limits::actor_key_bytes_max);
+  auto request = make_actor_request({actor.name, handler.name, key, message}, handler.is_query);
+  if (request.key.size() + request.body.size() > limits::command_bytes_max)
+    return too_large_answer("encoded message", "command_bytes_max", limits::command_bytes_max);
+  return request;
+}
+
+}  // namespace
+
+std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
+  if (node.data != nullptr || !node.health)
+    return std::nullopt;
+  const auto health = node.health();
+  return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
+}
+
+bool is_json_callable(const message_handler& handler) {
+  return (handler.prototype != nullptr || handler.message_type != nullptr) &&
+         (has_json_form(handler.response_name) || handler.response_type != nullptr);
+}
+
+std::variant<const message_handler*, http_answer>
+find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name) {
+  const auto* handler = find_message(actor, message_name);
+  if (handler == nullptr)
+    return error_answer(http_error::not_found,
+                        "Unknown or ambiguous message " + in_quotes(message_name) + "; the " +
+                            std::string{kind} + " " + in_quotes(actor.name) +
+                            " handles: " + listed_names(std::span{actor.handlers}) + ".");
+  if (handler->is_internal)
+    return error_answer(http_error::invalid_command,
+                        "The message " + in_quotes(handler->name) +
+                            " is internal: only timers and other actors can send it.");
+  if (!is_json_callable(*handler))
+    return error_answer(http_error::invalid_command,
+                        "The message " + in_quotes(handler->name) +
+                            " or its response has no JSON form, so it can be sent only from C++. Give its "
+                            "type a default constructor and no const members.");
+  return handler;
+}
+
+std::optional<http_answer> read_json_message(const replicated_actor& actor, const message_handler& handler,
+                                             std::string_view body, own_request& call) {
+  auto read = read_actor_request(actor, handler, body);
+  if (auto* wrong = std::get_if<http_answer>(&read))
+    return std::move(*wrong);
+  auto& request = std::get<actor_request>(read);
+  call.request.key = std::move(request.key);
+  call.request.body = std::move(request.body);
+  call.answer = [name = handler.response_name, type = handler.response_type](std::string_view response) {
+    auto json = response_to_json(name, response, type);
+    return json ? http_answer{.body = std::move(*json)} : unreadable_answer();
+  };
+  return std::nullopt;
+}
+
+}  // namespace quorate::pages

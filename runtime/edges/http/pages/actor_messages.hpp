@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Converts the messages and responses of replicated actors and pools from and to JSON.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/wording.hpp"
+#include "runtime/edges/http/http_page.hpp"
+#include "runtime/replicated/actor_definition.hpp"
+
+namespace quorate::pages {
+
+/// A node that waits to join has no state machine yet. Its clients must try another node, not be told that the
+/// actor does not exist.
+[[nodiscard]] std::optional<http_answer> refusal_before_joining(const edge_backend& node);
+
+[[nodiscard]] bool is_json_callable(const message_handler& handler);
+
+/// Returns the handler of a message that clients may send as JSON, or the error. `kind` is "actor" or "pool".
+[[nodiscard]] std::variant<const message_handler*, http_answer>
+find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name);
+
+/// Sets the key and body of `call`, and the conversion of its response. Returns what is wrong with `body`.
+[[nodiscard]] std::optional<http_answer> read_json_message(const replicated_actor& actor,
+                                                           const message_handler& handler,
+                                                           std::string_view body, own_request& call);
+
+template <class Named>
+std::string listed_names(std::span<const Named> all) {
+  std::vector<std::string> names;
+  names.reserve(all.size());
+  for (const auto& one : all)
+    names.push_back(one.name);
+  return listed(names);
+}
+
+}  // namespace quorate::pages

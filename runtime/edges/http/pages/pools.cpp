@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The routes under /pools: the state of all pools, calls as JSON, and the fences of singletons.
+#include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/actor_messages.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/effects/effect_admin.hpp"
+#include "runtime/gateway/edge_backend.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/messages/pools.pb.h"
+#include "runtime/replicated/pool_interface.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace quorate::pages {
+
+namespace {
+
+constexpr duration pool_call_timeout = std::chrono::seconds{30};
+
+nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node) {
+  const auto& pool = node.pool();
+  nlohmann::ordered_json entry{{"name", node.name()},
+                               {"reachable", node.reachable()},
+                               {"draining", node.draining()},
+                               {"instances", pool.instances()},
+                               {"running", pool.running()},
+                               {"concurrency", pool.concurrency()},
+                               {"load", pool.load()},
+                               {"completed", pool.completed()},
+                               {"restarts", pool.restarts()},
+                               {"failures_in_a_row", pool.failures_in_a_row()},
+                               {"last_failure", pool.last_failure()}};
+  if (pool.lease() != 0)
+    entry["token"] = pool.lease();
+  return entry;
+}
+
+nlohmann::ordered_json pool_messages_json(const pool_interface& pool) {
+  auto messages = nlohmann::ordered_json::array();
+  for (const auto& handler : pool.messages.handlers)
+    messages.push_back({{"name", handler.name},
+                        {"response", handler.response_name},
+                        {"json", is_json_callable(handler)},
+                        {"idempotent", pool.is_idempotent(handler.name)}});
+  return messages;
+}
+
+http_answer pool_survey_answer(const data_backend& node, std::string_view body) {
+  pool_wire::Survey survey;
+  if (!survey.ParseFromArray(body.data(), static_cast<int>(body.size())))
+    return unreadable_answer();
+  nlohmann::ordered_json page{{"pools", nlohmann::ordered_json::array()}};
+  for (const auto& pool : survey.pools()) {
+    nlohmann::ordered_json entry{{"name", pool.name()},
+                                 {"singleton", pool.singleton()},
+                                 {"balancer", pool.balancer()},
+                                 {"waiting", pool.waiting()},
+                                 {"nodes", nlohmann::ordered_json::array()}};
+    if (const auto* own = node.find_pool(pool.name()))
+      entry["messages"] = pool_messages_json(*own);
+    for (const auto& one : pool.nodes())
+      entry["nodes"].push_back(pool_node_json(one));
+    page["pools"].push_back(std::move(entry));
+  }
+  // A failure's text is any bytes.
+  return {.body = page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+}
+
+http_answer reset_fences_answer(std::string_view body) {
+  effect_wire::Repaired result;
+  if (!result.ParseFromArray(body.data(), static_cast<int>(body.size())))
+    return unreadable_answer();
+  return {.body = R"({"count":)" + std::to_string(result.count()) + "}"};
+}
+
+}  // namespace
+
+page_result get_pools(const page_request&, const edge_backend& node) {
+  if (auto refusal = refusal_before_joining(node))
+    return std::move(*refusal);
+  if (node.data == nullptr)
+    return http_answer{.body = R"({"pools":[]})"};
+  own_request survey{{},
+                     [data = node.data](std::string_view body) { return pool_survey_answer(*data, body); }};
+  survey.request.kind = request_kind::read_local;
+  survey.request.for_pool = true;
+  return survey;
+}
+
+page_result post_pool_message(const page_request& asked, const edge_backend& node) {
+  if (auto refusal = refusal_before_joining(node))
+    return std::move(*refusal);
+  const auto slash = asked.name.find('/');
+  const auto name = asked.name.substr(0, slash);
+  const auto* pool = node.data == nullptr ? nullptr : node.data->find_pool(name);
+  if (pool == nullptr)
+    return error_answer(
+        http_error::not_found,
+        "Unknown pool " + in_quotes(name) + "; this node has: " +
+            quorate::listed(node.data == nullptr ? std::vector<std::string>{} : node.data->pool_names()) +
+            ".");
+  auto found = find_json_message(pool->messages, "pool", asked.name.substr(slash + 1));
+  if (auto* wrong = std::get_if<http_answer>(&found))
+    return std::move(*wrong);
+  // A client that sends a key believes that it may repeat the call.
+  if (!asked.fields.idempotency_key.empty())
+    return bad_parameter("A pool does not remember calls, so a repeated one would run again. Remove the "
+                         "Idempotency-Key; the call was not executed.");
+  const auto& handler = *std::get<const message_handler*>(found);
+  own_request call;
+  if (auto wrong = read_json_message(pool->messages, handler, asked.body, call))
+    return std::move(*wrong);
+  call.request.kind = request_kind::write;
+  call.request.timeout = pool_call_timeout;
+  call.request.for_pool = true;
+  call.request.is_idempotent = pool->is_idempotent(handler.name);
+  return call;
+}
+
+// The fences outlive their singleton, so the name need not be one of this program.
+page_result delete_pool_fences(const page_request& asked, const edge_backend& node) {
+  if (!is_pool_name(asked.name))
+    return error_answer(http_error::bad_path, in_quotes(asked.name) + " is not a valid name of a singleton.");
+  if (auto refusal = refuse_below_level(node, pools_level, "Resetting fences"))
+    return std::move(*refusal);
+  effect_wire::Request request;
+  request.mutable_repair()->set_action(effect_wire::Repair::RESET_FENCES);
+  request.mutable_repair()->set_name(std::string{asked.name});
+  own_request write{{}, reset_fences_answer};
+  write.request.kind = request_kind::write;
+  write.request.body = encode_effects_request(request);
+  return write;
+}
+
+}  // namespace quorate::pages

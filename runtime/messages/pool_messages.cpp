@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/messages/pool_messages.hpp"
+
+#include "actors/message_text.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+QUORATE_TEXT_OF(pool_results, std::to_string(m.list.size()) + (m.is_leaving ? " leaving" : ""))
+QUORATE_TEXT_OF(pool_submission, m.who.name + " " + std::to_string(m.calls.list.size()))
+QUORATE_TEXT_OF(admitted_calls, std::to_string(m.calls.list.size() - m.refusals.size()))
+QUORATE_TEXT_OF(survey_pools, "")
+QUORATE_TEXT_OF(drain_pools, "")
+QUORATE_TEXT_OF(service_drains, m.is_done ? "done" : "")
+
+std::uint32_t onward_timeout_ms(duration left) {
+  constexpr duration margin_max = std::chrono::milliseconds{200};
+  const auto ms = (left - std::min(margin_max, left / 20)) / std::chrono::milliseconds{1};
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, UINT32_MAX));
+}
+
+}  // namespace quorate

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages between the callers of pools and the node that routes for them.
+// Internal header: it may change in any release.
+#pragma once
+//
+//   client --pool_requests--> client_service --pool_submission--> router --admitted_calls--> pool_router
+//          <--pool_results--                 <-------------------pool_results----------------
+
+#include "actors/traffic.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+struct pool_request {
+  std::uint64_t id = 0;  ///< the client's own, or a gateway's token
+  std::uint32_t timeout_ms = 0;
+  bool is_idempotent = false;
+  payload body;  ///< as for a replicated actor
+};
+
+struct pool_requests {
+  std::uint64_t client = 0;  ///< 0: a gateway, whose calls have no order and get `client_replies`
+  /// From 1, and raised whenever the client moves on. A node that has returned a call returns all later ones of its round,
+  /// so that none overtakes it.
+  std::uint64_t round = 0;
+  bool stays = false;     ///< the client has no other node
+  bool has_left = false;  ///< it knows that the node is leaving, and has no open calls there
+  std::vector<pool_request> list = {};
+};
+
+struct pool_result {
+  std::uint64_t id = 0;
+  errc code = errc::ok;
+  bool is_returned = false;   ///< the call has not run, and another node may be able to route it
+  bool is_unordered = false;  ///< the pool is known to be no singleton
+  payload body = {};
+};
+
+struct pool_results {
+  static constexpr std::string_view name = "pool_results";
+  std::uint64_t client = 0;  ///< 0 with `is_leaving`: all
+  bool is_leaving = false;   ///< the node is about to stop
+  std::vector<pool_result> list = {};
+};
+QUORATE_LOCAL_MESSAGE(pool_results, client_service)
+
+/// The calls of an authenticated user, for the router to authorize.
+struct pool_submission {
+  static constexpr std::string_view name = "pool_submission";
+  principal who;
+  pool_requests calls;
+};
+QUORATE_LOCAL_MESSAGE(pool_submission, router)
+
+struct admitted_calls {
+  static constexpr std::string_view name = "admitted_calls";
+  std::string user;
+  pool_requests calls;
+  std::map<std::uint64_t, failure> refusals = {};  ///< by ID: the calls that were not admitted
+};
+QUORATE_LOCAL_MESSAGE(admitted_calls, pool_router)
+
+/// A gateway asks for a pool_wire::Survey.
+struct survey_pools {
+  static constexpr std::string_view name = "survey_pools";
+  token id;
+};
+QUORATE_LOCAL_MESSAGE(survey_pools, pool_router)
+
+/// The node is about to stop.
+struct drain_pools {
+  static constexpr std::string_view name = "drain_pools";
+};
+QUORATE_LOCAL_MESSAGE(drain_pools, pool_service)
+
+/// pool_service -> pool_router, at the beginning and the end of its drain.
+struct service_drains {
+  static constexpr std::string_view name = "service_drains";
+  bool is_done = false;
+};
+QUORATE_LOCAL_MESSAGE(service_drains, pool_router)
+
+template <class Inspector>
+bool inspect(Inspector& f, pool_request& x) {
+  return f.object(x).fields(f.field("id", x.id), f.field("timeout_ms", x.timeout_ms),
+                            f.field("is_idempotent", x.is_idempotent), f.field("body", x.body));
+}
+template <class Inspector>
+bool inspect(Inspector& f, pool_requests& x) {
+  return f.object(x).fields(f.field("client", x.client), f.field("round", x.round), f.field("stays", x.stays),
+                            f.field("has_left", x.has_left), f.field("list", x.list));
+}
+template <class Inspector>
+bool inspect(Inspector& f, pool_result& x) {
+  return f.object(x).fields(f.field("id", x.id), f.field("code", x.code),
+                            f.field("is_returned", x.is_returned), f.field("is_unordered", x.is_unordered),
+                            f.field("body", x.body));
+}
+template <class Inspector>
+bool inspect(Inspector& f, pool_results& x) {
+  return f.object(x).fields(f.field("client", x.client), f.field("is_leaving", x.is_leaving),
+                            f.field("list", x.list));
+}
+
+/// The timeout to pass on with a call that has this much time left. It is a little shorter, so that the next hop can still
+/// report that the call has not run.
+[[nodiscard]] std::uint32_t onward_timeout_ms(duration left);
+
+}  // namespace quorate
