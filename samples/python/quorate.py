@@ -14,6 +14,7 @@
     orders = cluster.actor("orders")              # a replicated actor
     orders.call("Status", {"order": "o1"})        # the response; see also call_and_wait
     orders.consume("mailer", ["Paid"], print)     # runs a worker
+    cluster.pool("renderer").call("Render", {})   # an instance's response
 
 A request that fails at one node is retried at the next. Writes carry an idempotency key, so none is executed
 twice.
@@ -45,7 +46,7 @@ import uuid
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from typing import Any
 
-__all__ = ["Actor", "Cluster", "Event", "Keyspace", "Lock", "LockLost", "Pending", "Refused",
+__all__ = ["Actor", "Cluster", "Event", "Keyspace", "Lock", "LockLost", "Pending", "Pool", "Refused",
            "UnknownOutcome", "Unreachable"]
 __version__ = "0.5.0"
 
@@ -61,7 +62,11 @@ _WORKER_RETRY_SECONDS = 0.25
 _WARNING_SECONDS = 60
 _CURSOR_SECONDS = 0.05  # The shortest time between two writes of a cursor.
 _BUSY_SECONDS = 10  # Workers share the shards that had an event within this time.
-_QUEUED_EVENTS_MAX = 64  # For each shard.
+_QUEUED_EVENTS_MAX = 64  # For each shard and thread.
+_JOBS_MAX = 1024  # A worker reads this many events beyond a shard's cursor.
+_SETTLING_SECONDS = 3  # After its share has changed, a worker expects more changes for this long.
+_WATCHERS_PER_SHARD = 4  # About this many workers ask for a shard whenever its lease could have ended.
+_POOL_IDLE_SECONDS = 1  # A node might close an older connection just as a call is sent on it.
 _LEASE_MARGIN = 0.2  # The fraction of the TTL that a holder has left to stop its work.
 # Stream errors that another node would repeat, with their HTTP status.
 _FINAL_STREAM_ERRORS = {"invalid_command": 400, "unauthenticated": 401, "forbidden": 403, "compacted": 410,
@@ -70,6 +75,8 @@ _FINAL_STREAM_ERRORS = {"invalid_command": 400, "unauthenticated": 401, "forbidd
 # The cluster stores these results under the idempotency key, so they also hold for earlier attempts.
 _STORED_ERRORS = {"invalid_command", "no_such_key", "no_such_lease", "lease_exists", "compacted",
                   "precondition_failed", "future_revision", "idempotency_mismatch", "cross_shard"}
+# With the status 429 or 503, these say that a call of a pool was not executed.
+_NOT_EXECUTED = {"no_quorum", "overloaded", "no_instance", "shutting_down", "moved", "not_founded"}
 
 
 class Refused(Exception):
@@ -602,6 +609,14 @@ class Cluster(_Store):
         """Returns a handle without contacting the cluster. It uses the keyspace of the actor's class."""
         return Actor(self, name)
 
+    def pool(self, name: str, timeout: float = 30.0) -> Pool:
+        """Returns a handle without contacting the cluster. Each call may take `timeout` seconds."""
+        return Pool(self, name, timeout)
+
+    def pools(self) -> list[dict[str, Any]]:
+        """Describes all pools and singletons, as GET /pools does."""
+        return list(self._json("GET", "/pools")["pools"])
+
     def keyspace(self, name: str) -> Keyspace:
         """Returns a handle without contacting the cluster."""
         return Keyspace(self, name)
@@ -905,13 +920,93 @@ def _event_types(types: str | Iterable[str]) -> list[str]:
     return names
 
 
-def _read_events(cluster: Cluster, path: str,
-                 deadline: float = math.inf) -> Generator[tuple[int, Event | None], None, None]:
+def _read_events(cluster: Cluster, path: str, deadline: float = math.inf,
+                 consumer: str | None = None) -> Generator[tuple[int, Event | None], None, None]:
     """Yields positions and events from one node. A position without an event only reports progress."""
     with contextlib.closing(cluster._stream(path, deadline)) as stream:
         for item in stream:
             data = _stream_data(item)
+            if consumer and "retried" in item:
+                retried = json.loads(item["retried"])
+                data = retried if retried.get("consumer") == consumer else None
             yield int(item.get("id") or 0), _event_from(data) if data else None
+
+
+class Pool:
+    """A pool or a singleton. It uses its cluster's connection and thread."""
+
+    def __init__(self, cluster: Cluster, name: str, timeout: float = 30.0) -> None:
+        if not 0.001 <= timeout <= 86_400:
+            raise ValueError(f"the timeout of a pool is {timeout} s; it must be from 1 ms to 24 hours")
+        self.name, self.timeout = name, timeout
+        self._cluster, self._used_at = cluster, -math.inf
+
+    def call(self, message: str, body: Any = None) -> Any:
+        """Returns the response of an instance. A handler's rejection raises Refused.
+
+        The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated first.
+        """
+        path = f"/pools/{_quote(self.name)}/{_quote(message)}"
+        payload = json.dumps({} if body is None else body).encode()
+        try:
+            return self._run_once(path, payload)
+        except UnknownOutcome as doubt:
+            if not self._is_idempotent(message):
+                raise
+            try:
+                return self._run_once(path, payload)
+            except (Refused, Unreachable) as failure:
+                raise UnknownOutcome(f"{doubt}; its repetition failed: {failure}") from None
+
+    def _is_idempotent(self, message: str) -> bool:
+        try:
+            messages = [one for pool in self._cluster.pools() if pool["name"] == self.name
+                        for one in pool["messages"]]
+        except (Refused, Unreachable):
+            return False
+        named = ([one for one in messages if one["name"] == message] or
+                 [one for one in messages if _short_name(one["name"]) == message])
+        return len(named) == 1 and named[0].get("idempotent") is True
+
+    def _run_once(self, path: str, payload: bytes) -> Any:
+        """Tries one node after another, for as long as the call was certainly not executed."""
+        cluster, began = self._cluster, time.monotonic()
+        if began - self._used_at > _POOL_IDLE_SECONDS:
+            cluster.close()
+        reasons: dict[str, str] = {}
+        rejected_by: set[str] = set()
+        while True:
+            node, in_doubt = cluster.nodes[cluster.at], False
+            try:
+                connection = cluster._connect()
+                left = max(self.timeout - (time.monotonic() - began), 0.001)
+                connection.sock.settimeout(left + 1)  # The node reports its own timeout first.
+                in_doubt, target = True, f"{path}?timeout_ms={round(left * 1000)}"
+                response = cluster._send(connection, "POST", target, payload, {})
+                status, content = response.status, response.read()
+            except (OSError, http.client.HTTPException) as failure:
+                rejection = _tls_rejection(failure)
+                reasons[node] = rejection or f"{type(failure).__name__}: {failure}"
+                if rejection:
+                    in_doubt = False
+                    rejected_by.add(node)
+            except BaseException:
+                cluster.close()  # The response would be mistaken for that of the next request.
+                raise
+            else:
+                self._used_at, error = time.monotonic(), _error_in(status, content)
+                if status < 500 and status != 429:
+                    return cluster._parse((status, response.headers, content), True)
+                reasons[node] = error["message"]
+                in_doubt = status not in (429, 503) or error.get("error") not in _NOT_EXECUTED
+            cluster._next()
+            if in_doubt:
+                raise UnknownOutcome(f"the call may have been executed; {node}: {reasons[node]}")
+            is_late = time.monotonic() - began >= min(self.timeout, cluster.patience)
+            if is_late or rejected_by.issuperset(cluster.nodes):
+                details = "; ".join(f"{node}: {reason}" for node, reason in reasons.items())
+                raise Unreachable(f"no node served the call; {details}")
+            time.sleep(0.02)
 
 
 class Actor:
@@ -1003,7 +1098,7 @@ class Actor:
 
     def consume(self, consumer: str, types: str | Iterable[str], handler: Callable[[Event], object], *,
                 start: str = "oldest", stop: threading.Event | None = None, worker: str | None = None,
-                handler_timeout: float = 300.0) -> None:
+                handler_timeout: float = 300.0, concurrency: int = 1, attempts_max: int = 0) -> None:
         """Runs a worker: calls `handler` on this thread, at least once for each event of these types.
 
         Each shard's events come in order. One whose handler raises an Exception is logged and repeated.
@@ -1014,38 +1109,67 @@ class Actor:
         stop: Once it is set, the call returns after the current event.
         worker: A name that no other running worker has. A restart then need not wait for its old leases.
         handler_timeout: Seconds spent on one event after which other workers may take over.
+        concurrency: Above 1, this many threads call `handler`, and only events with one key stay in order.
+        attempts_max: An event becomes a dead letter after this many attempts. 0: it is repeated for ever.
         """
+        if not isinstance(concurrency, int) or not 1 <= concurrency <= _JOBS_MAX:
+            raise ValueError(f"concurrency is {concurrency!r}; it must be an integer from 1 to {_JOBS_MAX}")
+        if not isinstance(attempts_max, int) or not 0 <= attempts_max < 2**32:
+            raise ValueError(f"attempts_max is {attempts_max!r}; it must be a number of attempts, or 0")
+        if not handler_timeout >= 0:
+            raise ValueError(f"handler_timeout is {handler_timeout!r}; it must be a number of seconds")
         if not callable(handler):
             raise TypeError(f"the handler must be a function that takes an Event, not {handler!r}")
         parameters = {"consumer": consumer, "types": ",".join(_event_types(types)), "start": start,
                       "worker": worker or str(uuid.uuid4())}
         self._look_up()
-        _Worker(self, parameters, handler_timeout).run(handler, stop or threading.Event())
+        _Worker(self, parameters, handler_timeout, concurrency, attempts_max).run(
+            handler, stop or threading.Event())
+
+
+@dataclasses.dataclass(eq=False)
+class _Job:
+    """A position in a shard's stream. Without an event, nothing is left to do for the handler."""
+
+    position: int
+    event: Event | None
+    finished: bool = False  # Whether a handler has succeeded.
+    attempts: int = 0
+    stored_attempts: int = 0
+    interrupted: bool = False  # Whether an earlier holder has begun the latest attempt.
+    reason: str | None = None  # Why it must be set aside.
+    retry_at: float = 0
+    retry_pause: float = 0
+    gives_up_at: float = math.inf  # While it keeps failing.
+    stuck_at: float = math.inf  # While it is open.
 
 
 class _Worker:
     """Hands the events of all shards to one handler. `mutex` guards its state and that of its lanes."""
 
-    def __init__(self, actor: Actor, parameters: dict[str, str], handler_timeout: float) -> None:
+    def __init__(self, actor: Actor, parameters: dict[str, str], handler_timeout: float, concurrency: int,
+                 attempts_max: int) -> None:
         self.actor, self.parameters, self.handler_timeout = actor, parameters, handler_timeout
+        self.concurrency, self.attempts_max = concurrency, attempts_max
         self.mutex = threading.Lock()
         self.changed = threading.Condition(self.mutex)
         self.lanes: collections.deque[_Lane] = collections.deque()
         self.types: list[str] = []
-        self.current: _Lane | None = None  # The lane whose event is being handled.
-        self.stuck_at = math.inf  # No lease is renewed after this, until the handler returns.
-        self.failure: Exception | None = None
+        self.settled_at = -math.inf
+        self.failure: BaseException | None = None
         self.ended = False
 
     def run(self, handler: Callable[[Event], object], stop: threading.Event) -> None:
         self._open_lanes()
         threads = [threading.Thread(target=lane.keep_lease, daemon=True) for lane in self.lanes]
-        for thread in threads:
+        helpers = [threading.Thread(target=self._work, args=(handler, stop), daemon=True)
+                   for _ in range(self.concurrency - 1)]
+        for thread in threads + helpers:
             thread.start()
         try:
-            while not stop.is_set():
-                if work := self._take():
-                    self._handle(handler, *work)
+            self._work(handler, stop)
+            for thread in helpers:
+                thread.join()
         finally:
             with self.mutex:
                 self.ended = True
@@ -1053,6 +1177,16 @@ class _Worker:
                     lane.changed.notify_all()
             for thread in threads:
                 thread.join()
+        if self.failure:
+            raise self.failure
+
+    def _work(self, handler: Callable[[Event], object], stop: threading.Event) -> None:
+        try:
+            while not (stop.is_set() or self.ended or self.failure):
+                if work := self._take():
+                    self._handle(handler, *work)
+        except BaseException as failure:
+            self.failure = failure  # `run` raises it once the other threads have finished their events.
 
     def _open_lanes(self) -> None:
         """Learns the number of shards from the first one that responds."""
@@ -1075,99 +1209,191 @@ class _Worker:
                         raise
                     attempt += 1
                     time.sleep(0.05)
+        if self.attempts_max and "jobs" not in grant:
+            message = "attempts_max needs feature level 8; upgrade all nodes and raise the level"
+            raise Refused(400, {"error": "not_spoken", "message": message})
         self.types = grant["types"]
         if self.parameters["start"] == "newest":
             # A shard that is reached later must not skip the events that it publishes until then.
             self.parameters["start"] = str(grant["time_ms"] * 1000)
         self.lanes.extend(_Lane(self, own._copy(), number) for number in range(grant["shards"]))
 
-    def request(self, cluster: Cluster, method: str, parameters: Mapping[str, object]) -> Any:
+    def request(self, cluster: Cluster, method: str, parameters: Mapping[str, object],
+                report: Mapping[str, object] | None = None) -> Any:
         """A request for a lease is safe to repeat, so it does not use up an idempotency key."""
         path = self.actor._path("lease", {**self.parameters, **parameters})
         for _ in cluster.nodes:
-            response = cluster._ask(method, path, None, {}, False)
+            response = cluster._ask(method, path, json.dumps(report) if report else None, {}, False)
             if response[0] != 405:  # A node of 0.3.0 takes "lease" for the name of a message.
                 return cluster._parse(response, False)
             cluster._next()
         raise Unreachable("the nodes that respond do not support workers over HTTP; upgrade them")
 
-    def _take(self) -> tuple[_Lane, Event] | None:
+    def _take(self) -> tuple[_Lane, _Job, Event] | None:
         with self.mutex:
-            if self.failure:
-                raise self.failure
             for _ in range(len(self.lanes)):
                 self.lanes.rotate()
-                if event := self.lanes[0].begin_event():
-                    self.current, self.stuck_at = self.lanes[0], _lease_clock() + self.handler_timeout
-                    return self.current, event
+                lane = self.lanes[0]
+                if job := lane.next_job():
+                    event = lane.begin(job)
+                    return (lane, job, event) if event else None
             self.changed.wait(_WORKER_POLL_SECONDS)
             return None
 
-    def _handle(self, handler: Callable[[Event], object], lane: _Lane, event: Event) -> None:
-        result, succeeded = None, True
+    def _handle(self, handler: Callable[[Event], object], lane: _Lane, job: _Job, event: Event) -> None:
+        result, reason = None, None
         try:
             result = handler(event)
-        except Exception:
-            succeeded = False
-            _log.exception("quorate: the handler failed for the event %s, which will be repeated", event.id)
+        except Exception as failure:
+            reason = f"{type(failure).__name__}: {failure}".encode(errors="replace").decode()[:250]
+            fate = "set aside" if 0 < self.attempts_max <= job.attempts else "repeated"
+            _log.exception("quorate: the handler failed for the event %s, which will be %s", event.id, fate)
         if isinstance(result, Coroutine):
             result.close()
             raise TypeError("the handler is a coroutine: pass lambda event: asyncio.run(handler(event))")
         with self.mutex:
-            self.current, self.stuck_at = None, math.inf
-            lane.end_event(event, succeeded)
+            lane.end(job, reason)
+            self.changed.notify()
+
+    def is_stuck(self, lane: _Lane) -> bool:
+        """Whether one of the lane's events is overdue, or that of every thread. Its lease then runs out."""
+        now = _lease_clock()
+        overdue = [one for one in self.lanes for job in one.open if job.stuck_at <= now]
+        return lane in overdue or len(overdue) >= self.concurrency
+
+    def shares(self) -> tuple[int, collections.Counter[str]]:
+        """Returns the number of busy shards of this worker, and of each other one."""
+        busy = [one for one in self.lanes if one.queue or _lease_clock() - one.active_at < _BUSY_SECONDS]
+        others = collections.Counter(one.owner for one in busy if one.owner and not one.mine)
+        return sum(one.mine for one in busy), others
+
+    def is_settled(self) -> bool:
+        """Whether this worker has its share of the shards, and has had it for a while."""
+        mine, others = self.shares()
+        return _lease_clock() >= self.settled_at and max(others.values(), default=0) < mine + 2
 
     def deserves(self, lane: _Lane) -> bool:
         """Whether the lane's owner has at least two busy shards more than this worker."""
-        busy = [one for one in self.lanes if one.queue or _lease_clock() - one.active_at < _BUSY_SECONDS]
-        theirs = sum(not one.mine and one.owner == lane.owner for one in busy)
-        return bool(lane.owner) and not lane.mine and theirs >= sum(one.mine for one in busy) + 2
+        mine, others = self.shares()
+        return not lane.mine and _lease_clock() - lane.granted_at < 2 and others[lane.owner] >= mine + 2
+
+    def leases_unwatched(self, lane: _Lane) -> int:
+        """For how many leases this worker leaves it to others to notice that the lane's holder has gone."""
+        mine, others = self.shares()
+        own = max((one.owner for one in self.lanes if one.mine), default="")
+        stride = math.ceil((len(others) + 1) / _WATCHERS_PER_SHARD)
+        rank = sum(other < own for other in others)
+        return stride - 1 if mine and (rank + lane.shard) % stride else 0
 
 
 class _Lane:
     """One shard of a worker. One thread keeps its lease and cursor, and another reads its events.
 
-    Invariant: every event up to `done` was handled, by this worker or by another.
+    Invariant: every event up to `done` was handled or set aside, by this worker or by another.
     """
 
     def __init__(self, worker: _Worker, cluster: Cluster, shard: int) -> None:
         self.worker, self.cluster, self.shard = worker, cluster, shard
         self.changed = threading.Condition(worker.mutex)
-        self.queue: collections.deque[tuple[int, Event | None]] = collections.deque()
+        self.queue: collections.deque[_Job] = collections.deque()
+        self.open: list[_Job] = []  # The jobs that a thread has taken. The queue may have dropped them.
+        self.inherited: dict[int, Mapping[str, Any]] = {}  # What earlier holders have stored, by position.
         self.stream: Cluster | None = None  # The client that fills the queue. An earlier one is ignored.
         self.failed_node: int | None = None  # The node at which the stream has just failed.
         self.done = self.cursor = self.epoch = 0
-        self.rewound = False  # Whether `done` has decreased since the current event began.
         self.owner, self.mine, self.hand_over = "", False, False
-        self.valid_until = self.renew_at = self.claim_at = self.retry_at = self.retry_pause = 0.0
-        self.active_at = self.warned_at = -math.inf
-        self.gives_up_at = math.inf  # On an event that keeps failing.
+        self.gives_way = False  # Whether it leaves an event that keeps failing to other workers.
+        self.valid_until = self.renew_at = self.claim_at = self.retry_claim_at = self.standby_until = 0.0
+        self.active_at = self.warned_at = self.granted_at = -math.inf
 
-    def begin_event(self) -> Event | None:
-        while self.queue and not self.hand_over and self.retry_at <= _lease_clock() < self.valid_until:
-            position, event = self.queue[0]
-            if event:
-                self.rewound = False
-                return dataclasses.replace(event, body=copy.deepcopy(event.body), epoch=self.epoch)
-            self._advance(position)
+    def _may_begin(self) -> bool:
+        return _lease_clock() < self.valid_until and not (self.hand_over or self.gives_way)
+
+    def next_job(self) -> _Job | None:
+        """Returns the oldest job that may begin. One that waits to be repeated keeps its place."""
+        if not self._may_begin() or any(job not in self.queue for job in self.open):
+            return None
+        self._inherit()
+        keys, limit = set(), self.worker.concurrency
+        free = limit - sum(job.event is not None and (job in self.open or job.retry_pause > 0)
+                           for job in self.queue)
+        for job in self.queue:
+            if not job.event or job.event.key in keys:
+                continue
+            is_due = job not in self.open and job.retry_at <= _lease_clock()
+            if is_due and (free > 0 or job.retry_pause) and not self._is_second_suspect(job):
+                return job
+            if limit == 1:
+                break
+            if job.event.key is not None:
+                keys.add(job.event.key)
         return None
 
-    def end_event(self, event: Event, succeeded: bool) -> None:
+    def _is_second_suspect(self, job: _Job) -> bool:
+        """Last attempts after a worker's end run one at a time: one of them may end this worker too."""
+        last = self.worker.attempts_max
+        return job.interrupted and job.attempts + 1 == last and any(
+            other.interrupted and other.attempts == last for lane in self.worker.lanes for other in lane.open)
+
+    def _inherit(self) -> None:
+        for job in self.queue if self.inherited else ():
+            if job.event and job not in self.open and (state := self.inherited.pop(job.position, None)):
+                job.attempts = job.stored_attempts = state.get("attempts", 0)
+                job.interrupted = job.attempts > 0
+                if state.get("finished"):
+                    job.event, job.finished = None, True
+                elif 0 < self.worker.attempts_max <= job.attempts:
+                    job.event, job.reason = None, "its worker stopped or lost the shard in the last attempt"
+                self.changed.notify_all()
+        self._advance(self.done)
+
+    def begin(self, job: _Job) -> Event | None:
+        """Waits until the attempt is stored, if attempts are counted. Returns None if it may not begin."""
+        self.open.append(job)
+        job.attempts += 1
+        if self.worker.attempts_max:
+            self.changed.notify_all()
+        while self._is_unstored(job) and self._may_begin() and job in self.queue:
+            self.changed.wait(_WORKER_POLL_SECONDS)
+        if not job.event or not self._may_begin() or job not in self.queue:
+            self.open.remove(job)
+            job.attempts -= 1
+            self.changed.notify_all()
+            return None
+        job.stuck_at = _lease_clock() + self.worker.handler_timeout
+        return dataclasses.replace(job.event, body=copy.deepcopy(job.event.body), epoch=self.epoch)
+
+    def _is_unstored(self, job: _Job) -> bool:
+        return self.worker.attempts_max > 0 and job.stored_attempts < job.attempts
+
+    def end(self, job: _Job, reason: str | None) -> None:
+        """Ends an attempt, which has failed if there is a reason."""
         now = _lease_clock()
-        if not succeeded:
-            self.retry_pause = min(max(2 * self.retry_pause, 0.1), 10)
-            self.retry_at = now + self.retry_pause
-            self.gives_up_at = min(self.gives_up_at, now + self.worker.handler_timeout)
-        elif not self.rewound:
-            self._advance(event.position)
+        self.open.remove(job)
+        job.stuck_at, job.interrupted = math.inf, False
+        if reason is None:
+            job.event, job.finished = None, True
+            if job not in self.queue:
+                self.inherited[job.position] = {"position": job.position, "finished": True}
+        elif 0 < self.worker.attempts_max <= job.attempts:
+            job.event, job.reason = None, reason
+        else:
+            job.retry_pause = min(max(2 * job.retry_pause, 0.1), 10)
+            job.retry_at = now + job.retry_pause
+            job.gives_up_at = min(job.gives_up_at, now + self.worker.handler_timeout)
+            if now >= job.gives_up_at and not self.worker.attempts_max:
+                self.gives_way, job.gives_up_at = True, math.inf
+        self._advance(self.done)
         self.changed.notify_all()
 
     def _advance(self, position: int) -> None:
+        """Moves `done` to `position`, and on over the jobs that are finished."""
+        while self.queue and (self.queue[0].position <= position or
+                              not (self.queue[0].event or self.queue[0].reason)):
+            position = max(position, self.queue.popleft().position)
         if position > self.done:
             self.done, self.active_at = position, _lease_clock()
-            self.retry_at, self.retry_pause, self.gives_up_at = 0, 0, math.inf
-            while self.queue and self.queue[0][0] <= position:
-                self.queue.popleft()
+            self.inherited = {at: state for at, state in self.inherited.items() if at > position}
             self.changed.notify_all()
 
     def keep_lease(self) -> None:
@@ -1180,43 +1406,75 @@ class _Lane:
             # If this fails, the lease expires.
             with contextlib.suppress(Refused, Unreachable):
                 if self.epoch or self.mine:
-                    self.valid_until, self.cluster.patience = 0, self.cluster.timeout
-                    self.worker.request(self.cluster, "DELETE", self._progress() | {"start": None})
+                    with self.changed:
+                        self.valid_until, self.cluster.patience = 0, self.cluster.timeout
+                        progress = self._progress(releases=True)
+                    self.worker.request(self.cluster, "DELETE", *progress)
 
-    def _progress(self) -> dict[str, Any]:
-        return {"shard": self.shard, "epoch": self.epoch, "done": self.done}
+    def _to_set_aside(self) -> _Job | None:
+        return self.queue[0] if self.epoch and self.queue and self.queue[0].reason else None
+
+    def _progress(self, releases: bool) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Returns the parameters and the body of a request. A release also names the finished jobs."""
+        parameters: dict[str, Any] = {"shard": self.shard, "epoch": self.epoch, "done": self.done}
+        jobs = dict(self.inherited)
+        for job in self.queue:
+            if job.finished and releases:
+                jobs[job.position] = {"position": job.position, "finished": True}
+            elif job.attempts and not job.finished and self.worker.attempts_max:
+                jobs[job.position] = {"position": job.position, "attempts": job.attempts}
+        report: dict[str, Any] = {"jobs": [jobs[position] for position in sorted(jobs)[:_JOBS_MAX]]}
+        if failed := self._to_set_aside():
+            parameters["done"], report["set_aside"] = failed.position, failed.reason
+        return parameters | ({"start": None} if releases else {}), report
 
     def _must_release(self) -> bool:
-        return (self.hand_over or _lease_clock() >= self.gives_up_at) and self.worker.current is not self
+        return (self.hand_over or self.gives_way) and not self.open and not self._to_set_aside()
+
+    def _claim_due(self, now: float) -> float:
+        """Returns the time of the next claim, or at which to ask again."""
+        if self._to_set_aside() or any(map(self._is_unstored, self.open)):
+            return self.retry_claim_at
+        if self.done != self.cursor or not self.stream or self._must_release():
+            return self.claim_at
+        if not (self.queue or self.open):
+            return math.inf
+        if self.epoch:
+            return max(self.claim_at, self.renew_at)
+        if self.mine or now < self.claim_at or now >= self.standby_until or not self.worker.is_settled():
+            return self.claim_at
+        return min(self.standby_until, now + 1)
 
     def _await_claim(self) -> bool:
         """An idle lane sends nothing, so that its shard can sleep. Returns False at the worker's end."""
         with self.changed:
             while not self.worker.ended:
                 now = _lease_clock()
-                urgent = self.done != self.cursor or not self.stream or self._must_release()
-                due = self.claim_at if urgent else max(self.claim_at, self.renew_at)
-                if not (urgent or self.queue or self.worker.current is self):
+                due = self._claim_due(now)
+                if due == math.inf:
                     self.changed.wait()
-                elif due <= now < self.worker.stuck_at:
+                elif due <= now and not self.worker.is_stuck(self):
                     return True
                 else:
                     self.changed.wait(due - now if due > now else _WORKER_POLL_SECONDS)
             return False
 
     def _claim(self) -> None:
-        """Stores the cursor, and takes, renews or releases the lease."""
+        """Stores the progress, and takes, renews or releases the lease."""
         with self.changed:
             if self.failed_node == self.cluster.at:
                 self.cluster._next()
             self.failed_node = None
-            sent, sent_at, releases = self._progress(), _lease_clock(), self._must_release()
+            sent_at, releases = _lease_clock(), self._must_release()
+            sent, report = self._progress(releases)
+            attempts = [(job, job.attempts) for job in self.queue if job.attempts]
             if releases:
-                sent["start"], self.valid_until = None, 0
+                self.valid_until = 0
             elif self.worker.deserves(self):
                 sent["take_over"], self.mine = "true", True
+                self.worker.settled_at = sent_at + _SETTLING_SECONDS
         try:
-            grant = self.worker.request(self.cluster, "DELETE" if releases else "PUT", sent)
+            grant = self.worker.request(self.cluster, "DELETE" if releases else "PUT", sent, report)
         except (Refused, Unreachable) as failure:
             if isinstance(failure, Refused):
                 if failure.status in (401, 403, 412):
@@ -1229,31 +1487,62 @@ class _Lane:
             message = f"the keyspace was created again with {grant['shards']} shards; call consume again"
             raise Refused(404, {"error": "no_such_keyspace", "message": message})
         with self.changed:
-            self._accept(grant, sent["done"], sent_at)
-            if releases and sent_at >= self.gives_up_at:
-                self.gives_up_at, self.claim_at = math.inf, _lease_clock() + _BUSY_SECONDS
+            for job, count in attempts if grant["epoch"] == self.epoch != 0 else ():
+                job.stored_attempts = count
+            self._accept(grant, sent["done"])
+            self._plan(grant["lease_ms"] / 1000, sent_at)
+            self.changed.notify_all()
             self.worker.changed.notify()
 
-    def _accept(self, grant: Mapping[str, Any], sent_done: int, sent_at: float) -> None:
+    def _accept(self, grant: Mapping[str, Any], sent_done: int) -> None:
         # The cursor stays behind if the lease was lost, or the group was restored.
         continues = grant["epoch"] == self.epoch != 0 and grant["cursor"] >= sent_done
+        if grant["mine"] != self.mine:
+            self.worker.settled_at = _lease_clock() + _SETTLING_SECONDS
         self.epoch, self.cursor = grant["epoch"], grant["cursor"]
         self.owner, self.mine, self.hand_over = grant["owner"], grant["mine"], grant["hand_over"]
         if not continues and self.cursor < self.done:
-            self.done, self.rewound, self.stream = self.cursor, True, None
+            self.done, self.stream = self.cursor, None
         elif not self.done and not self.stream:
             self.done = self.cursor
-        self._advance(self.cursor)
-        lease = grant["lease_ms"] / 1000 if self.epoch else 0
-        self.renew_at = sent_at + lease * _LEASE_MARGIN
-        self.valid_until = sent_at + lease * (1 - _LEASE_MARGIN)
-        self.claim_at = _lease_clock() + (_CURSOR_SECONDS if self.epoch else 0.25 if self.mine else 1)
         # The stream follows the lease to another node, because a frozen node does not end it.
-        if not self.stream or self.stream.at != self.cluster.at:
-            self.queue.clear()
+        needs_stream = not self.stream or self.stream.at != self.cluster.at
+        if not continues:
+            self.inherited = {state["position"]: state for state in grant.get("jobs", ())}
+            if needs_stream:
+                self.queue.clear()
+        self._advance(self.cursor)
+        if needs_stream:
             self.stream = self.cluster._copy()
-            self.changed.notify_all()
-            threading.Thread(target=self._read, args=(self.stream, self.done), daemon=True).start()
+            last = self.queue[-1].position if self.queue else self.done
+            threading.Thread(target=self._read, args=(self.stream, last), daemon=True).start()
+
+    def _plan(self, lease: float, sent_at: float) -> None:
+        """Sets the times of the next requests. The lease, whoever holds it, lasts `lease` more seconds."""
+        now = self.granted_at = _lease_clock()
+        if self.epoch:
+            self.renew_at = sent_at + lease * _LEASE_MARGIN
+            self.valid_until = sent_at + lease * (1 - _LEASE_MARGIN)
+            self.claim_at = now + _CURSOR_SECONDS
+            return
+        is_next = self.mine and now < self.worker.settled_at
+        self.claim_at = now + (_BUSY_SECONDS if self.gives_way else 0.25 if is_next else 1)
+        self.standby_until = now + lease + self.worker.leases_unwatched(self) * _BUSY_SECONDS
+        self.valid_until, self.gives_way = 0, False
+
+    def _has_room(self) -> bool:
+        limit = _QUEUED_EVENTS_MAX * self.worker.concurrency
+        return len(self.queue) < min(limit, _JOBS_MAX)
+
+    def _enqueue(self, position: int, event: Event | None) -> None:
+        if event and event.type in self.worker.types:
+            self.queue.append(_Job(position, event))
+        elif self.queue and not (self.queue[-1].event or self.queue[-1].reason or self.queue[-1].finished):
+            self.queue[-1].position = position
+        else:
+            self.queue.append(_Job(position, None))
+        self.changed.notify_all()
+        self.worker.changed.notify()
 
     def _read(self, stream: Cluster, last: int) -> None:
         def is_obsolete() -> bool:
@@ -1261,19 +1550,17 @@ class _Lane:
 
         reason: object = "the stream ended"
         path = self.worker.actor._path("events", {"shard": self.shard, "from": last + 1})
+        events = _read_events(stream, path, math.inf, self.worker.parameters["consumer"])
         try:
-            with stream, contextlib.closing(_read_events(stream, path)) as events:
+            with stream, contextlib.closing(events):
                 for position, event in events:
                     with self.changed:
-                        self.changed.wait_for(lambda: is_obsolete() or len(self.queue) < _QUEUED_EVENTS_MAX)
+                        self.changed.wait_for(lambda: is_obsolete() or self._has_room())
                         if is_obsolete():
                             return
                         if position > max(last, self.done):
                             last = position
-                            wanted = event and event.type in self.worker.types
-                            self.queue.append((position, event if wanted else None))
-                            self.changed.notify_all()
-                            self.worker.changed.notify()
+                            self._enqueue(position, event)
         except Exception as failure:
             reason = failure  # The next request for the lease shows whether it is final.
         with self.changed:
@@ -1283,7 +1570,8 @@ class _Lane:
 
     def _pause_after(self, failure: object) -> None:
         now = _lease_clock()
-        self.claim_at = max(self.claim_at, now + _WORKER_RETRY_SECONDS)
+        self.retry_claim_at = now + _WORKER_RETRY_SECONDS
+        self.claim_at = max(self.claim_at, self.retry_claim_at)
         self.changed.notify_all()
         if now - self.warned_at > _WARNING_SECONDS:
             self.warned_at = now
