@@ -252,6 +252,16 @@ groups:
       summary: "A message or event of the actor {{ $labels.actor }} has waited for {{ $value | humanizeDuration }}."
       runbook: docs/monitoring.md#quorateactorsdelayed
 
+  # Pools and singletons
+  - alert: QuoratePoolDown
+    # The second term remains when all nodes of the pool are gone.
+    expr: sum by (cluster, pool) (quorate_pool_instances_running or 0 * quorate_pool_calls_waiting) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "The pool {{ $labels.pool }} has no running instance."
+      runbook: docs/monitoring.md#quoratepooldown
+
   # Security
   - alert: QuorateCertificateExpires
     expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

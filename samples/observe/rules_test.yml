@@ -307,6 +307,19 @@ tests:
     - exp_labels: {severity: warning, cluster: demo, actor: orders}
       exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/monitoring.md#quorateactorsdelayed}
 
+- name: a singleton that moves, and then stops
+  interval: 1m
+  input_series:
+  - {series: 'quorate_pool_instances_running{cluster="demo",instance="n1",pool="billing"}', values: '1x4 0x30'}
+  - {series: 'quorate_pool_instances_running{cluster="demo",instance="n2",pool="billing"}', values: '0x4 1x10 0x20'}
+  alert_rule_test:
+  - {eval_time: 14m, alertname: QuoratePoolDown, exp_alerts: []}
+  - eval_time: 25m
+    alertname: QuoratePoolDown
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo, pool: billing}
+      exp_annotations: {summary: "The pool billing has no running instance.", runbook: docs/monitoring.md#quoratepooldown}
+
 - name: a node, then its cluster, then all clusters leave service discovery
   interval: 1m
   input_series:
