@@ -25,6 +25,7 @@ endforeach()
 quorate_fast_allocation(client_load)
 quorate_fast_allocation(effects_load)
 quorate_fast_allocation(length_load)
+quorate_fast_allocation(pools_load)
 quorate_fast_allocation(steady_load)
 quorate_fast_allocation(typed_load)
 
@@ -44,7 +45,7 @@ endforeach()
 add_library(manual_clock MODULE cost/manual_clock.cpp)
 add_dependencies(benchmarks manual_clock)
 
-foreach(what IN ITEMS etcd growth admission scale wan backup cost)
+foreach(what IN ITEMS etcd growth admission scale wan backup cost pools)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")

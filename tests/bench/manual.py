@@ -26,6 +26,7 @@ RUNS = {
     "etcd": ("etcd -- --update-docs", []),
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
+    "pools": ("pools -- --update-docs", []),
     "backup": ("backup -- --update-docs", []),
     "cost": ("cost -- --update-docs", []),
     "shard-cost": ("scale -- --only=cost", [

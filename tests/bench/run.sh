@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|pools|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
@@ -28,6 +28,8 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|s
   typed      replicated actors: a handle compared with the byte API, messages, timers, waits and workers;
              fails if a goal of its table is missed.
              Select parts with -- --only=handle,messages,timers,wait,workers,busy,lateness
+  pools      pools and singletons: CPU per call beside plain CAF, scaling, a burst, a rolling restart, a singleton's pauses and
+             overload; fails if a goal is missed. Select rows with -- --only=cpu,scale,burst,rolling,pause,overload
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
   admission  a node's memory and a client's p99 beside a client without credentials that floods both ports; fails
              above 64 MiB or twice the p99 of the quiet phases
@@ -68,7 +70,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    docs | etcd | wan | compare | failover | slow-member | client | kv | sync | sync-costs | length | steady | typed | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | wan | compare | failover | slow-member | client | kv | sync | sync-costs | length | steady | typed | pools | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -181,6 +183,7 @@ case "$what" in
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
   typed) programs=(typed_load effects_load) ;;
+  pools) programs=(pools_load quorate_command) ;;
   growth | admission | backup) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;
   cost) programs=(actor_node manual_clock) ;;
@@ -214,7 +217,7 @@ elif [[ $what == cost ]]; then
   QUORATE_BUILD=$built tests/bench/cost/run.py $smoke --output="$output" "$@" | tee "$output/cost.md"
 elif [[ $what == typed ]]; then
   QUORATE_BUILD=$built tests/bench/typed.py $smoke "$@" | tee "$output/typed.txt"
-elif [[ $what == growth || $what == admission || $what == scale ]]; then
+elif [[ $what == growth || $what == admission || $what == scale || $what == pools ]]; then
   PYTHONUNBUFFERED=1 QUORATE_BUILD=$built "tests/bench/$what.py" $smoke "$@" | tee "$output/$what.md"
 elif [[ $what != slow-member ]]; then
   "$built/tests/bench/${programs[0]}" $smoke --output="$output" "$@"
