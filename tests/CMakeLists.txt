@@ -56,6 +56,10 @@ target_link_libraries(host_program PRIVATE quorate::quorate)
 quorate_compile_quickly(host_program)
 add_dependencies(api_test node_runtime quorate_command host_program)
 
+# Pools and singletons: the simulation of their roles, and their API on the deterministic coordinator.
+quorate_test(pools quorate::testing_core)
+quorate_fast_allocation(pools_test)
+
 # The samples that talk to real nodes.
 quorate_test(samples quorate::testing quorate::runtime)
 add_dependencies(samples_test node_programs map_reduce stream blob_node blob scheduler)

@@ -12,6 +12,7 @@ import {checkActorTables} from "./actors_test.mjs";
 import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {checkOutages} from "./outages_test.mjs";
+import {checkPoolTables} from "./pools_test.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
 const require = createRequire(import.meta.url);
@@ -370,6 +371,7 @@ try {
   await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
   await checkTolerance(tools);
   await checkActorTables({page, check, expect, has, noFaults, attack, picture});
+  await checkPoolTables({page, check, expect, has, noFaults, attack});
 } catch (error) {
   ++failures;
   console.log(`FAILED  ${error.message}`);

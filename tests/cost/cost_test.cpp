@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Compares the work of five operations with costs.txt.
+// Compares the work of common operations with costs.txt.
 #include "actors/sanitized.hpp"
+#include "quorate/pool.hpp"
 #include "quorate/replicate.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -50,6 +51,18 @@ struct visit_counter {
   }
 };
 
+struct measurer {
+  using handle = caf::typed_actor<caf::result<std::int32_t>(std::string)>;
+};
+
+shared_pools pool_on_second_node() {
+  const auto measure = []() -> measurer::handle::behavior_type {
+    return {[](const std::string& text) { return static_cast<std::int32_t>(text.size()); }};
+  };
+  return std::make_shared<const std::vector<pool_definition>>(
+      1, make_pool<measurer>("lengths", measure, {.nodes = {"n2"}}));
+}
+
 client_request put_request(const std::string& key) {
   const auto command = kvs::put(key, std::string(value_bytes, 'v'));
   return {token{}, request_kind::write, key, to_service(key_value_service, command), request_timeout};
@@ -71,6 +84,14 @@ client_request keyspace_request(const std::string& key) {
   return request;
 }
 
+client_request pool_request_for(const std::string& text) {
+  const auto encoded =
+      make_actor_request({"lengths", message_name<std::string>(), {}, encode_value(text)}, false);
+  client_request request{token{}, request_kind::write, {}, encoded.body, request_timeout};
+  request.for_pool = true;
+  return request;
+}
+
 struct operation {
   const char* name;
   client_request (*request)(const std::string& key);
@@ -79,6 +100,8 @@ struct operation {
 
 constexpr operation batch_of_puts{"batch", put_request, key_count};
 constexpr operation actor_command{"actor", visit_request};
+/// It bypasses the log, so one protocol is enough.
+constexpr operation pool_call{"pool", pool_request_for};
 constexpr std::array operations{operation{"put", put_request}, batch_of_puts, operation{"get", get_request},
                                 actor_command, operation{"keyspace", keyspace_request}};
 
@@ -105,7 +128,8 @@ cost_table measure(const std::string& protocol, const operation& what, mutant wa
   spec.protocol = protocol;
   if (const auto keyspace = what.request("k").shards.keyspace; !keyspace.empty())
     spec.keyspaces = {{.name = keyspace, .shards = 1}};
-  counted_cluster cluster{spec, actor_machine({replicate<visit_counter, std::string>("visits", {waste})})};
+  counted_cluster cluster{spec, actor_machine({replicate<visit_counter, std::string>("visits", {waste})}),
+                          what.request("k").for_pool ? pool_on_second_node() : nullptr};
   cluster.run_for(std::chrono::seconds{3});
   run_round(cluster, batch_of_puts, 0);
   for (std::size_t round = 0; round < key_count; ++round)
@@ -130,6 +154,7 @@ cost_table measure_all() {
   for (const auto* protocol : {"mencius", "paxos", "raft"})
     for (const auto& what : operations)
       table.rows.merge(measure(protocol, what).rows);
+  table.rows.merge(measure("mencius", pool_call).rows);
   return table;
 }
 

@@ -2,8 +2,10 @@
 #include "tests/cost/counted_cluster.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/setup/node_of_spec.hpp"
+#include "runtime/setup/pools_of_spec.hpp"
 #include "tests/cost/counted_storage.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
 
@@ -67,7 +69,9 @@ struct counted_cluster::member {
   }
 };
 
-counted_cluster::counted_cluster(const cluster_spec& spec, const machine_factory& make_machine) {
+counted_cluster::counted_cluster(const cluster_spec& spec, const machine_factory& make_machine,
+                                 shared_pools pools)
+    : pools_(std::move(pools)) {
   for (const auto& self : spec.nodes) {
     auto& node = *members_.emplace_back(std::make_unique<member>());
     node.self = self;
@@ -100,6 +104,14 @@ void counted_cluster::start(member& node, const cluster_spec& spec, const machin
   setup.node.memory.set("replica.hash_every", std::uint64_t{1} << 30);
   setup.node.state = state.get();
   setup.node.saved = setup.target.get();
+  if (pools_)
+    setup.pools = std::make_shared<pool_host>(pool_host_setup{
+        .definitions = pools_,
+        .roles = std::get<pool_setup>(pools_of_spec(spec, node.self.name, interfaces_of(pools_))),
+        .node = node.self.name,
+        .system = &node.actors.system(),
+        .has_threads = false,
+        .seed = node.self.id.value});
   setup.links = node.peers;
   setup.threads = false;
   setup.wall_clock = [](time_point now) { return std::chrono::years{60} + now; };

@@ -4,6 +4,7 @@
 
 #include "actors/state_machine.hpp"
 #include "actors/traffic.hpp"
+#include "runtime/instances/pool_definition.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "tests/cost/counts.hpp"
@@ -18,7 +19,7 @@ namespace quorate::testing::cost {
 /// Invariant: time passes in steps of a millisecond, and only while all nodes are idle.
 class counted_cluster {
 public:
-  counted_cluster(const cluster_spec& spec, const machine_factory& make_machine);
+  counted_cluster(const cluster_spec& spec, const machine_factory& make_machine, shared_pools pools = {});
   ~counted_cluster();
   counted_cluster(const counted_cluster&) = delete;
   counted_cluster& operator=(const counted_cluster&) = delete;
@@ -37,6 +38,7 @@ private:
   void start(member& node, const cluster_spec& spec, const machine_factory& make_machine);
   void run_until_idle();
 
+  shared_pools pools_;
   std::vector<std::unique_ptr<member>> members_;
   std::vector<client_reply> replies_;
   std::uint64_t requests_ = 0;

@@ -31,7 +31,7 @@ def raise_level(cluster: Cluster, earlier: Path) -> None:
     def is_accepted() -> bool:
         result = cluster.cli("--timeout=60s", "level", str(level_of(BUILD)))
         # As the manual says, a member may not have reported its new version yet.
-        assert result.returncode == 0 or b"update it first" in result.stderr, result.stderr
+        assert result.returncode == 0 or b"upgrade it first" in result.stderr, result.stderr
         return result.returncode == 0
 
     assert level() == level_of(earlier), level()

@@ -4,6 +4,7 @@
 #include "actors/sanitized.hpp"
 #include "actors/service.hpp"
 #include "runtime/client/client.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "tests/harness/process/append_clients.hpp"
 #include "tests/harness/process/healing.hpp"
 #include "tests/process/paced_load.hpp"
@@ -186,7 +187,7 @@ TEST_CASE("refusals of a change say what is wrong, and change nothing") {
     const char* target;
     const char* body;
     unsigned status;
-    const char* part;
+    std::string part;
   } const refused[] = {
       {"POST", "/cluster/nodes", R"({"name":"n9"})", 409,
        "n9 has not requested to join: start it with --join"},
@@ -202,7 +203,8 @@ TEST_CASE("refusals of a change say what is wrong, and change nothing") {
       {"PUT", "/cluster/protocol?force=true", R"({"name":"paxos","options":{"window":"0"}})", 400,
        "does not take these options of paxos"},
       {"POST", "/cluster/nodes", R"({"name":"a\nb"})", 400, "must be a name"},
-      {"PUT", "/cluster/level", R"({"level":99})", 400, "supports feature levels up to 7; upgrade it first"},
+      {"PUT", "/cluster/level", R"({"level":99})", 400,
+       "supports feature levels up to " + std::to_string(quorate::level_newest) + "; upgrade it first"},
       {"POST", "/cluster/nodes", "{", 400, "must be JSON"},
   };
   for (const auto& one : refused) {

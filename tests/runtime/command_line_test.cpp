@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/command_line.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "tests/source_dir.hpp"
 
 #include <doctest/doctest.h>
@@ -142,7 +143,7 @@ TEST_CASE("help and version go before every mistake") {
   const auto& report = std::get<help_text>(result).text;
   CHECK(report.starts_with("node_runtime " + std::string{version} +
                            "\ncommit: " + std::string{build_commit()} + "\n"));
-  CHECK(report.find("\nfeature levels: 1 to 7\n") != std::string::npos);
+  CHECK(report.find("\nfeature levels: 1 to " + std::to_string(level_newest) + "\n") != std::string::npos);
   CHECK(report.find("\ndata directory formats: 1 to 2\n") != std::string::npos);
 }
 

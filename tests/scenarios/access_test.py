@@ -106,6 +106,7 @@ EXPECTED = {
     **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
        for table in ("timers", "inbox", "outbox", "dead_letters", "consumers")},
     **{f"POST /actors/{action}": (ADMINS,) for action in ("retry", "skip", "pause", "resume", "reset_time")},
+    "DELETE /pools/{name}/fences": (ADMINS, "/pools/missing/fences"),
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
     "DELETE /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa"),
@@ -137,10 +138,12 @@ def in_keyspace(route, allowed, target=None, body=None):
 
 
 DATA_ROUTES = ("/append_log", "/log", "/command", "/query", "/actors", "/kv", "/txn", "/watch", "/compact",
-               "/history", "/leases")
+               "/history", "/leases", "/pools")
 EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
                  if "/" + route.split("/")[1] in DATA_ROUTES)
 EXPECTED["GET /actors/status"] = (OBSERVERS,)
+EXPECTED["GET /pools"] = (OBSERVERS,)
+EXPECTED["POST /pools/{name}/{message}"] = (KNOWN, "/pools/missing/Render")
 
 
 def bearer(token):

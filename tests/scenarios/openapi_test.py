@@ -11,7 +11,8 @@ from openapi_contract import DOCUMENT, check_schemas, jsonschema, read_checked, 
 
 START = {"program": BUILD / "tests/scenarios/actor_node/actor_node", "BANK_TIMERS": "1"}
 KEYSPACE = "/keyspaces/misc"
-WITHOUT_SCHEMA = re.compile(r"/($|access|console|cuts|healthz|livez|readyz|log_level|metrics|openapi|trace)")
+WITHOUT_SCHEMA = re.compile(r"/($|access|console|cuts|healthz|livez|readyz|log_level|metrics|openapi|trace"
+                            r"|pools/{name}/{message})")
 
 
 class SchemaTest(unittest.TestCase):
@@ -145,6 +146,7 @@ class ResponseTest(unittest.TestCase):
             call("DELETE", f"/actors/{listing}?all=true")
         call("POST", "/actors/resume")
         call("POST", "/actors/reset_time")
+        call("DELETE", "/pools/billing/fences")
 
     def use_leases(self):
         lease = self.call("POST", "/leases", {"ttl_ms": 600_000})["id"]
@@ -169,7 +171,7 @@ class ResponseTest(unittest.TestCase):
         self.call("PUT", "/balancer", {"policy": "adaptive", "options": {"explore_percent": 10}})
         self.call("PUT", "/cluster/protocol", {"name": "paxos"})
         self.call("PUT", "/cluster/level", {"level": self.call("GET", "/cluster")["level"]})
-        for target in "/actors", "/snapshot", "/cluster/peers":
+        for target in "/actors", "/pools", "/snapshot", "/cluster/peers":
             self.call("GET", target)
 
     def change(self, *request):

@@ -22,8 +22,8 @@ def error(status, code):
     return status, json.dumps({"error": code, "message": code})
 
 
-def published(position, kind="x::Paid"):
-    event = {"id": str(position), "position": position, "time_ms": 0, "key": "o", "type": kind, "body": {}}
+def published(position, kind="x::Paid", key="o"):
+    event = {"id": str(position), "position": position, "time_ms": 0, "key": key, "type": kind, "body": {}}
     return f"id: {position}\ndata: {json.dumps(event)}\n\n"
 
 
@@ -47,6 +47,7 @@ class ScriptedTest(unittest.TestCase):
         self.grant = {"epoch": 1, "cursor": 0, "lease_ms": 10_000, "shards": 2, "time_ms": 7,
                       "types": ["x::Paid"], "owner": "w", "mine": True, "hand_over": False}
         self.claims, self.seen, self.refusal = [], [], None
+        self.stream = published(1) + published(2, "x::Other") + published(3) + "id: 4\n\n"
 
     def actor(self, *responses, patience=TIMEOUT_SECONDS):
         self.server = self.enterContext(ScriptedServer(ACTORS, *(responses or [self.node])))
@@ -57,7 +58,7 @@ class ScriptedTest(unittest.TestCase):
         if self.refusal or query["shard"] == "0":
             return self.refusal or error(503, "no_quorum")
         if method == "GET":
-            return 200, published(1) + published(2, "x::Other") + published(3) + "id: 4\n\n"
+            return 200, self.stream
         grant = self.grant  # A test may replace it meanwhile.
         if query.get("epoch") == str(grant["epoch"]):
             grant["cursor"] = max(grant["cursor"], int(query["done"]))
@@ -137,6 +138,83 @@ class ScriptedTest(unittest.TestCase):
             wait_until("the release", lambda: self.grant["epoch"] == 0)
         self.assertEqual(self.grant["cursor"], 0)
 
+    def reports(self) -> list[dict]:
+        return [json.loads(body) for path, _, body in self.server.requests if "shard=1" in path and body]
+
+    def test_concurrent_events_keep_their_keys_order_and_the_cursor_waits(self) -> None:
+        def handle(event: quorate.Event) -> None:
+            if event.position == 1:
+                wait_until("the other key", lambda: self.seen == [3])
+                cursors.append(self.grant["cursor"])
+            self.record(event)
+
+        cursors: list[int] = []
+        self.stream = published(1) + published(2) + published(3, key="p") + "id: 4\n\n"
+        with working(self.actor(), handle, concurrency=3):
+            self.wait_for_cursor()
+        self.assertEqual((self.seen, cursors), ([3, 1, 2], [0]))
+
+    def test_an_event_is_set_aside_after_its_stored_attempts(self) -> None:
+        def handle(event: quorate.Event) -> None:
+            stored = [job for report in self.reports() for job in report["jobs"] if job["position"] == 1]
+            self.seen.append((event.position, stored[-1]["attempts"]))
+            raise OSError("no paper")
+
+        self.assertRaisesRegex(quorate.Refused, "level 8", self.actor().consume, "c", "Paid", print,
+                               attempts_max=2)
+        self.grant["jobs"] = [{"position": 1, "attempts": 1}, {"position": 3, "finished": True}]
+        with working(self.actor(), handle, attempts_max=3):
+            self.wait_for_cursor()
+        self.assertEqual(self.seen, [(1, 2), (1, 3)])
+        self.assertEqual([report["set_aside"] for report in self.reports() if "set_aside" in report],
+                         ["OSError: no paper"])
+
+    def test_a_retried_event_reaches_only_its_consumer(self) -> None:
+        self.stream = "".join(published(position).replace("data: {", f'retried: {{"consumer":"{name}",')
+                              for position, name in [(3, "c"), (4, "other")])
+        with working(self.actor(), self.record):
+            self.wait_for_cursor()
+        self.assertEqual(self.seen, [3])
+
+    def test_workers_with_their_share_ask_for_a_shard_a_few_times_per_lease(self) -> None:
+        asks = 0.0
+        for own in range(16):
+            worker = quorate._Worker(mock.Mock(), {}, 300, 1, 0)
+            worker.lanes.extend(quorate._Lane(worker, mock.Mock(), shard) for shard in range(16))
+            for lane in worker.lanes:
+                lane.owner, lane.mine, lane.stream = f"{lane.shard:x}", lane.shard == own, mock.Mock()
+                lane.queue.append(quorate._Job(1, None))
+            if own:
+                lane = worker.lanes[0]
+                lane._plan(10, 0)
+                self.assertGreater(lane._claim_due(lane.claim_at), lane.claim_at)
+                asks += 10 / (lane.standby_until - lane.granted_at)
+        self.assertTrue(3 <= asks <= 8, asks)
+
+    def test_invalid_options_are_named(self) -> None:
+        actor = self.actor()
+        for name, value in ("concurrency", 0), ("attempts_max", -1), ("handler_timeout", -1):
+            self.assertRaisesRegex(ValueError, name, actor.consume, "c", "Paid", print, **{name: value})
+
+    def test_a_pool_call_is_repeated_only_if_that_is_safe(self) -> None:
+        messages = [{"name": "x::Bill", "idempotent": False}, {"name": "x::Render", "idempotent": True}]
+        pools, done = (200, json.dumps({"pools": [{"name": "p", "messages": messages}]})), (200, "7")
+        for message, responses, expected in [
+                ("Bill", [error(503, "no_instance"), error(429, "overloaded"), done], 7),
+                ("Bill", [error(412, "precondition_failed")], quorate.Refused),
+                ("Bill", [DISCONNECT, pools], quorate.UnknownOutcome),
+                ("Bill", [(503, "a proxy"), pools], quorate.UnknownOutcome),
+                ("Render", [error(504, "unknown_outcome"), pools, done], 7),
+                ("Render", [DISCONNECT, pools, DISCONNECT], quorate.UnknownOutcome)]:
+            with self.subTest(responses), ScriptedServer(*responses) as server:
+                pool = quorate.Cluster(server.address, identity=None, patience=TIMEOUT_SECONDS).pool("p")
+                if expected == 7:
+                    self.assertEqual(pool.call(message), 7)
+                else:
+                    self.assertRaises(expected, pool.call, message)
+                self.assertEqual(len(server.requests), len(responses))
+                self.assertNotIn("Idempotency-Key", server.requests[0][1])
+
     def test_a_worker_ends_if_it_loses_access_or_its_handler_cannot_run(self):
         async def never_awaited(_):
             pass
@@ -161,6 +239,31 @@ class OutsideKeyspacesTest(unittest.TestCase):
             wait_until("both events", lambda: len(seen) == 2)
         self.assertEqual([event.type for event in seen], ["bank.Remind", "Reminded"])
         self.assertEqual((seen[1].id, seen[1].key, seen[1].body), (result.id, "zoë &", result.body))
+
+    def test_a_dead_letter_is_retried_for_its_consumer_with_its_id(self) -> None:
+        def fail_once(event: quorate.Event) -> None:
+            attempts.append(event)
+            if len(attempts) == 1:
+                raise OSError("no paper")
+
+        self.enterContext(mock.patch("quorate._log"))
+        cluster = self.enterContext(Cluster(1, tls=False))
+        node, = cluster.start(program=BUILD / "tests/scenarios/actor_node/actor_node", BANK_TIMERS="1")
+        client = self.enterContext(quorate.Cluster(node.address, identity=None, patience=TIMEOUT_SECONDS))
+        reminders = client.actor("reminders")
+        attempts: list[quorate.Event] = []
+        others: list[quorate.Event] = []
+        first = reminders.call_and_wait("Remind", {"account": "a", "after_ms": 1}, "Reminded")
+        with (working(reminders, fail_once, types="Reminded", attempts_max=1),
+              working(reminders, others.append, "other", "Reminded")):
+            wait_until("the dead letter", lambda: client._json("GET", "/actors/dead_letters")["dead_letters"])
+            dead, = client._json("GET", "/actors/dead_letters")["dead_letters"]
+            self.assertEqual((dead["consumer"], dead["reason"]), ("c", "OSError: no paper"))
+            self.assertEqual(client._json("POST", f"/actors/retry?id={dead['id']}")["count"], 1)
+            last = reminders.call_and_wait("Remind", {"account": "a", "after_ms": 1}, "Reminded")
+            wait_until("the last event", lambda: len(attempts) >= 3 and len(others) >= 2)
+        self.assertEqual([event.id for event in attempts], [first.id, first.id, last.id])
+        self.assertEqual([event.id for event in others], [first.id, last.id])
 
 
 class ShopTest(unittest.TestCase):

@@ -9,6 +9,8 @@
 #include "runtime/members/membership.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
+#include "runtime/pools/pool_router.hpp"
+#include "runtime/pools/pool_service.hpp"
 #include "runtime/replica/feed.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/replica/replica.hpp"
@@ -65,10 +67,10 @@ described_role describe() {
 /// The node's own roles, and those that each protocol creates.
 std::vector<described_role> all_roles(std::span<const protocol> protocols = all_protocols()) {
   std::vector all{
-      describe<edge>(),       describe<replica>(),  describe<reader>(),          describe<feed>(),
-      describe<timekeeper>(), describe<balancer>(), describe<sync::push_pull>(), describe<founding>(),
-      describe<membership>(), describe<router>(),   describe<shard_service>(),   describe<planner>(),
-      describe<reconciler>()};
+      describe<edge>(),       describe<replica>(),     describe<reader>(),          describe<feed>(),
+      describe<timekeeper>(), describe<balancer>(),    describe<sync::push_pull>(), describe<founding>(),
+      describe<membership>(), describe<router>(),      describe<shard_service>(),   describe<planner>(),
+      describe<reconciler>(), describe<pool_router>(), describe<pool_service>()};
   protocol_context context;
   context.self = node_id{1};
   context.members = {{node_id{1}, "n1", {}}, {node_id{2}, "n2", {}}, {node_id{3}, "n3", {}}};
@@ -271,11 +273,11 @@ TEST_CASE("every message that a role sends is taken by the role that it is for, 
   for (const auto* type : sent)
     CHECK_MESSAGE((taken.contains(type) || no_class.contains(type->to)), type->name);
   const std::set<std::string> from_outside{
-      "disk_measured",   "change_requests", "client_requests", "client_submission", "client_withdrawal",
-      "feed_subscribe",  "feed_credit",     "node_stops",      "batch_executed",    "disk_room",
-      "policy_change",   "own_figures",     "traced_batches",  "keyspace_requests", "keyspace_subscribe",
-      "keyspace_credit", "keyspace_admin",  "external_calls",  "external_gone",     "routes_request",
-      "shard_erased"};
+      "pool_submission", "survey_pools",    "drain_pools",       "instance_reports",   "disk_measured",
+      "change_requests", "client_requests", "client_submission", "client_withdrawal",  "feed_subscribe",
+      "feed_credit",     "node_stops",      "batch_executed",    "disk_room",          "policy_change",
+      "own_figures",     "traced_batches",  "keyspace_requests", "keyspace_subscribe", "keyspace_credit",
+      "keyspace_admin",  "external_calls",  "external_gone",     "routes_request",     "shard_erased"};
   for (const auto* type : taken)
     CHECK_MESSAGE((sent.contains(type) || from_outside.contains(type->name)), type->name);
 }

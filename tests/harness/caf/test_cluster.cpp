@@ -4,6 +4,7 @@
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/embed/local_cluster.hpp"
+#include "runtime/instances/pool_host.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
@@ -126,17 +127,21 @@ detail::simulation_owner::~simulation_owner() {
 }
 
 test_cluster::test_cluster(const test_options& options, std::vector<replicated_actor> actors)
-    : simulation_owner(options.seed), quorate::cluster(parts_->node_options(), parts_->scheduler.system(),
-                                                       {options.nodes, options.protocol, options.handles,
-                                                        options.shards, options.balancer, options.sync,
-                                                        options.protocol_options, options.balancer_options,
-                                                        options.sync_options},
-                                                       actors),
+    : test_cluster(std::in_place, cluster_program{std::move(actors)}, options) {}
+
+test_cluster::test_cluster(std::in_place_t, const cluster_program& program, const test_options& options)
+    : simulation_owner(options.seed), quorate::cluster(
+                                          program,
+                                          std::make_unique<local_options>(parts_->node_options()).get(),
+                                          parts_->scheduler.system(),
+                                          {options.nodes, options.protocol, options.handles, options.shards,
+                                           options.balancer, options.sync, options.protocol_options,
+                                           options.balancer_options, options.sync_options}),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
   std::vector<std::string> names;
-  names.reserve(actors.size());
-  for (auto& actor : actors)
-    names.push_back(std::move(actor.name));
+  names.reserve(program.actors.size());
+  for (const auto& actor : program.actors)
+    names.push_back(actor.name);
   parts_->actor_names = " (" + listed(names) + ")";
   drive_ = [this](const std::function<bool()>& done) { return run_until(done, response_time_max_); };
   finish_crashes_ = [this] { parts_->drain(); };
@@ -146,6 +151,51 @@ void test_cluster::restart(int node, std::vector<replicated_actor> actors) {
   set_program(node, std::move(actors));
   crash(node);
   restart(node);
+}
+
+void test_cluster::restart_with(int node, cluster_program program) {
+  set_pools(node, program);
+  restart(node, std::move(program.actors));
+}
+
+void test_cluster::stop(int node) {
+  if (const auto host = local_nodes().host_of(id_of(node)); host && host->begin_pool_drain())
+    static_cast<void>(
+        run_until([&] { return host->pools()->is_drained(); }, host->pools()->drain_time_max()));
+  // Its last messages are on their way.
+  run_for(std::chrono::milliseconds{1});
+  crash(node);
+}
+
+int test_cluster::node_of(const std::string& singleton) {
+  auto holder = 0;
+  const auto is_found = [&] {
+    for (holder = node_count(); holder > 0; --holder)
+      if (const auto host = local_nodes().host_of(id_of(holder)))
+        if (const auto own = host->figures_of_pools().hosted[singleton]; own.is_singleton && own.running > 0)
+          return true;
+    return false;
+  };
+  if (!run_until(is_found))
+    throw std::runtime_error{"no instance of a singleton " + quorate::quoted(singleton) + " runs with seed " +
+                             std::to_string(parts_->seed) + "; check its name, and that a majority is up"};
+  return holder;
+}
+
+caf::actor test_cluster::duplicate_singleton(const std::string& name) {
+  const auto host = local_nodes().host_of(id_of(node_of(name)));
+  const auto leases_before = host->figures_of_pools().hosted[name].leases;
+  const auto stale = std::make_shared<std::optional<caf::actor>>();
+  host->pools()->abandon(name, [stale](caf::actor instance) { *stale = std::move(instance); });
+  const auto has_let_go = [&] {
+    const auto own = host->figures_of_pools().hosted[name];
+    return stale->has_value() && (own.running == 0 || own.leases > leases_before);
+  };
+  if (!run_until(has_let_go) || !**stale)
+    throw std::runtime_error{"the instance of " + quorate::quoted(name) + " has ended by itself with seed " +
+                             std::to_string(parts_->seed)};
+  static_cast<void>(node_of(name));
+  return **stale;
 }
 
 void test_cluster::upgrade(const std::vector<replicated_actor>& actors,

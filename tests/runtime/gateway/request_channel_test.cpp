@@ -170,6 +170,23 @@ TEST_CASE("a port without a queue refuses beyond its slots, and one user cannot 
   CHECK(p.channel.refused() == 3);
 }
 
+TEST_CASE("calls of pools take no slots of writes, are not metered as writes, and are never sent again") {
+  port p{queueing(1)};
+  client_request call;
+  call.for_pool = true;
+  auto& client = p.callers.emplace_back();
+  p.channel.execute(std::move(call), std::make_unique<origin>(client));
+  p.submit(request_kind::write);
+  const auto sent = p.turn();
+  REQUIRE(sent.size() == 2);
+  p.answer(sent[0], errc::overloaded);
+  CHECK(client.code() == errc::overloaded);
+  CHECK(p.turn(1s).empty());
+  http_traffic counts;
+  p.channel.writes()->copy_to(counts, p.now, false);
+  CHECK(counts.commands.empty());
+}
+
 TEST_CASE("a queued request is sent in its turn, unless it has expired or its client is gone") {
   port p{queueing(1)};
   p.submit(request_kind::write, {}, "first");

@@ -59,6 +59,9 @@ metric_facts full() {
   for (const auto lag : {3'000, 7'000})
     f.actors.groups.push_back(
         {.keyspace = "shop", .timers = 2, .consumers = {{"orders", "\xff", actor_figures::age{lag}}}});
+  f.pools.hosted = {{"billing", {.is_singleton = true, .leases = 1}},
+                    {"renderer", {.running = 4, .load = 3}}};
+  f.pools.routed["renderer"].results = {{errc::ok, 5}, {errc::no_instance, 2}};
   measures_board roles;
   for (const auto& m : metric_names()) {
     const auto is_of_roles = [&](std::string_view part) { return m.name.starts_with(part); };
@@ -118,6 +121,15 @@ TEST_CASE("the actors' backlog is summed over shards, and their lag is the great
   CHECK(page.find(R"(quorate_actor_timers{keyspace="shop"} 4)") != std::string::npos);
   CHECK(page.find(R"(quorate_actor_consumer_lag_seconds{actor="orders",consumer="ff"} 7)") !=
         std::string::npos);
+}
+
+TEST_CASE("pool metrics are by pool, and only singletons have leases") {
+  const auto page = metrics_page(full());
+  CHECK(page.find(R"(quorate_pool_load{pool="renderer"} 3)") != std::string::npos);
+  CHECK(page.find(R"(quorate_pool_calls_total{pool="renderer",outcome="no_instance"} 2)") !=
+        std::string::npos);
+  CHECK(page.find(R"(quorate_pool_leases_total{pool="renderer"})") == std::string::npos);
+  CHECK(metrics_page({}).find("quorate_pool_") == std::string::npos);
 }
 
 TEST_CASE("a node that has just started has a page, too") {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
-// With BANK_TIMERS set, it has timers and messages between a keyspace and group 0.
+// With BANK_TIMERS set, it has timers and messages between a keyspace and group 0. For POOLS, see pools.hpp.
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
+#include "tests/scenarios/actor_node/pools.hpp"
 #include <quorate/process.hpp>
 
 #include <cstdlib>
@@ -107,6 +108,8 @@ void send_reminder(quorate::state& state) {
 
 int main(int argc, char** argv) {
   using namespace bank;
+  if (const auto* mode = std::getenv("POOLS"))
+    return pools::run(mode, argc, argv);
   quorate::begin_process();
   quorate::program_parts parts;
   if (std::getenv("BANK_TIMERS") != nullptr)

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Checks the tab "Pools" with a pool and a singleton.
+
+export async function checkPoolTables({page, check, expect, has, noFaults, attack}) {
+  await check("a node without pools has no tab for them", async () => {
+    expect((await page.$('nav a[href="#pools"]')) === null, "the tab is shown");
+  });
+  const idle = {reachable: true, instances: 0, running: 0, concurrency: 2, load: 0, completed: 0, restarts: 0};
+  const busy = {...idle, instances: 4, running: 3, load: 5, restarts: 2, failures_in_a_row: 2, last_failure: attack};
+  const hosts = [{...busy, name: "n1"}, {name: "n2"}];
+  await page.evaluate(
+    async pools => {
+      const {html, render} = await import("/console/preact-htm.js");
+      const {PoolTables} = await import("/console/pools.js");
+      render(html`<${PoolTables} pools=${pools} />`, document.querySelector("body > main"));
+    },
+    [
+      {name: "renderer", singleton: false, balancer: "local", waiting: 7, nodes: hosts},
+      {name: "billing", singleton: true, balancer: "local", waiting: 0, nodes: [{...idle, name: "n1"}]},
+    ],
+  );
+  await check("a pool's rows have instances and load, and a failure stays text", async () => {
+    for (const [host, expected] of [
+      ["renderer/n1", `failing|3 of 4|5|6|0|2|${attack}`],
+      ["renderer/n2", "unreachable|–|–|–|–|–|–"],
+      ["billing/n1", "standby|0 of 0|0|0|0|0|–"],
+    ]) {
+      const cells = await page.$$eval(`[data-host="${host}"] td`, all => all.map(cell => cell.textContent).join("|"));
+      expect(cells === expected, `${host} is ${cells}`);
+    }
+    expect(!(await has("img")), "the failure became an element");
+  });
+  await check("axe finds nothing serious in the pools' tables", () => noFaults("the pools' tables"));
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The invariants of pools and singletons under seeded faults, and the mutants that break them.
+#include "tests/harness/core/invariant_trap.hpp"
+#include "tests/pools/pool_world.hpp"
+#include "tests/tier.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstdlib>
+
+namespace pools_test {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Returns the invariant that the run breaks, or nothing.
+std::string violation_in(std::uint64_t seed, scenario kind, mutant planted, pool_world::totals& sum) {
+  const testing::invariant_trap trap;
+  try {
+    const auto totals = pool_world{seed, kind, planted}.run();
+    sum.calls += totals.calls;
+    sum.repeats += totals.repeats;
+    sum.instances += totals.instances;
+    sum.stale_writes_refused += totals.stale_writes_refused;
+    for (const auto& [code, count] : totals.results)
+      sum.results[code] += count;
+    return {};
+  } catch (const std::runtime_error& broken) {
+    return broken.what();
+  }
+}
+
+pool_world::totals explore(scenario kind) {
+  const auto* wanted = std::getenv("QUORATE_SEEDS");
+  const auto seeds = testing::seeds_for_tier(wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 400);
+  pool_world::totals sum;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed)
+    CHECK_MESSAGE(violation_in(seed, kind, mutant::none, sum) == "", "seed ", seed);
+  return sum;
+}
+
+}  // namespace
+
+TEST_CASE("simulated pools keep their invariants under crashes, freezes and splits") {
+  auto sum = explore(scenario::chaos);
+  CHECK(sum.results[errc::ok] > sum.calls / 2);
+  CHECK(sum.results[errc::unknown_outcome] > 0);
+  CHECK(sum.results[errc::overloaded] > 0);
+  CHECK(sum.repeats > 0);
+  CHECK(sum.stale_writes_refused > 0);
+}
+
+TEST_CASE("fences prevent a lost update even if the clocks of frozen processes stop") {
+  CHECK(explore(scenario::stopped_clocks).stale_writes_refused > 0);
+}
+
+TEST_CASE("no simulated call fails in a rolling restart") {
+  auto sum = explore(scenario::rolling_restart);
+  CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE("a singleton stays through backups and wrong calendar clocks") {
+  auto sum = explore(scenario::backups);
+  CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE("tokens grow across a restore") {
+  CHECK(explore(scenario::restores).instances > 0);
+}
+
+TEST_CASE(
+    "a singleton returns within half a second of a clean stop, and within its lease and a second otherwise") {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    CHECK(pool_world{seed, scenario::backups}.pause_after("stop") <= 500ms);
+    for (const auto* fault : {"crash", "freeze", "partition"}) {
+      const auto pause = pool_world{seed, scenario::backups}.pause_after(fault);
+      CHECK((pause >= 4s && pause <= 6s));
+    }
+  }
+}
+
+TEST_CASE("each mutant of the pools breaks its invariant") {
+  struct expectation {
+    mutant planted;
+    scenario kind;
+    std::string_view invariant;
+    std::uint64_t first_seed = 1;  ///< known to catch it
+  };
+  const expectation all[] = {
+      {mutant::validity_from_response, scenario::chaos, "one valid instance"},
+      {mutant::no_margin, scenario::chaos, "one valid instance"},
+      {mutant::own_duration, scenario::chaos, "one valid instance"},
+      {mutant::no_version_check, scenario::chaos, "one valid instance"},
+      {mutant::calendar_expiry, scenario::backups, "one valid instance"},
+      {mutant::release_before_exit, scenario::chaos, "one valid instance"},
+      {mutant::no_check_of_responses, scenario::chaos, "no response from a replaced instance"},
+      {mutant::no_fence, scenario::chaos, "no lost update"},
+      {mutant::token_reused, scenario::chaos, "no lost update"},
+      {mutant::load_by_query, scenario::chaos, "no lost update"},
+      {mutant::no_token_floor, scenario::restores, "tokens grow"},
+      {mutant::no_deduplication, scenario::chaos, "at most once"},
+      {mutant::any_boot, scenario::chaos, "at most once"},
+      {mutant::silence_taken_for_refusal, scenario::chaos, "at most once"},
+      {mutant::calls_reordered, scenario::rolling_restart, "order"},
+      {mutant::router_does_not_wait, scenario::rolling_restart, "order"},
+      {mutant::client_does_not_wait, scenario::rolling_restart, "order"},
+      {mutant::exit_before_routers_know, scenario::rolling_restart, "no failure without a crash"},
+  };
+  for (const auto& [planted, kind, invariant, first_seed] : all) {
+    pool_world::totals ignored;
+    auto seed = first_seed;
+    while (seed < first_seed + 1'000 && violation_in(seed, kind, planted, ignored) != invariant)
+      ++seed;
+    CHECK_MESSAGE(seed < first_seed + 1'000, "mutant ", static_cast<int>(planted), " survives");
+    WARN_MESSAGE(seed == first_seed, "mutant ", static_cast<int>(planted), " is first caught with seed ",
+                 seed);
+  }
+}
+
+}  // namespace pools_test
