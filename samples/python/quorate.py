@@ -57,6 +57,7 @@ _LOCK_CHECK_SECONDS = 0.25
 _LOCK_RETRY_SECONDS = 0.1
 _KEYSPACE_POLL_SECONDS = 0.1
 _WAIT_SECONDS_MIN = 0.5  # A command gets this long, however short the wait for its result is.
+_PENDING_WAITS_MAX = 1024  # A client remembers the positions of this many.
 _WORKER_POLL_SECONDS = 0.1
 _WORKER_RETRY_SECONDS = 0.25
 _WARNING_SECONDS = 60
@@ -100,11 +101,21 @@ class LockLost(Exception):
 
 
 class Pending(TimeoutError):
-    """The command was executed, but its result has not arrived. To wait on, pass `idempotency_key` again."""
+    """The command was executed, but its result has not arrived."""
 
-    def __init__(self, message: str, idempotency_key: str = "") -> None:
-        self.idempotency_key = idempotency_key
+    def __init__(self, message: str, idempotency_key: str = "",
+                 resume: Callable[[float], Event] | None = None) -> None:
+        self.idempotency_key, self._resume = idempotency_key, resume
         super().__init__(message)
+
+    def __reduce__(self) -> tuple[type[Pending], tuple[str, str]]:
+        return type(self), (str(self), self.idempotency_key)  # A connection cannot be pickled.
+
+    def wait(self, timeout: float = 30.0) -> Event:
+        """Waits on without sending the command again. Raises Refused if the result can never be read."""
+        if not self._resume:
+            raise ValueError("this wait began in another process; repeat the call with its idempotency_key")
+        return self._resume(timeout)
 
 
 _STREAM_FAILURES = (OSError, ValueError, http.client.HTTPException, Unreachable)
@@ -406,6 +417,7 @@ class Cluster(_Store):
         self.at = 0  # The index of the node to try first.
         self.open: http.client.HTTPConnection | None = None
         self._streamed = False  # Whether a node has accepted this copy's watch.
+        self._waits: dict[object, _Wait] = {}  # The pending ones, by their calls' arguments.
 
         if identity is _FROM_ENVIRONMENT:
             identity = None if config else os.environ.get("QUORATE_IDENTITY")
@@ -1059,42 +1071,87 @@ class Actor:
         Raises Pending if the command was executed, but no event has arrived after `timeout` seconds.
         """
         types, deadline = _event_types(wait_for), time.monotonic() + timeout
-        key = idempotency_key or str(uuid.uuid4())
+        key, text = idempotency_key or str(uuid.uuid4()), json.dumps({} if body is None else body)
         self._look_up()
-        cluster, usual_timeout = self._cluster, self._cluster.timeout
+        cluster, path = self._cluster, self._path(message, {"wait_for": ",".join(types)})
+        # A repeated command would be executed again once a busy group has forgotten its key.
+        arguments = key, path, hash(text)
+        if arguments in cluster._waits:
+            return cluster._waits[arguments].resume(timeout)
+        usual_timeout = cluster.timeout
         cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
         try:
-            response = cluster.ask("POST", self._path(message, {"wait_for": ",".join(types)}),
-                                   json.dumps({} if body is None else body), {"Idempotency-Key": key})
+            response = cluster.ask("POST", path, text, {"Idempotency-Key": key})
         finally:
             cluster.timeout = usual_timeout
+        if response[0] == 200:
+            return _event_from(cluster._parse(response, True))
+        wait = _Wait(self, message, types, key, response[1]["X-Quorate-Shard"])
         try:
-            result = cluster._parse(response, True)
-            if response[0] == 200:
-                return _event_from(result)
-            # A repeated command would be executed again once a busy group has forgotten its key.
-            if event := self._await_event(result, response[1]["X-Quorate-Shard"], types, deadline):
+            pending = cluster._parse(response, True)
+            wait.key, wait.start = _key_in(pending), pending["from"]
+            if event := wait.read(deadline):
                 return event
+            outcome = f"{' or '.join(types)} did not follow in {timeout} s"
         except Refused as refused:
             if response[0] not in (202, 410):
                 raise
-            raise Pending(f"{message} was executed, but its result cannot be read: {refused}", key) from None
-        raise Pending(f"{message} was executed, but {' or '.join(types)} did not follow in {timeout} s", key)
+            wait.loss = refused if response[0] == 410 else None
+            outcome = f"its result cannot be read: {refused}"
+        cluster._waits[arguments] = wait
+        if len(cluster._waits) > _PENDING_WAITS_MAX:
+            del cluster._waits[next(iter(cluster._waits))]
+        raise wait.pending(outcome)
 
-    def _await_event(self, pending: Mapping[str, Any], shard: str | None, types: list[str],
-                     deadline: float) -> Event | None:
-        own, key, start = self._cluster._copy(), _key_in(pending), pending["from"]
+    def events(self, key: str | bytes, start: int | None = None, *,
+               timeout: float | None = None) -> Generator[Event, None, None]:
+        """Yields one entity's events from the position `start` on, by default from this call on.
+
+        Each event comes once and in order, across node failures and moves. An outage is logged and waited
+        out. Raises Refused if access is denied or the events were erased, and Unreachable if no node serves
+        the stream in the first place.
+
+        start: 0 for the oldest retained event; to continue after an event, its `position` + 1.
+        timeout: The iteration ends this many seconds after the call.
+        """
+        if not isinstance(key, (str, bytes)):
+            raise TypeError(f"the key must be str or bytes, not {key!r}")
+        if start is not None and not (isinstance(start, int) and 0 <= start < 2**63):
+            raise ValueError(f"start is {start!r}; it must be an event's position, or 0 for the oldest event")
+        if timeout is not None and not timeout >= 0:
+            raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        self._look_up()
+        own = self._cluster._copy()
+        if start is None:
+            with contextlib.closing(self._follow(own, key, None, None)) as stream:
+                position, first = next(stream)
+            start = position if first else position + 1
+        return (event for _, event in self._follow(own, key, None, start, deadline) if event)
+
+    def _follow(self, own: Cluster, key: str | bytes | None, shard: str | None, start: int | None,
+                deadline: float = math.inf) -> Generator[tuple[int, Event | None], None, None]:
+        """Like `_read_events`, but it continues at another node after a failure."""
+        served_at, warned = time.monotonic(), False
         while time.monotonic() < deadline:
+            node, reason = own.nodes[own.at], "the stream ended"
             path = self._path("events", {"from": start, "key": key, "shard": shard if key is None else None})
-            events = _read_events(own, path, deadline)
-            with contextlib.suppress(*_STREAM_FAILURES), contextlib.closing(events):
-                for position, event in events:
-                    if event and event.key == key and (event.type in types or event.name in types):
-                        return event
-                    start = max(start, position + 1)
+            try:
+                with contextlib.closing(_read_events(own, path, deadline)) as events:
+                    for position, event in events:
+                        # The position 0 of a group without events must not turn into a fixed start.
+                        start = start if start == position == 0 else max(start or 0, position + 1)
+                        yield position, event
+                        served_at, warned = time.monotonic(), False
+            except _STREAM_FAILURES as failure:
+                reason = _tls_rejection(failure) or str(failure) or type(failure).__name__
             own._next()
+            if served_at + own.patience < time.monotonic() < deadline and not warned:
+                if not own._streamed:
+                    raise Unreachable(f"no node served the events; {node}: {reason}")
+                _log.warning("quorate: the stream is interrupted and keeps trying; %s: %s", node, reason)
+                warned = True
             time.sleep(0.05)
-        return None
 
     def consume(self, consumer: str, types: str | Iterable[str], handler: Callable[[Event], object], *,
                 start: str = "oldest", stop: threading.Event | None = None, worker: str | None = None,
@@ -1125,6 +1182,41 @@ class Actor:
         self._look_up()
         _Worker(self, parameters, handler_timeout, concurrency, attempts_max).run(
             handler, stop or threading.Event())
+
+
+@dataclasses.dataclass
+class _Wait:
+    """The wait for the result of a command that was executed."""
+
+    actor: Actor
+    message: str
+    types: list[str]
+    idempotency_key: str
+    shard: str | None
+    key: str | bytes | None = None
+    start: int = 0  # No awaited event has a lower position.
+    loss: Refused | None = None  # Set if the position is unknown, because events were erased.
+
+    def read(self, deadline: float) -> Event | None:
+        own = self.actor._cluster._copy()
+        own._streamed = True  # After an executed command, an outage ends as Pending.
+        events = self.actor._follow(own, self.key, self.shard, self.start, deadline)
+        with contextlib.closing(events):
+            for position, event in events:
+                if event and event.key == self.key and (event.type in self.types or event.name in self.types):
+                    return event
+                self.start = max(self.start, position + 1)
+        return None
+
+    def pending(self, outcome: str) -> Pending:
+        return Pending(f"{self.message} was executed, but {outcome}", self.idempotency_key, self.resume)
+
+    def resume(self, timeout: float) -> Event:
+        if self.loss:
+            raise self.loss
+        if event := self.read(time.monotonic() + max(timeout, _WAIT_SECONDS_MIN)):
+            return event
+        raise self.pending(f"{' or '.join(self.types)} did not follow in {timeout} s more")
 
 
 @dataclasses.dataclass(eq=False)

@@ -2,6 +2,7 @@
 """The Python client's calls, waits and workers, against a scripted node and the order sample."""
 import contextlib
 import json
+import pickle
 import sys
 import threading
 import unittest
@@ -86,6 +87,49 @@ class ScriptedTest(unittest.TestCase):
         self.assertEqual(self.server.requests[-1][0], "/keyspaces/k/actors/a/events?from=6&key=o")
         for responses in [pending, error(403, "forbidden")], [error(410, "compacted")]:
             self.assertRaises(quorate.Pending, self.actor(*responses).call_and_wait, "Pay", {}, "Paid")
+
+    def test_a_pending_wait_continues_without_the_command(self) -> None:
+        def node(method: str, path: str) -> tuple[int, str]:
+            commands.extend([path] if method == "POST" else [])
+            return (202, '{"from":5,"key":"o"}') if method == "POST" else (200, self.stream)
+
+        commands: list[str] = []
+        actor, self.stream = self.actor(node), published(5, "x::Other")
+        with self.assertRaises(quorate.Pending) as first:
+            actor.call_and_wait("Pay", {}, "Paid", 0)
+        pending, key = first.exception, first.exception.idempotency_key
+        self.assertRaises(quorate.Pending, pending.wait, 0)
+        self.stream = published(8)
+        self.assertEqual(actor.call_and_wait("Pay", {}, "Paid", idempotency_key=key).position, 8)
+        self.assertEqual((pending.wait().position, len(commands)), (8, 1))
+        actor.call_and_wait("Pay", {"other": 1}, "Paid", idempotency_key=key)
+        self.assertEqual(len(commands), 2)  # The node refuses a key that is used for another command.
+        self.assertEqual(pickle.loads(pickle.dumps(pending)).idempotency_key, key)
+
+    def test_a_wait_for_erased_events_does_not_stay_pending(self) -> None:
+        for responses in [(202, '{"from":5,"key":"o"}'), error(410, "compacted")], [error(410, "compacted")]:
+            actor = self.actor(*responses)
+            with self.assertRaises(quorate.Pending) as first:
+                actor.call_and_wait("Pay", {}, "Paid", idempotency_key="k")
+            self.assertRaises(quorate.Refused, actor.call_and_wait, "Pay", {}, "Paid", idempotency_key="k")
+            self.assertRaises(quorate.Refused, first.exception.wait)
+
+    def test_events_begin_at_the_call_and_resume_after_the_last_position(self) -> None:
+        actor = self.actor((200, "id: 4\n\n"), (200, published(6) + "id: 7\n\n"), DISCONNECT,
+                           (200, published(9)), error(410, "compacted"))
+        events = actor.events("o")
+        self.assertEqual(len(self.server.requests), 2)
+        self.assertEqual([next(events).position for _ in range(2)], [6, 9])
+        self.assertRaises(quorate.Refused, next, events)
+        self.assertEqual([path.partition("?")[2] for path, _, _ in self.server.requests[1:]],
+                         ["key=o", "from=5&key=o", "from=8&key=o", "from=8&key=o", "from=10&key=o"])
+
+    def test_events_report_bad_arguments_and_a_cluster_that_is_down(self) -> None:
+        actor = self.actor(DISCONNECT, patience=0)
+        self.assertRaisesRegex(TypeError, "key", actor.events, None)
+        self.assertRaisesRegex(ValueError, "start", actor.events, "o", -1)
+        self.assertRaisesRegex(ValueError, "timeout", actor.events, "o", timeout=float("nan"))
+        self.assertRaises(quorate.Unreachable, actor.events, "o")
 
     def test_a_failed_event_is_repeated_unchanged_while_another_shard_is_down(self):
         def fail_once(event):
@@ -309,6 +353,7 @@ class ShopTest(unittest.TestCase):
         self.assertRaisesRegex(quorate.Refused, '"prize" is unknown', orders.call, "Place", {"prize": 1})
         self.assertRaisesRegex(quorate.Refused, "order is unknown", orders.call, "Pay", {"order": "none"})
         self.assertRaisesRegex(quorate.Refused, "Payed", orders.consume, "c", "Payed", print)
+        late_events = orders.events("late")
         late = "Place", {"order": "late", "item": "lamp"}, "Paid"
         with self.assertRaises(quorate.Pending) as pending:
             orders.call_and_wait(*late, timeout=0.6)
@@ -318,6 +363,7 @@ class ShopTest(unittest.TestCase):
                                    f"--timeout={1 if code else TIMEOUT_SECONDS}s")
             self.assertEqual((result.returncode, b"Reserved" in result.stdout), (code, not code), result)
 
+        self.assertEqual(next(late_events).name, "Reserved")
         with working(self.client().actor("orders"), mails[0].append):
             wait_until("mails of both shards",
                        lambda: buy() or len({mail.id.split("/")[1] for mail in mails[0]}) == 2)
@@ -331,3 +377,10 @@ class ShopTest(unittest.TestCase):
         self.assertEqual(orders.call("Status", {"order": "late"}), "unpaid")
         paid = orders.call_and_wait("Pay", {"order": "late"}, "Paid")
         self.assertEqual(orders.call_and_wait(*late, idempotency_key=pending.exception.idempotency_key), paid)
+        self.assertEqual(self.client().actor("orders").call_and_wait(
+            *late, idempotency_key=pending.exception.idempotency_key), paid)
+        self.assertEqual(next(late_events), paid)  # It was read from the node that has failed.
+        late_events.close()
+        self.assertEqual(next(orders.events("late", 0)).name, "Reserved")
+        for start in None, paid.position + 1:
+            self.assertEqual(list(orders.events("late", start, timeout=0.5)), [])
