@@ -51,8 +51,10 @@ int run_pool_call(const invocation& args) {
   auto settings = args.settings();
   if (!args.has_own_timeout)
     settings.timeout_ms = 30'000;
+  constexpr std::uint64_t deadline_ms_max = 86'400'000;
   // The node must report that the call has not run before this client gives up on it.
-  const auto deadline_ms = std::min<std::uint64_t>(settings.timeout_ms - settings.timeout_ms / 10, 60'000);
+  const auto deadline_ms =
+      std::min<std::uint64_t>(settings.timeout_ms - settings.timeout_ms / 10, deadline_ms_max);
   const request call{.method = "POST",
                      .target = "/pools/" + args.segment("pool") + "/" + args.segment("message") +
                                parameters({{"timeout_ms", std::to_string(deadline_ms)}}),
@@ -83,6 +85,8 @@ int run_reset_fences(const invocation& args) {
     settings.shard = shard;
     count += parse_object(ask(to, {"DELETE", settings.scoped(target)}).body).value("count", std::uint64_t{0});
   }
+  if (count == 0)
+    print_note("no actor has a fence of this singleton; check its name and --keyspace");
   print(args.as_json() ? nlohmann::json{{"count", count}}.dump() + "\n" : std::to_string(count) + "\n");
   return done;
 }

@@ -24,7 +24,7 @@ void check_pool(const nlohmann::json& pool, std::vector<finding>& findings) {
   if (!is_served)
     findings.push_back(
         {"pool_instances", "", subject + " has no running instance",
-         nodes.empty() ? "No node is selected for it. Check its nodes in the program and in cluster.pools."
+         nodes.empty() ? "No node runs it. Check its name and its nodes, in the program and in cluster.pools."
                        : std::string{"Start its nodes, and look for failures in their logs."} +
                              (is_singleton ? " A singleton also needs a majority." : "")});
   for (const auto& node : nodes) {
@@ -37,7 +37,8 @@ void check_pool(const nlohmann::json& pool, std::vector<finding>& findings) {
     else if (const auto failures = node.value("failures_in_a_row", 0); failures > 1 && !has_moved)
       findings.push_back({"pool_failures", name,
                           "instances of " + subject + " have failed " + std::to_string(failures) +
-                              " times in a row on " + name + ": " + text_of(node, "last_failure"),
+                              " times in a row on " + name + "; the last one " +
+                              text_of(node, "last_failure"),
                           "Correct the cause; the node keeps restarting them.", true});
   }
 }

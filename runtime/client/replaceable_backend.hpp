@@ -10,7 +10,7 @@
 namespace quorate {
 
 /// Forwards to the current backend. While there is none, requests and new streams fail with `shutting_down`.
-class replaceable_backend final : public backend {
+class replaceable_backend : public backend {
 public:
   /// Forwards to `next` from now on. After `close`, it closes `next` instead. \pre there is no current backend
   void attach(std::shared_ptr<backend> next);

@@ -5,6 +5,7 @@
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/handle/actor_inbox.hpp"
 #include "runtime/handle/job_window.hpp"
+#include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
 #include <caf/actor_system.hpp>
@@ -17,6 +18,12 @@
 namespace quorate {
 
 namespace {
+
+std::string reason_of(const caf::error& error) {
+  const auto& context = error.context();
+  return !context.empty() && context.match_element<std::string>(0) ? context.get_as<std::string>(0)
+                                                                   : caf::to_string(error);
+}
 
 class event_reader : public caf::event_based_actor {
 public:
@@ -35,15 +42,17 @@ public:
     else
       open_lanes();
     return {[this](caf::tick_atom) {
-      for (const auto& task : tasks_.take())
-        if (!ended_)
-          task();
-    }};
+              for (const auto& task : tasks_.take())
+                if (!ended_)
+                  task();
+            },
+            [this](caf::close_atom, caf::timespan within) { drain(within); }};
   }
 
   void on_exit() override {
     ended_ = true;
     search_alarm_.dispose();
+    drain_alarm_.dispose();
     for (auto& one : lanes_) {
       setup_.connection->unfollow(one.stream);
       one.alarm.dispose();
@@ -67,9 +76,12 @@ private:
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
   /// After its share has changed, a worker expects more changes for this long.
   static constexpr duration settling_time = std::chrono::seconds{3};
+  /// How long a drained worker waits for a shard to confirm its release.
+  static constexpr duration release_time_max = std::chrono::milliseconds{300};
   /// About this many workers ask for a shard whenever its lease could have ended.
   static constexpr std::size_t watchers_per_shard = 4;
 
+  enum class drain_stage : std::uint8_t { none, finishing, releasing };
   enum class intent : std::uint8_t { hold, take_over, release };
 
   /// The events of one group.
@@ -255,7 +267,9 @@ private:
       claim(one);
     else
       again_at = std::min(again_at, due);
-    if (again_at >= one.alarm_at)
+    if (drain_ != drain_stage::none)
+      quit_if_drained();
+    if (ended_ || again_at >= one.alarm_at)
       return;
     one.alarm.dispose();
     one.alarm_at = again_at;
@@ -339,7 +353,7 @@ private:
     if (auto* ended = close_call(number); ended != nullptr && error) {
       ended->gives_up_at = std::min(ended->gives_up_at, now + setup_.handler_timeout);
       one.gives_way = one.gives_way || (now >= ended->gives_up_at && setup_.attempts_max == 0);
-      one.window.fail(*ended, caf::to_string(error), now);
+      one.window.fail(*ended, reason_of(error), now);
     } else if (ended != nullptr) {
       one.window.finish(*ended);
     }
@@ -366,7 +380,8 @@ private:
   // --- leases ------------------------------------------------------------------------------------
 
   [[nodiscard]] bool must_release(const lane& one) const {
-    return one.epoch != 0 && (one.gives_way || (one.owner != 0 && one.owner != setup_.holder));
+    return one.epoch != 0 &&
+           (one.gives_way || drain_ != drain_stage::none || (one.owner != 0 && one.owner != setup_.holder));
   }
 
   [[nodiscard]] static bool has_events(const lane& one) { return !one.rows.empty() || !one.window.empty(); }
@@ -382,7 +397,7 @@ private:
 
   /// Returns the time of the next claim, or at which to ask again.
   [[nodiscard]] instant claim_due(const lane& one, bool is_stuck, instant now) const {
-    if (one.claiming)
+    if (one.claiming || (drain_ != drain_stage::none && one.epoch == 0))
       return instant::max();
     const auto& window = one.window;
     const auto awaits_claim = [](const auto& next) {
@@ -390,6 +405,8 @@ private:
     };
     if (one.epoch != 0 && (window.to_set_aside() != nullptr ||
                            (!must_release(one) && std::ranges::any_of(window.running(), awaits_claim))))
+      return one.retry_claim_at;
+    if (drain_ != drain_stage::none && one.calls == 0)
       return one.retry_claim_at;
     if (one.cursor != window.done() || one.needs_stream || (must_release(one) && one.calls == 0))
       return one.claim_at;
@@ -503,6 +520,41 @@ private:
       one.claim_at = now + 2 * consumer_lease;
   }
 
+  // --- the end -----------------------------------------------------------------------------------
+
+  void drain(caf::timespan within) {
+    if (ended_ || drain_ != drain_stage::none)
+      return;
+    drain_ = drain_stage::finishing;
+    drain_alarm_ = run_delayed(within, [this] {
+      while (!calls_.empty()) {
+        auto& window = calls_.begin()->second.of->window;
+        if (auto* open = close_call(calls_.begin()->first))
+          window.withdraw(*open);
+      }
+      serve_all();
+    });
+    serve_all();
+    quit_if_drained();
+  }
+
+  void serve_all() {
+    for (auto& one : lanes_)
+      serve(one);
+  }
+
+  void quit_if_drained() {
+    if (ended_ || !calls_.empty())
+      return;
+    if (std::ranges::none_of(lanes_, [](const lane& one) { return one.epoch != 0 || one.claiming; })) {
+      ended_ = true;
+      quit();
+    } else if (std::exchange(drain_, drain_stage::releasing) == drain_stage::finishing) {
+      drain_alarm_.dispose();
+      drain_alarm_ = run_delayed(release_time_max, [this] { quit(); });
+    }
+  }
+
   void end(const failure& why) {
     ended_ = true;
     // Anonymous, so that a receiver without a handler for it has no one to return an error to.
@@ -517,6 +569,8 @@ private:
   instant settled_at_{};
   std::uint64_t start_after_max_ = UINT64_MAX;
   caf::disposable search_alarm_;
+  drain_stage drain_ = drain_stage::none;
+  caf::disposable drain_alarm_;
   actor_inbox<std::function<void()>> tasks_;  ///< from the connection's threads
   bool ended_ = false;
 };
@@ -554,7 +608,12 @@ status check_worker_level(const event_reader_setup& setup, const effect_wire::Gr
 }
 
 caf::actor spawn_event_reader(caf::actor_system& system, event_reader_setup setup) {
-  return system.spawn<event_reader>(std::move(setup));
+  const auto tracker =
+      setup.consumer.empty() ? nullptr : std::dynamic_pointer_cast<worker_tracker>(setup.connection);
+  auto reader = system.spawn<event_reader>(std::move(setup));
+  if (tracker)
+    tracker->track(reader);
+  return reader;
 }
 
 }  // namespace quorate

@@ -108,6 +108,13 @@ void job_window::fail(job& one, std::string reason, instant now) {
   one.retry_at = now + one.retry_pause;
 }
 
+void job_window::withdraw(job& one) {
+  ENSURE(one.at == stage::open && one.attempts > 0 && running_.contains(one.position),
+         "an attempt is withdrawn that has not begun");
+  --one.attempts;
+  one.at = stage::due;
+}
+
 void job_window::report(effect_wire::Request::Consume& claim) {
   const auto* failed = to_set_aside();
   claim.set_done(failed != nullptr ? failed->position : done_);

@@ -67,6 +67,8 @@ public:
   /// These two end an attempt, and may invalidate `one`.
   void finish(job& one);
   void fail(job& one, std::string reason, instant now);
+  /// Ends an attempt without counting it.
+  void withdraw(job& one);
 
   /// Adds the progress to a claim. A release also names the finished jobs, so that the next holder does not repeat them.
   void report(effect_wire::Request::Consume& claim);

@@ -2,6 +2,7 @@
 #include "runtime/instances/pool_host.hpp"
 
 #include "runtime/client/replaceable_backend.hpp"
+#include "runtime/handle/worker_tracker.hpp"
 #include "runtime/instances/supervisor.hpp"
 
 #include <caf/actor_system.hpp>
@@ -18,6 +19,16 @@ namespace {
 
 /// For the release of leases, and for telling routers and clients.
 constexpr std::chrono::milliseconds drain_margin{1'500};
+
+class instance_session final : public replaceable_backend, public worker_tracker {
+public:
+  explicit instance_session(std::function<void(const caf::actor&)> on_worker)
+      : on_worker_(std::move(on_worker)) {}
+  void track(const caf::actor& reader) override { on_worker_(reader); }
+
+private:
+  std::function<void(const caf::actor&)> on_worker_;
+};
 
 }  // namespace
 
@@ -56,10 +67,11 @@ struct pool_host::shared_state {
     return static_cast<bool>(to.supervisor);
   }
 
-  std::shared_ptr<backend> connect(const std::string& principal) {
+  std::shared_ptr<backend> connect(const std::string& principal,
+                                   std::function<void(const caf::actor&)> track) {
     const std::lock_guard lock{links_mutex};
     // An instance may keep its session for longer than the node's actor system lives.
-    const auto session = std::make_shared<replaceable_backend>();
+    const auto session = std::make_shared<instance_session>(std::move(track));
     if (is_closed)
       session->close();
     else
@@ -98,6 +110,10 @@ pool_host::pool_host(pool_host_setup setup)
   own.warn = [shared = shared_](const std::string& warning) {
     if (const std::lock_guard lock{shared->links_mutex}; !shared->is_closed)
       shared->links.warn(warning);
+  };
+  own.is_refused = [shared = shared_](const std::string& principal) {
+    const std::lock_guard lock{shared->links_mutex};
+    return !shared->is_closed && shared->links.is_refused(principal);
   };
   own.connect = std::bind_front(&shared_state::connect, shared_);
   shared_->supervisor = spawn_supervisor(*setup_.system, std::move(own));

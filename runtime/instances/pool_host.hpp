@@ -28,6 +28,8 @@ struct pool_node_links {
   std::function<void(instance_reports)> report;
   std::function<void(const std::string& warning)> warn;
   std::function<std::shared_ptr<backend>(const std::string& principal)> connect;
+  /// Whether access control is on, and does not know this identity.
+  std::function<bool(const std::string& principal)> is_refused;
 };
 
 /// Owns the supervisor, the instances' sessions and the pools' figures. Thread-safe.

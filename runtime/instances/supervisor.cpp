@@ -17,12 +17,18 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t call_senders_max = 1'024;
+/// The end of a drain is left for the workers' releases and the instances' exits.
+constexpr std::chrono::milliseconds workers_margin{1'000};
 
 /// In CAF 0.18.7, a normal exit message waits behind the whole mailbox, and an urgent one does not end an `await`.
 void kill_instance(const caf::actor& instance) {
   const caf::exit_msg order{nullptr, caf::exit_reason::kill};
   caf::anon_send<caf::message_priority::high>(instance, order);
   caf::anon_send(instance, order);
+}
+
+std::string principal_of(const known_pool& pool) {
+  return std::string{pool_prefix} + pool.name + (pool.options.user.empty() ? "" : "/" + pool.options.user);
 }
 
 std::string describe_exit(const caf::error& reason) {
@@ -55,6 +61,7 @@ public:
     terms_.clear();
     calls_.clear();
     senders_.clear();
+    workers_.clear();
     resources_.clear();
     abandoned_.clear();
   }
@@ -71,6 +78,8 @@ private:
     std::map<instance_group::instance_id, live_instance> instances = {};
     instance_counts reported = {};
     std::function<void(caf::actor)> abandon = {};
+    bool drains_workers = false;
+    std::vector<caf::actor> exits_due = {};  ///< instances that end once the workers have
   };
   struct live_call {
     live_term* term = nullptr;
@@ -147,9 +156,14 @@ private:
       shared->system = &system();
       shared->keyspace = setup_.keyspace;
       shared->seed = setup_.seed == 0 ? 0 : prng{setup_.seed + key.pool}.next() | 1U;
-      const auto& user = pool.options.user;
-      shared->connect = std::bind_front(setup_.connect, std::string{pool_prefix} + pool.name +
-                                                            (user.empty() ? "" : "/" + user));
+      // Weak references, because the supervisor owns this function.
+      shared->connect = std::bind_front(
+          setup_.connect, principal_of(pool),
+          [self = address(), events = std::weak_ptr{events_}, index = key.pool](const caf::actor& reader) {
+            if (const supervisor_inbox to{caf::actor_cast<caf::actor>(self), events.lock()};
+                to.supervisor && to.events)
+              to.push(worker_changed{index, reader.id(), reader});
+          });
     }
   }
 
@@ -231,10 +245,28 @@ private:
     }
   }
 
+  void on(worker_changed& event) {
+    auto& workers = workers_[event.pool];
+    if (!event.reader) {
+      workers.erase(event.id);
+      return;
+    }
+    workers.emplace(event.id, event.reader);
+    event.reader->attach_functor(
+        [to = inbox(), ended = worker_changed{event.pool, event.id, nullptr}] { to.push(ended); });
+    // It was started too late to be told with the others.
+    const auto is_open = [&](const auto& term) {
+      return term.first.pool == event.pool && !term.second.drains_workers;
+    };
+    if (std::ranges::none_of(terms_, is_open))
+      caf::anon_send(event.reader, caf::close_atom_v, caf::timespan{0});
+  }
+
   void on(abandon_instance& event) {
     for (auto& [key, term] : terms_)
       if (key.pool == event.pool && !term.group.counts().is_closed && term.group.counts().running > 0) {
         term.abandon = std::move(event.done);
+        workers_.erase(key.pool);  // they go on, as in a frozen process
         return term.group.stop(now_);
       }
     event.done(nullptr);
@@ -246,6 +278,8 @@ private:
     auto todo = term.group.take(now_);
     for (const auto& [id, is_forced] : todo.endings)
       end_instance(key, term, id, is_forced);
+    if (term.group.counts().is_closed)
+      drain_workers(key, term);
     for (const auto& id : todo.starts)
       start_instance(key, term, id);
     for (const auto& [id, number] : todo.deliveries) {
@@ -279,11 +313,27 @@ private:
     } else if (is_forced) {
       kill_instance(handle);
     } else {
-      caf::anon_send_exit(handle, caf::exit_reason::user_shutdown);
+      term.exits_due.push_back(handle);
     }
   }
 
+  void drain_workers(const term_key& key, live_term& term) {
+    const auto& workers = workers_[key.pool];
+    if (!std::exchange(term.drains_workers, true)) {
+      const auto drain = setup_.pools[key.pool].options.drain;
+      for (const auto& [id, reader] : workers)
+        caf::anon_send(reader, caf::close_atom_v, caf::timespan{std::max(drain - workers_margin, drain / 2)});
+    }
+    if (workers.empty())
+      for (const auto& instance : std::exchange(term.exits_due, {}))
+        caf::anon_send_exit(instance, caf::exit_reason::user_shutdown);
+  }
+
   void start_instance(const term_key& key, live_term& term, instance_group::instance_id id) {
+    if (const auto& pool = setup_.pools[key.pool];
+        !pool.options.user.empty() && setup_.is_refused(principal_of(pool)))
+      return term.group.exited(
+          id, "cannot start: its user " + quoted(pool.options.user) + " does not exist or is disabled", now_);
     const auto state = std::make_shared<instance_state>();
     state->shared = resources_.at(key.pool);
     state->index = id.index;
@@ -313,7 +363,8 @@ private:
   std::map<term_key, live_term> terms_;
   std::map<std::size_t, std::shared_ptr<pool_resources>> resources_;  ///< by pool
   std::unordered_map<std::uint64_t, live_call> calls_;
-  std::unordered_map<std::string, caf::strong_actor_ptr> senders_;  ///< by user
+  std::unordered_map<std::string, caf::strong_actor_ptr> senders_;      ///< by user
+  std::map<std::size_t, std::map<caf::actor_id, caf::actor>> workers_;  ///< their readers, by pool
   std::vector<caf::actor> abandoned_;
   instance_reports reports_;
   time_point now_{};

@@ -17,12 +17,15 @@ struct supervisor_setup {
   std::function<time_point(time_point)> lease_clock;
   std::function<void(instance_reports)> report;
   std::function<void(const std::string& warning)> warn;
-  /// Opens a session with the node for this identity. From any thread.
-  std::function<std::shared_ptr<backend>(const std::string& principal)> connect;
+  /// Opens a session with the node for this identity, which passes its workers to `track`. From any thread.
+  std::function<std::shared_ptr<backend>(const std::string& principal,
+                                         std::function<void(const caf::actor&)> track)>
+      connect;
   /// Set when the node has stopped. From then on no instance is valid, even before the supervisor has run.
   std::shared_ptr<const std::atomic<bool>> is_closed;
-  std::string keyspace;    ///< see pool_host_setup
-  std::uint64_t seed = 0;  ///< likewise
+  std::string keyspace;                                               ///< see pool_host_setup
+  std::uint64_t seed = 0;                                             ///< likewise
+  std::function<bool(const std::string& principal)> is_refused = {};  ///< by access control
 };
 
 /// Spawns an actor that carries out the decisions of an instance_group for each term. It also decodes calls and encodes responses, so

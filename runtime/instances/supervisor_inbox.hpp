@@ -32,6 +32,12 @@ struct instance_responded {
   std::uint64_t call = 0;
   caf::message response;
 };
+/// An instance has started a worker, or that has ended. See worker_tracker.
+struct worker_changed {
+  std::size_t pool = 0;
+  caf::actor_id id = 0;
+  caf::actor reader;  ///< null once it has exited
+};
 /// For tests: ends a singleton's term as if its instance had exited, and passes that instance on. It is null if there is none.
 struct abandon_instance {
   std::size_t pool = 0;
@@ -41,7 +47,7 @@ struct abandon_instance {
 struct close_supervisor {};
 
 using supervisor_event = std::variant<instance_orders, instance_started, instance_exited, instance_responded,
-                                      abandon_instance, close_supervisor>;
+                                      worker_changed, abandon_instance, close_supervisor>;
 
 /// One queue keeps an instance's responses ahead of its exit.
 struct supervisor_inbox {

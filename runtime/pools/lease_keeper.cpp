@@ -15,6 +15,8 @@ constexpr duration lease_read_timeout = std::chrono::seconds{1};
 constexpr duration lease_release_timeout = std::chrono::seconds{1};
 /// After a release, so that another node takes over.
 constexpr duration pause_after_release = std::chrono::seconds{1};
+/// The pause doubles up to this, while the node keeps releasing a lease sooner than that after it has acquired it.
+constexpr duration release_pause_max = std::chrono::seconds{10};
 
 /// The rest is the margin for the clocks' rates.
 duration valid_part_of(duration lease) {
@@ -109,8 +111,13 @@ void lease_keeper::close(std::size_t pool, time_point now) {
 
 void lease_keeper::release(std::size_t pool, time_point now) {
   auto& one = singletons_.at(pool);
-  if (const auto held = std::exchange(one.held, std::nullopt))
-    send_release(one, held->token, now);
+  const auto held = std::exchange(one.held, std::nullopt);
+  if (!held)
+    return;
+  send_release(one, held->token, now);
+  const auto was_short = now < one.acquired_at + release_pause_max;
+  one.pause = std::clamp(was_short ? 2 * one.pause : duration{}, pause_after_release, release_pause_max);
+  one.not_before = now + one.pause;
 }
 
 void lease_keeper::send_release(singleton& one, std::uint64_t token, time_point now) {
@@ -198,6 +205,7 @@ void lease_keeper::take_result(const lease_wire::Request& command, const lease_w
         continue;
       }
       one.held = {row->token(), valid_until};
+      one.acquired_at = now;
       output_.changes.push_back({pool, row->token(), valid_until, true});
       renew_at_ = now;
     } else if (command.action() == lease_wire::Request::RENEW && asked != nullptr && one.held &&

@@ -64,6 +64,8 @@ private:
     std::optional<time_point> seen_since = {};  ///< unset until the first read
     std::optional<held_lease> held = {};
     time_point not_before = long_ago;  ///< of the next acquisition or release
+    time_point acquired_at = long_ago;
+    duration pause = {};  ///< after its last release
   };
   struct sent_request {
     std::optional<lease_wire::Request> command;  ///< unset for a read

@@ -2,7 +2,11 @@
 // An in-memory cluster on CAF's real scheduler.
 #include "tests/api/journal.hpp"
 
+#include <caf/stateful_actor.hpp>
 #include <doctest/doctest.h>
+
+#include <future>
+#include <latch>
 
 namespace api_test::threaded {
 
@@ -38,6 +42,35 @@ TEST_CASE("an in-memory cluster runs on threads, and its handles outlive it") {
     system
     } -> request(a, caf::infinite, Last{1}).receive([](std::int64_t) {}, [&](caf::error& e) { late = e; });
   CHECK((late == request_error::not_executed));
+}
+
+TEST_CASE("detached instances with state block side by side") {
+  struct meeting {
+    using handle = caf::typed_actor<caf::result<std::int32_t>(std::string)>;
+  };
+  struct counter {
+    std::int32_t calls = 0;
+  };
+  caf::actor_system_config config;
+  config.set("caf.scheduler.max-threads", 1);
+  caf::actor_system system{config};
+  std::latch inside{3};
+  const auto meet =
+      [&inside](meeting::handle::stateful_pointer<counter> self) -> meeting::handle::behavior_type {
+    return {[&inside, self](const std::string&) {
+      inside.arrive_and_wait();
+      return ++self->state.calls;
+    }};
+  };
+  quorate::cluster nodes{
+      system, {.nodes = 1}, make_pool<meeting>("meeting", meet, {.instances = 3, .detached = true})};
+  std::array<std::future<std::int32_t>, 3> callers;
+  for (auto& caller : callers)
+    caller = std::async(std::launch::async, [&] {
+      return value_of(nodes.call(nodes.pool<meeting>("meeting"), std::string{"hello"}));
+    });
+  for (auto& caller : callers)
+    CHECK(caller.get() == 1);
 }
 
 }  // namespace api_test::threaded

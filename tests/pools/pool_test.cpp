@@ -4,11 +4,8 @@
 
 #include <quorate/plugins.hpp>
 
-#include <caf/actor_system_config.hpp>
 #include <doctest/doctest.h>
 
-#include <atomic>
-#include <future>
 #include <set>
 
 namespace pools_test {
@@ -293,36 +290,6 @@ TEST_CASE("invalid names and options of pools are refused") {
         std::string::npos);
   pool_fixture f;
   CHECK_THROWS_AS(static_cast<void>(f.cluster.pool<worker>("worker", 0ms)), std::invalid_argument);
-}
-
-TEST_CASE("detached instances with state block side by side in a cluster with threads") {
-  struct counter {
-    std::uint32_t calls = 0;
-  };
-  caf::actor_system_config config;
-  config.set("caf.scheduler.max-threads", 1);
-  caf::actor_system system{config};
-  std::atomic<int> inside = 0;
-  const auto meet =
-      [&inside](older_worker::handle::stateful_pointer<counter> self) -> older_worker::handle::behavior_type {
-    return {[&inside, self](const Lookup&) {
-      ++inside;
-      inside.notify_all();
-      for (auto seen = inside.load(); seen < 3; seen = inside.load())
-        inside.wait(seen);
-      return Done{{}, ++self->state.calls};
-    }};
-  };
-  cluster nodes{
-      system, {.nodes = 1}, make_pool<older_worker>("meeting", meet, {.instances = 3, .detached = true})};
-  std::vector<std::future<std::string>> callers;
-  callers.reserve(3);
-  for (auto i = 0; i < 3; ++i)
-    callers.push_back(std::async(std::launch::async, [&] {
-      return outcome_of(nodes.call(nodes.pool<older_worker>("meeting"), Lookup{}));
-    }));
-  for (auto& caller : callers)
-    CHECK(caller.get() == "ok");
 }
 
 }  // namespace pools_test

@@ -136,6 +136,20 @@ TEST_CASE("a singleton restarts with a higher token, and moves after three failu
   CHECK(third.token > second.token);
 }
 
+TEST_CASE("a singleton that fails on every node is started less and less often") {
+  auto starts = 0;
+  const auto fail = [&]() -> dispatcher::handle::behavior_type {
+    ++starts;
+    throw std::runtime_error{"no licence"};
+  };
+  test_cluster cluster{{}, make_singleton<dispatcher>("broken", fail)};
+  cluster.run_for(30s);
+  starts = 0;
+  cluster.run_for(30s);
+  CHECK(starts >= 9);
+  CHECK(starts <= 36);
+}
+
 TEST_CASE("without a majority a singleton stops within 4 s, and returns with the majority") {
   singleton_fixture f;
   const auto holder = f.cluster.node_of("worker");

@@ -8,7 +8,7 @@ from cli_support import quorate, rows
 from scripted_server import DISCONNECT, ScriptedServer
 
 IDLE = {"reachable": True, "instances": 0, "running": 0, "load": 0, "completed": 0, "restarts": 0}
-FAILING = IDLE | {"instances": 2, "restarts": 5, "failures_in_a_row": 3, "last_failure": "no font"}
+FAILING = IDLE | {"instances": 2, "restarts": 5, "failures_in_a_row": 3, "last_failure": "has quit"}
 POOLS = {"pools": [
     {"name": "billing", "singleton": True, "nodes": [
         IDLE | {"name": "n1", "failures_in_a_row": 3},
@@ -63,7 +63,7 @@ class PoolCommands(unittest.TestCase):
         metrics = 'quorate_pool_calls_waiting{pool="renderer"} 9\n'
         self.assertEqual([one["message"] for one in self.doctor(metrics)[0]], [
             "the pool renderer has no running instance", "the pool unplaced has no running instance",
-            "instances of the pool renderer have failed 3 times in a row on n1: no font",
+            "instances of the pool renderer have failed 3 times in a row on n1; the last one has quit",
             "n2 is selected for the pool renderer, but is unreachable",
             "the pool renderer has 9 calls waiting for an instance"])
         self.assertEqual([one["check"] for one in self.doctor(metrics, level=7)[0]], ["pool_level"])

@@ -158,6 +158,14 @@ class ClusterTest(unittest.TestCase):
         wait_until("doctor to name the pool", lambda: b"pool worker has no running instance" in cluster.cli(
             "doctor", QUORATE_ENDPOINTS=n3.address).stdout)
 
+    def test_an_instance_starts_once_its_user_exists(self) -> None:
+        cluster = self.enterContext(PoolCluster(1, settings='pools = [{ name = "worker", user = "svc" }]'))
+        [node] = cluster.start_nodes()
+        wait_until("doctor to name the user",
+                   lambda: b'its user "svc" does not exist' in cluster.cli("doctor").stdout)
+        node.ok("PUT", "/access/users/svc", {"roles": []})
+        wait_until("a call", lambda: cluster.call(node, "worker/Work")[1] == "ok")
+
     def test_a_full_queue_refuses_calls_at_once(self) -> None:
         cluster = self.enterContext(PoolCluster(1, settings="limits { requests-in-flight = 4 }", tls=False))
         [node] = cluster.start_nodes()

@@ -5,6 +5,7 @@
 #include "actors/service.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/gateway/edge_backend.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -14,6 +15,7 @@ namespace quorate {
 namespace {
 
 constexpr std::uint64_t timeout_ms_max = 60'000;
+constexpr std::string_view pool_call_path = "/pools/{name}/{message}";
 
 http_answer refuse_method(std::string_view message, method_set allow) {
   auto answer = error_answer(http_error::method_not_allowed, message);
@@ -88,10 +90,13 @@ struct patience {
   bool ordered = false;  ///< behind the writes before it on its connection
 };
 
-std::variant<patience, http_answer> read_patience(const http_query& query,
+std::variant<patience, http_answer> read_patience(const http_page& page, const http_query& query,
                                                   std::chrono::milliseconds otherwise) {
   auto timeout = static_cast<std::uint64_t>(otherwise.count());
-  if (auto fault = query.read("timeout_ms", 1, timeout_ms_max, timeout))
+  const auto timeout_max = page.path == pool_call_path
+                               ? static_cast<std::uint64_t>(limits::pool_time_max.count())
+                               : timeout_ms_max;
+  if (auto fault = query.read("timeout_ms", 1, timeout_max, timeout))
     return error_answer(http_error::bad_parameter, *fault);
   patience out{std::chrono::milliseconds{timeout}};
   if (auto fault = query.read_flag("wait", out.wait))
@@ -107,7 +112,7 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     return error_answer(
         unsupported->code == errc::not_founded ? http_error::not_founded : http_error::not_spoken,
         unsupported->message, backend.refusal_fields ? backend.refusal_fields(page.path) : "");
-  auto read = read_patience(asked.query, timeout);
+  auto read = read_patience(page, asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);
   auto result = page.handle(asked, backend);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connects a node's roles to its pools.
+#include "runtime/auth/access_control.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/instances/pool_host.hpp"
 #include "runtime/messages/shell/pool_type_ids.hpp"
@@ -29,6 +30,10 @@ void node_host::attach_pools(node_host_setup& setup) {
   };
   own.warn = [this](const std::string& warning) {
     environment_->log(severity::warning, "pool_service", warning);
+  };
+  own.is_refused = [access = setup.access](const std::string& principal) {
+    const auto rules = access ? access->rules() : nullptr;
+    return rules && rules->judged() && !rules->recognize(principal);
   };
   own.connect = [this, session,
                  seeds = prng{setup.seed + (own_.boot.value << 32U) + (own_.node.value << 16U)}](

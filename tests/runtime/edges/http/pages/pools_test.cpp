@@ -59,6 +59,7 @@ TEST_CASE("a call of a pool is encoded like an actor's command, and has a timeou
       (request.body.view() == make_actor_request({"renderer", "demo.Render", "o1", ""}, false).body.view()));
   CHECK((request.timeout == 30s));
   CHECK((node.call("POST", "/pools/renderer/Render?timeout_ms=5s").request.timeout == 5s));
+  CHECK((node.call("POST", "/pools/renderer/Render?timeout_ms=2h").request.timeout == 2h));
 }
 
 TEST_CASE("a wrong request to a pool is refused at once") {
