@@ -96,6 +96,10 @@ class UnknownOutcome(Unreachable):
     """The write may have been executed, or may be later."""
 
 
+class _NodeLost(UnknownOutcome):
+    """The node that had the call did not report its outcome."""
+
+
 class LockLost(Exception):
     """The lock was lost, so another client may hold it."""
 
@@ -956,15 +960,16 @@ class Pool:
     def call(self, message: str, body: Any = None) -> Any:
         """Returns the response of an instance. A handler's rejection raises Refused.
 
-        The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated first.
+        The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated if its
+        node is lost.
         """
         path = f"/pools/{_quote(self.name)}/{_quote(message)}"
         payload = json.dumps({} if body is None else body).encode()
         try:
             return self._run_once(path, payload)
-        except UnknownOutcome as doubt:
+        except _NodeLost as doubt:
             if not self._is_idempotent(message):
-                raise
+                raise UnknownOutcome(*doubt.args) from None
             try:
                 return self._run_once(path, payload)
             except (Refused, Unreachable) as failure:
@@ -988,7 +993,7 @@ class Pool:
         reasons: dict[str, str] = {}
         rejected_by: set[str] = set()
         while True:
-            node, in_doubt = cluster.nodes[cluster.at], False
+            node, in_doubt, is_reported = cluster.nodes[cluster.at], False, False
             try:
                 connection = cluster._connect()
                 left = max(self.timeout - (time.monotonic() - began), 0.001)
@@ -1011,9 +1016,11 @@ class Pool:
                     return cluster._parse((status, response.headers, content), True)
                 reasons[node] = error["message"]
                 in_doubt = status not in (429, 503) or error.get("error") not in _NOT_EXECUTED
+                is_reported = error.get("error") == "unknown_outcome"
             cluster._next()
             if in_doubt:
-                raise UnknownOutcome(f"the call may have been executed; {node}: {reasons[node]}")
+                kind = UnknownOutcome if is_reported else _NodeLost
+                raise kind(f"the call may have been executed; {node}: {reasons[node]}")
             is_late = time.monotonic() - began >= min(self.timeout, cluster.patience)
             if is_late or rejected_by.issuperset(cluster.nodes):
                 details = "; ".join(f"{node}: {reason}" for node, reason in reasons.items())

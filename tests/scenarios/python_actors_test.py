@@ -248,7 +248,8 @@ class ScriptedTest(unittest.TestCase):
                 ("Bill", [error(412, "precondition_failed")], quorate.Refused),
                 ("Bill", [DISCONNECT, pools], quorate.UnknownOutcome),
                 ("Bill", [(503, "a proxy"), pools], quorate.UnknownOutcome),
-                ("Render", [error(504, "unknown_outcome"), pools, done], 7),
+                ("Render", [DISCONNECT, pools, done], 7),
+                ("Render", [error(504, "unknown_outcome")], quorate.UnknownOutcome),
                 ("Render", [DISCONNECT, pools, DISCONNECT], quorate.UnknownOutcome)]:
             with self.subTest(responses), ScriptedServer(*responses) as server:
                 pool = quorate.Cluster(server.address, identity=None, patience=TIMEOUT_SECONDS).pool("p")
