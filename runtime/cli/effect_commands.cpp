@@ -164,8 +164,8 @@ int run_list_dead_letters(const invocation& args) {
                                                          {"KEY", "key"},
                                                          {"MESSAGE", "message"},
                                                          {"TIMER", "timer"},
-                                                         {"CONSUMER", "consumer"},
-                                                         {"REASON", "reason"}});
+                                                         {"REASON", "reason"},
+                                                         {"CONSUMER", "consumer"}});
   return list_effects_in(args, "dead_letters", columns);
 }
 
