@@ -55,6 +55,18 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       replicas  nodes per shard; default 3
       machine   state machine; default "key_value"
       protocol  consensus protocol; defaults to the cluster's
+  cluster.pools                       list that overrides the options of the program's pools and singletons:
+      name*             pool name
+      nodes             names of the nodes that run it, with * and ?; default all
+      instances         instances per node; default 1
+      concurrency       open calls per instance; default 1, or 64 in a singleton
+      balancer          policy that chooses a node; default "least_connections"
+      balancer-options  options of that policy
+      detached          give each instance a thread; default false
+      user              user whose rights the instances have; default: all data
+      drain             time for open calls when the node stops; default 10s
+      handler-timeout   replace an instance that takes longer to start or respond; default 5min
+      lease             how long a singleton is gone after its node fails; default 5s
   cluster.replace_after               minimum downtime before a standby replaces a member; default never
   cluster.replace_empty               true: accept a member's new, empty disk automatically
   cluster.timeouts.replace-empty      silence of the old disk before that; default 30s
