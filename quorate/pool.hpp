@@ -121,7 +121,7 @@ struct instance_types {
 
 template <class Function, class Self>
 auto call_instance_function(const Function& function, [[maybe_unused]] Self self,
-                            [[maybe_unused]] instance_context context) {
+                            [[maybe_unused]] instance_context context) {  // NOLINT(*-value-param): moved
   if constexpr (std::invocable<const Function&, Self, instance_context>) {
     return function(self, std::move(context));
   } else if constexpr (std::invocable<const Function&, Self>) {
@@ -201,7 +201,7 @@ concept cluster_program_part = std::derived_from<Part, replicated_actor> ||
     std::same_as<Part, pool_definition> || std::same_as<Part, cluster_program>;
 
 template <cluster_program_part... Parts>
-[[nodiscard]] cluster_program make_program(Parts... parts) {
+[[nodiscard]] cluster_program make_program(Parts... parts) {  // NOLINT(*-value-param): moved
   cluster_program program;
   (program.add(std::move(parts)), ...);
   return program;

@@ -109,14 +109,16 @@ private:
       deadline_ = current_time() + setup_.timeout;
       send(this, caf::tick_atom_v);
     }
-    if (setup_.calls_pool)
-      pool_calls_.push_back({.body = std::move(encoded.body),
-                             .done = callback_for({0, slot.value}),
-                             .pool_timeout = setup_.timeout,
-                             .is_idempotent = operation->is_idempotent});
-    else
+    if (setup_.calls_pool) {
+      auto& call = pool_calls_.emplace_back();
+      call.body = std::move(encoded.body);
+      call.done = callback_for({0, slot.value});
+      call.pool_timeout = setup_.timeout;
+      call.is_idempotent = operation->is_idempotent;
+    } else {
       pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body),
                              deadline_, std::move(encoded.idempotency), encoded.linearizable});
+    }
     return caf::delegated<caf::message>{};
   }
 
@@ -152,16 +154,18 @@ private:
       return;
     std::vector<backend::request> requests;
     requests.reserve(transmissions.size());
-    for (auto& one : transmissions)
+    for (auto& one : transmissions) {
       requests.push_back(
           {one.is_query,
            std::move(one.routing_key),
            std::move(one.body),
-           callback_for(one.id),
+           {},
            std::move(one.idempotency),
            one.linearizable,
            {.keyspace = setup_.keyspace,
             .machine = setup_.keyspace.empty() ? std::string{} : std::string{actor_machine_name}}});
+      requests.back().done = callback_for(one.id);
+    }
     setup_.connection->submit(std::move(requests));
   }
 

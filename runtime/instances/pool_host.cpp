@@ -208,9 +208,9 @@ std::vector<std::string> pool_host::names() const {
 void pool_host::abandon(std::string_view singleton, std::function<void(caf::actor)> done) {
   const auto& pools = setup_.roles.pools;
   const auto found = std::ranges::find(pools, singleton, &known_pool::name);
-  if (found == pools.end() ||
-      !shared_->tell(abandon_instance{static_cast<std::size_t>(found - pools.begin()), done}))
-    done(nullptr);
+  const abandon_instance event{static_cast<std::size_t>(found - pools.begin()), std::move(done)};
+  if (found == pools.end() || !shared_->tell(event))
+    event.done(nullptr);
 }
 
 time_point time_since_boot(time_point) {
