@@ -111,7 +111,9 @@ class OneNodeTest(unittest.TestCase):
 class ClusterTest(unittest.TestCase):
     def test_no_call_fails_in_a_rolling_restart(self) -> None:
         # Only a hand-over can move the singleton before the callers' timeout.
-        cluster = self.enterContext(PoolCluster(settings='pools = [{ name = "writer", lease = 120s }]'))
+        # The embedded node has no vote, so its instances cannot write to the ledger in group 0.
+        settings = 'pools = [{ name = "writer", lease = 120s, nodes = ["n1", "n2", "n3"] }]'
+        cluster = self.enterContext(PoolCluster(settings=settings))
         nodes = cluster.start_nodes()
         client, embedded = cluster.start_client(), cluster.start_embedded()
         streams = [f"{one}-{kind}" for one in ("client", "embedded") for kind in ("work", "again", "write")]
