@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/in_process_backend.hpp"
 
+#include "runtime/transport/logger_release.hpp"
+
 #include <utility>
 
 namespace quorate {
@@ -10,6 +12,10 @@ in_process_backend::in_process_backend(caf::actor_system& system, options settin
 
 in_process_backend::in_process_backend(caf::actor_system& system, options settings, caf::execution_unit* loop)
     : system_(system) {
+  // A real node has an actor system of its own, and handles and instances open sessions on the program's threads.
+  std::optional<logger_release> release;
+  if (settings.pool_loop != nullptr)
+    release.emplace();
   if (settings.pool_loop != nullptr && loop == nullptr)
     pool_settings_ = settings;
   if (!settings.on_warning)
