@@ -268,7 +268,7 @@ TEST_CASE("a pool can be added to a running cluster, node by node") {
 }
 
 TEST_CASE("invalid names and options of pools are refused") {
-  const auto refusal = [](auto... parts) -> std::string {
+  const auto refusal = [](const auto&... parts) -> std::string {
     try {
       const test_cluster cluster{{}, parts...};
       return "accepted";
