@@ -64,6 +64,8 @@ public:
     workers_.clear();
     resources_.clear();
     abandoned_.clear();
+    // An instance_context refers to this actor, and a pool's function may keep one.
+    setup_.definitions = nullptr;
   }
 
 private:
@@ -358,7 +360,7 @@ private:
     });
   }
 
-  const supervisor_setup setup_;
+  supervisor_setup setup_;
   const std::shared_ptr<actor_inbox<supervisor_event>> events_;
   std::map<term_key, live_term> terms_;
   std::map<std::size_t, std::shared_ptr<pool_resources>> resources_;  ///< by pool
