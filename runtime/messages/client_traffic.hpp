@@ -30,6 +30,8 @@ inline void mark_if_stored_denial(outcome& stored) {
 struct client_submission {
   static constexpr std::string_view name = "client_submission";
   std::vector<command> commands;
+  bool is_in_process =
+      false;  ///< the client may have no other node, so one without a vote forwards the commands
 };
 
 /// replica -> client_service. Each says for whom it is, see outcome::only_for.

@@ -15,6 +15,9 @@ namespace quorate {
 
 namespace {
 
+/// A client repeats a command at least every 2 s while it waits for it.
+constexpr duration forwarded_wait_max = std::chrono::seconds{5};
+
 /// The outcome of a command that cannot or need not be ordered.
 std::optional<outcome> outcome_on_arrival(const command& c, const replica_view& group) {
   const auto level = group.state.record().level();
@@ -26,11 +29,11 @@ std::optional<outcome> outcome_on_arrival(const command& c, const replica_view& 
     return outcome{c.id, errc::not_spoken, payload{level_required("A keyspace", shards_level)}};
   if (c.kind == command_kind::cut && level < cuts::level)
     return outcome{c.id, errc::not_spoken, payload{level_required("A consistent backup", cuts::level)}};
-  // Another machine might take an actor's message for a command of its own. In etcd mode, nodes send the key-value store
-  // its quota and compactions.
   if (c.kind == command_kind::node && level >= pools_level && is_lease_request(c.body.view()) &&
       program_features::of(*group.setup.machine) != nullptr)
     return std::nullopt;  // a member needs no actors to keep the leases of singletons
+  // Another machine might take an actor's message for a command of its own. In etcd mode, nodes send the key-value store
+  // its quota and compactions.
   if (c.kind == command_kind::node && (group.setup.shard || group.setup.seat.etcd_member.empty()) &&
       (level < actor_effects_level || !machine_extensions::of(*group.setup.machine).runs_actors()))
     return outcome{c.id, errc::not_spoken, payload{"this group runs no replicated actors"}};
@@ -79,6 +82,52 @@ void command_intake::expect(waiters::waiter who, const replica_view& group, prop
     fresh.commands.pop_back();
 }
 
+void command_intake::forward(waiters::waiter who, const replica_view& group, propose& fresh,
+                             std::vector<outcome>& known, time_point now) {
+  if (auto result = outcome_on_arrival(who.what, group)) {
+    known.emplace_back(std::move(*result)).only_for = who.what.who.name;
+    return;
+  }
+  if (waiting_.full_of_external())
+    drop_forwarded();
+  // Also if it waits already, because a handover may be lost.
+  const auto id = fresh.commands.emplace_back(who.what).id;
+  static_cast<void>(waiting_.add(id, std::move(who)));
+  auto& last = forwarded_[id.session];
+  last = std::max(last, id.number);
+  forwarded_at_ = now;
+  // No command of a closed session is executed any more.
+  if (forwarded_.size() > 2 * limits::sessions_max)
+    std::erase_if(forwarded_, [&](const auto& one) {
+      return !group.state.idle().open_sessions().is_open({one.first, sequence{UINT64_MAX}});
+    });
+}
+
+bool command_intake::was_forwarded(const command_id& id) const {
+  const auto last = forwarded_.find(id.session);
+  return last != forwarded_.end() && id.number <= last->second;
+}
+
+void command_intake::drop_forwarded() {
+  for (const auto& c : waiting_.commands())
+    if (was_forwarded(c.id) && waiting_.is_of(c.id, c.who.name))
+      waiting_.drop(c.id);
+}
+
+void command_intake::expire_forwarded(const replica_view& group, time_point now) {
+  if (!forwarded_at_ || now - *forwarded_at_ < forwarded_wait_max)
+    return;
+  forwarded_at_.reset();
+  if (!group.takes_commands())
+    drop_forwarded();
+}
+
+waiters::answers command_intake::turn_away(const payload& why) {
+  return waiting_.take_known([&](const command& c) {
+    return std::optional{outcome{c.id, was_forwarded(c.id) ? errc::unknown_outcome : errc::moved, why}};
+  });
+}
+
 propose command_intake::take(node_id from, const submission& msg, const replica_view& group, replica_out& o) {
   propose fresh;
   fresh.commands.reserve(msg.commands.size());
@@ -103,10 +152,13 @@ propose command_intake::take(node_id from, const client_submission& msg, const r
   fresh.commands.reserve(msg.commands.size());
   client_outcomes known;
   const auto serves = group.takes_commands();
+  const auto forwards = !serves && msg.is_in_process && group.takes_reads();
   for (const auto& given : msg.commands) {
     auto c = as_ordered(given, group);
     const auto bytes = c.size();
-    if (!serves)
+    if (forwards)
+      forward({from, true, bytes, false, std::move(c)}, group, fresh, known.list, o.now());
+    else if (!serves)
       known.list.emplace_back(refusal_without_service(c, group)).only_for = c.who.name;
     else if (waiting_.full_of_external() && !waiting_.contains(c.id))
       known.list.push_back({.id = c.id, .code = errc::overloaded, .body = {}, .only_for = c.who.name});
@@ -158,7 +210,8 @@ void command_intake::on(const proposal_withdrawn& msg, replica_out& o) {
 
 void command_intake::report(const withdrawal& asked, std::vector<command_id> taken, replica_out& o) const {
   taken.insert(taken.end(), asked.unproposed.begin(), asked.unproposed.end());
-  std::erase_if(taken, [this](const command_id& id) { return proposed_twice_.contains(id); });
+  std::erase_if(taken,
+                [this](const command_id& id) { return proposed_twice_.contains(id) || was_forwarded(id); });
   if (asked.id != token{})
     return o.send_now(asked.from, withdrawn{std::move(taken), asked.id});
   client_outcomes told;

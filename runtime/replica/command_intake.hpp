@@ -15,7 +15,8 @@ namespace quorate {
 /// can be executed. Each withdrawal of an edge gets a response.
 class command_intake {
 public:
-  /// Answers the commands that are refused or known, and returns the new ones. \pre no batch is running
+  /// Answers the commands that are refused or known, and returns the new ones. A node without a vote hands these to a member,
+  /// and answers its own clients when it executes the log. \pre no batch is running
   [[nodiscard]] propose take(node_id from, const submission& msg, const replica_view& group, replica_out& o);
   [[nodiscard]] propose take(node_id from, const client_submission& msg, const replica_view& group,
                              replica_out& o);
@@ -46,6 +47,10 @@ public:
   [[nodiscard]] propose after_hold();
   /// Takes the waiting commands that a newly installed snapshot has, or may have, executed.
   [[nodiscard]] waiters::answers after_snapshot(const executor& state);
+  /// Takes all waiting commands, with their outcomes, when this node is no member of the newest epoch.
+  [[nodiscard]] waiters::answers turn_away(const payload& why);
+  /// Forgets forwarded commands that their clients have stopped repeating. Call it regularly.
+  void expire_forwarded(const replica_view& group, time_point now);
   /// Call when the waiting commands have been given up.
   void stop(replica_out& o);
 
@@ -54,6 +59,12 @@ public:
 private:
   /// Adds the command to `fresh`, or its outcome to `known`. A command that already waits goes to neither.
   void expect(waiters::waiter who, const replica_view& group, propose& fresh, std::vector<outcome>& known);
+  /// The same on a node without a vote, where a command that already waits goes to `fresh` again.
+  void forward(waiters::waiter who, const replica_view& group, propose& fresh, std::vector<outcome>& known,
+               time_point now);
+  [[nodiscard]] bool was_forwarded(const command_id& id) const;
+  /// This is always safe: a client that still waits repeats its command.
+  void drop_forwarded();
   void report(const withdrawal& asked, std::vector<command_id> taken, replica_out& o) const;
 
   waiters waiting_;
@@ -63,6 +74,9 @@ private:
   std::uint64_t own_commands_ = 0;
   /// Commands that were proposed again after a hold. The withdrawal of one copy says nothing about the other.
   std::set<command_id> proposed_twice_;
+  /// The highest number of each session that went to a member. This replica cannot withdraw these commands.
+  std::map<session_id, sequence> forwarded_;
+  std::optional<time_point> forwarded_at_;
 };
 
 }  // namespace quorate

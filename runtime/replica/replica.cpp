@@ -179,6 +179,7 @@ void replica::tick(out& o) {
   if (backlog_.tick(o))
     reports_.sync_soon();
   state_.warn_if_stalled(o);
+  intake_.expire_forwarded(group(), o.now());
   measure_lag(o);
   upkeep(o);
   compare_states(o);

@@ -18,8 +18,13 @@ void replica::on(node_id from, const submission& msg, out& o) {
 }
 
 void replica::on(node_id from, const client_submission& msg, out& o) {
-  if (!postpone(from, msg))
-    propose_now(intake_.take(from, msg, group(), o), o);
+  if (postpone(from, msg))
+    return;
+  auto fresh = intake_.take(from, msg, group(), o);
+  if (group().takes_commands())
+    propose_now(std::move(fresh), o);
+  else if (!fresh.commands.empty())
+    o.send_now(reads_.next_member(group()), handover{std::move(fresh.commands)});
 }
 
 void replica::propose_now(propose fresh, out& o) {

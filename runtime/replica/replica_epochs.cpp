@@ -86,9 +86,8 @@ void replica::adopt(const epoch_view& newest, out& o) {
 
 void replica::turn_away(out& o) {
   const auto why = group().why_moved();
-  // Nothing of this node is ever proposed again: they never will be executed.
-  auto left = intake_.waiting().take_all(errc::moved, why);
-  answer(std::move(left), o);
+  // Nothing of this node is ever proposed again: they never will be executed, unless a member has got them.
+  answer(intake_.turn_away(why), o);
   intake_.stop(o);
   // The edge asks those again that can be answered here.
   static_cast<void>(reads_.stop());

@@ -111,8 +111,7 @@ class OneNodeTest(unittest.TestCase):
 class ClusterTest(unittest.TestCase):
     def test_no_call_fails_in_a_rolling_restart(self) -> None:
         # Only a hand-over can move the singleton before the callers' timeout.
-        # The embedded node has no vote, so its instances cannot write to the ledger in group 0.
-        settings = 'pools = [{ name = "writer", lease = 120s, nodes = ["n1", "n2", "n3"] }]'
+        settings = 'pools = [{ name = "writer", lease = 120s }]'
         cluster = self.enterContext(PoolCluster(settings=settings))
         nodes = cluster.start_nodes()
         client, embedded = cluster.start_client(), cluster.start_embedded()

@@ -189,7 +189,7 @@ void client_service::on(client_commands& msg) {
     return;
   auto& c = known->second;
   const auto replica = setup_.links->own().find(lasting_role(role_kind::replica));
-  client_submission good;
+  client_submission good{{}, c.address.empty()};
   good.commands.reserve(msg.list.size());
   std::vector<outcome> bad;
   auto guard = guard_for(c, "command");
