@@ -166,7 +166,8 @@ status executor::force(const wire::Epoch& record) {
 std::optional<std::string> executor::refuse_admin(const command_view& c) const {
   // What nodes propose by themselves has nobody behind it, and clients cannot send such commands.
   const std::array needs{access_need{access_verb::admin}};
-  return c.who.name.starts_with(user_prefix) ? access_->refuse(c.who, needs) : std::nullopt;
+  const auto is_client = c.who.name.starts_with(user_prefix) || c.who.name.starts_with(pool_prefix);
+  return is_client ? access_->refuse(c.who, needs) : std::nullopt;
 }
 
 outcome executor::change_map(const command_view& c, log_index index, store_batch& writes) {
