@@ -73,6 +73,53 @@ struct undelivered {
 
 namespace detail {
 
+/// A reply whose response is still encoded.
+template <class Question>
+struct encoded_reply {
+  Question& question;
+  std::string_view response;
+};
+
+/// Defined in quorate/state.hpp. Throws std::runtime_error if the bytes are malformed.
+template <class Value>
+Value decode_or_throw(std::string_view bytes, std::string_view what);
+
+}  // namespace detail
+
+/// The response to a question of `state::ask`. `state::key` is that of the handler that asked.
+template <class Question, class Response = void>
+struct reply {
+  using question_type = Question;
+
+  reply(Question asked, Response given) : question(std::move(asked)), response(std::move(given)) {}
+  // NOLINTNEXTLINE(google-explicit-constructor): lets `replicate` find the overload without knowing Response
+  reply(const detail::encoded_reply<Question>& encoded)
+      : question(std::move(encoded.question)),
+        response(detail::decode_or_throw<Response>(encoded.response, "the response to a question")) {}
+
+  Question question;
+  Response response;
+};
+
+/// The same for a handler that returns nothing.
+template <class Question>
+struct reply<Question, void> {
+  using question_type = Question;
+
+  explicit reply(Question asked) : question(std::move(asked)) {}
+  // NOLINTNEXTLINE(google-explicit-constructor): as above
+  reply(const detail::encoded_reply<Question>& encoded) : question(std::move(encoded.question)) {}
+
+  Question question;
+};
+
+namespace detail {
+
+template <class Message>
+inline constexpr bool is_reply = false;
+template <class Question, class Response>
+inline constexpr bool is_reply<reply<Question, Response>> = true;
+
 template <class Message>
 inline constexpr bool is_undelivered = false;
 template <class Message>
@@ -89,6 +136,14 @@ auto internal_messages() {
     return messages<>{};
 }
 
+template <class Class>
+auto asked_queries() {
+  if constexpr (requires { as_message_list(typename Class::asked{}); })
+    return typename Class::asked{};
+  else
+    return messages<>{};
+}
+
 template <class Message, class... Listed>
 constexpr bool is_among(messages<Listed...>) {
   return (std::is_same_v<Message, Listed> || ...);
@@ -96,7 +151,7 @@ constexpr bool is_among(messages<Listed...>) {
 
 /// Whether only timers and other actors can send Message to Class.
 template <class Class, class Message>
-inline constexpr bool is_internal = is_undelivered<Message> ||
+inline constexpr bool is_internal = is_undelivered<Message> || is_reply<Message> ||
                                     is_among<Message>(decltype(internal_messages<Class>()){});
 
 /// The braces exclude an overload that is a template for all types.
@@ -104,6 +159,19 @@ template <class Class, class Message>
 concept takes_back = requires(const Class& actor, const undelivered<Message>& returned, state& writable) {
   actor.on({returned}, writable);
 };
+
+template <class Class, class Question>
+concept takes_reply = requires(const Class& actor, const encoded_reply<Question>& encoded, state& writable) {
+  actor.on({encoded}, writable);
+};
+
+/// Fails to compile unless other actors may ask Class this question.
+template <class Class, class Question>
+constexpr void check_can_be_asked() {
+  static_assert(handles<Class, Question>, "quorate: the target has no `on` for this question");
+  static_assert(!handles_query<Class, Question> || is_among<Question>(decltype(asked_queries<Class>()){}),
+                "quorate: list this query in the target's class, as `using asked = quorate::messages<...>`");
+}
 
 }  // namespace detail
 

@@ -68,6 +68,8 @@ struct event_info {
   std::uint32_t shard = 0;
   /// For a worker: grows whenever another process takes over the shard, also after a restore, so it can serve as a fencing token.
   std::uint64_t epoch = 0;
+  std::uint32_t attempt = 0;  ///< of a workflow's task, from 1 on; 0 for any other event
+  std::string task = {};      ///< names that attempt for `serve_tasks`
 };
 
 /// Settings of `cluster_access::consume`.

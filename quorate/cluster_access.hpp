@@ -19,6 +19,7 @@
 #include "quorate/builtin.hpp"
 #include "quorate/pool_handle.hpp"
 #include "quorate/replicate.hpp"
+#include "quorate/workflow_handle.hpp"
 #include "runtime/handle/handle_operation.hpp"
 #include "runtime/handle/handle_types.hpp"
 
@@ -166,6 +167,11 @@ auto store_response(const Result& result) {
 template <class Class, class... Messages>
 using actor_handle = typename detail::handle_of<Class, Messages...>::type;
 
+/// The caf::typed_actor for a workflow's input, its signals and the messages of quorate/workflow_messages.hpp.
+template <class Flow>
+using workflow_handle =
+    typename detail::workflow_handle_type<actor_handle<workflow<Flow>>, detail::result_t<Flow>>::type;
+
 /// Returns the same handle with a type that takes request_options after each message:
 ///   self->request(quorate::with_options(book), caf::infinite, Place{...}, quorate::request_options{id});
 template <class... Responses, class... Messages>
@@ -217,6 +223,39 @@ public:
     using handle = typename Pool::handle;
     return caf::actor_cast<handle>(find_or_spawn_pool(
         name, system_.message_types<handle>(), detail::pool_handle<Pool, handle>::operations(name), timeout));
+  }
+
+  /// Returns the handle of the workflow `name` (quorate/workflow.hpp), like `actor`.
+  template <class Flow>
+  [[nodiscard]] workflow_handle<Flow> workflow(const std::string& name) {
+    return workflow<Flow>(name, keyspace_for<Flow>());
+  }
+  template <class Flow>
+  [[nodiscard]] workflow_handle<Flow> workflow(const std::string& name, const std::string& keyspace) {
+    return typed<workflow_handle<Flow>>(
+        name,
+        detail::with_run_operations(detail::handle_of<quorate::workflow<Flow>>::operations(name), name,
+                                    &detail::decode_result<detail::result_t<Flow>>),
+        keyspace);
+  }
+
+  /// Returns up to `filter.limit` runs of all shards. It blocks like `call`.
+  template <class Flow>
+  [[nodiscard]] caf::expected<run_page> list_runs(const std::string& name, const run_filter& filter = {}) {
+    return list_runs(name, keyspace_for<Flow>(), filter);
+  }
+  [[nodiscard]] caf::expected<run_page> list_runs(const std::string& name, const std::string& keyspace,
+                                                  const run_filter& filter);
+
+  /// Makes `worker` handle the workflow's tasks of one type, as requests `(Task, event_info)` that return Result. An error
+  /// counts as one failure of the task; see also `reject_task`. Otherwise it is like `consume_async`.
+  template <class Flow, class Task, class Result = void, class Receiver>
+  subscription serve_tasks(const std::string& name, const std::string& consumer, const Receiver& worker,
+                           consumer_options options = {}) {
+    return start_task_worker(
+        keyspace_for<Flow>(), name, consumer, detail::event_type_of<Task>(),
+        {caf::actor_cast<caf::actor>(worker), detail::result_name<Result>(), &detail::request_task<Result>},
+        options);
   }
 
   /// The handles of the key-value store and the log. See quorate/builtin.hpp.
@@ -320,6 +359,7 @@ protected:
   void disconnect();
   /// Throws std::logic_error in a callback that the response would have to wait for.
   void check_may_block() const;
+  [[nodiscard]] const std::string& default_keyspace() const;
 
   /// Set if the actor system runs only when it is driven. It runs the system until `done` returns true, and
   /// returns false if it gives up.
@@ -356,6 +396,9 @@ private:
   subscription start_worker(const std::string& keyspace, const std::string& actor,
                             const std::string& consumer, const std::vector<detail::event_type>& types,
                             caf::actor receiver, consumer_options options);
+  subscription start_task_worker(const std::string& keyspace, const std::string& actor,
+                                 const std::string& consumer, const detail::event_type& type,
+                                 detail::task_worker worker, consumer_options options);
   /// Returns the position of each group's last event, if it has responded. It waits for the first success, or for `all`.
   caf::expected<std::vector<std::optional<std::uint64_t>>>
   reachable_streams(const std::string& keyspace, const std::string& actor, bool all);
@@ -384,7 +427,6 @@ private:
                                 std::vector<handle_operation> operations, std::chrono::milliseconds timeout);
   [[nodiscard]] const std::shared_ptr<backend>& connection() const;
   [[nodiscard]] subscription start_reader(event_reader_setup setup);
-  [[nodiscard]] const std::string& default_keyspace() const;
   /// Returns each group's response to a query for the actors' service.
   [[nodiscard]] caf::expected<std::vector<std::string>> ask_groups(const std::string& keyspace,
                                                                    std::string_view query);

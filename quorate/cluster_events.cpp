@@ -2,6 +2,7 @@
 // Starts the readers of an actor's events: subscribers, workers and waits.
 #include "quorate/cluster_access.hpp"
 #include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/handle/event_reader.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -33,6 +34,11 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
                     shard,
                     epoch};
     info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};
+    if (event.has_task()) {
+      info.id = task_id(event.task().ticket());
+      info.attempt = event.task().ticket().attempt() + 1;
+      info.task = event.task().ticket().SerializeAsString();
+    }
     // The user's `inspect` may throw.
     try {
       return std::ranges::find(types, is_retry ? retried.type() : event.type(), &detail::event_type::name)

@@ -2,6 +2,7 @@
 #include "quorate/messages.hpp"
 
 #include "quorate/builtin.hpp"
+#include "quorate/workflow_messages.hpp"
 #include "runtime/client/network_session.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -18,6 +19,7 @@ bool register_builtin_types() noexcept {
     register_network_messages();
     caf::init_global_meta_objects<caf::id_block::quorate_errors>();
     caf::init_global_meta_objects<caf::id_block::quorate_builtin>();
+    caf::init_global_meta_objects<caf::id_block::quorate_workflows>();
     return true;
   }();
   return done;

@@ -2,6 +2,7 @@
 #include "quorate/pool.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/handle/handle_operation.hpp"
 
 #include <caf/scheduled_actor.hpp>
 
@@ -44,9 +45,7 @@ caf::error reject_call(std::string why) {
 }
 
 failure detail::read_handler_error(const caf::error& error) {
-  const auto has_text = !error.context().empty() && error.context().match_element<std::string>(0);
-  const auto text = (has_text ? error.context().get_as<std::string>(0) : caf::to_string(error))
-                        .substr(0, handler_error_bytes_max);
+  const auto text = error_text(error).substr(0, handler_error_bytes_max);
   if (error == request_error::rejected)
     return {errc::precondition_failed, text};
   return {errc::unknown_outcome, "the handler has failed, and may have had effects: " + printable(text)};

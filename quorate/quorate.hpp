@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Includes the API for replicated actors and pools, and the parts of CAF that most programs need.
+// Includes the API for replicated actors, workflows and pools, and the parts of CAF that most programs need.
 // Link the CMake target quorate::core, or quorate::quorate for `embedded_node`.
 #pragma once
 
@@ -14,6 +14,7 @@
 #include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/state.hpp"
+#include "quorate/workflow.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>

@@ -9,6 +9,7 @@
 //     static constexpr std::uint32_t version = 1;                   // optional, see state::version
 //     static constexpr std::string_view keyspace = "pages";         // optional: it runs only there; "" is group 0
 //     using internal = quorate::messages<Expire>;                   // optional: only timers and actors send these
+//     using asked = quorate::messages<Get>;                         // optional: queries for state::ask
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
 //
@@ -32,6 +33,7 @@
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/replicated/actor_request.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -47,6 +49,18 @@ template <class... Messages>
 struct message_list;
 template <int Number>
 struct message_block;
+
+/// Whether Message is a client's command that no shard of the class's keyspace would accept.
+template <class Class, class Message>
+constexpr bool lacks_key() {
+  if constexpr (handles_query<Class, Message> || is_internal<Class, Message> ||
+                requires(const Message& message) { Class::key(message); })
+    return false;
+  else
+    return requires {
+      requires !std::string_view{Class::keyspace}.empty();
+    };
+}
 }  // namespace detail
 
 /// Encodes a message to the actor of this name, for use with the byte API. Decode the body of a successful
@@ -73,6 +87,7 @@ public:
     keyspace = keyspace_of_actor<Class>();
     (add_unless_internal<Messages>(shared), ...);
     add_internal(shared, detail::internal_messages<Class>());
+    add_asked(shared, detail::asked_queries<Class>());
     [&]<int... Block>(std::integer_sequence<int, Block...>) {
       (add_returns_of_block<Block>(shared), ...);
     }
@@ -99,11 +114,29 @@ private:
   void add_any(const instance_ptr& instance) {
     if constexpr (detail::is_undelivered<Message>)
       add_return<decltype(Message::message)>(instance);
+    else if constexpr (detail::is_reply<Message>)
+      add_reply<typename Message::question_type>(instance);
     else
       add<Message>(instance);
   }
 
-  /// Finds the overloads for `undelivered` among the types of QUORATE_MESSAGES.
+  template <class... Queries>
+  void add_asked([[maybe_unused]] const instance_ptr& instance, messages<Queries...>) {
+    static_assert((handles_query<Class, Queries> && ...),
+                  "quorate: `asked` lists queries, which take `const state&`; any command can be asked");
+    (add_asked_query<Queries>(instance), ...);
+  }
+
+  template <class Query>
+  void add_asked_query([[maybe_unused]] const instance_ptr& instance) {
+    if constexpr (!detail::is_among<Query>(messages<Messages...>{})) {
+      add<Query>(instance);
+      handlers.back().is_internal = true;
+    }
+    std::ranges::find(handlers, message_name<Query>(), &message_handler::name)->is_asked = true;
+  }
+
+  /// Finds the overloads for `undelivered` and `reply` among the types of QUORATE_MESSAGES.
   template <int Block>
   void add_returns_of_block([[maybe_unused]] const instance_ptr& instance) {
     if constexpr (requires { typename detail::message_block<Block>::types; })
@@ -113,34 +146,57 @@ private:
   template <class... Sent>
   void add_returns([[maybe_unused]] const instance_ptr& instance, const detail::message_list<Sent...>&) {
     (add_return<Sent>(instance), ...);
+    (add_reply<Sent>(instance), ...);
   }
 
   template <class Sent>
   void add_return([[maybe_unused]] const instance_ptr& instance) {
-    if constexpr (detail::takes_back<Class, Sent>) {
-      auto type = undelivered_name(message_name<Sent>());
-      if (find(type) != nullptr)
-        return;
-      auto& handler = handlers.emplace_back();
-      handler.name = std::move(type);
-      handler.response_name = "void";
-      handler.is_internal = true;
-      handler.run = [instance](const handler_call& call) -> std::optional<std::string> {
-        const auto returned = decode_returned(call.message);
-        auto message = decode_value<Sent>(returned.message);
-        if (!message)
-          return std::nullopt;
-        state rows{call};
-        static_cast<void>(
-            instance->on(undelivered<Sent>{std::move(*message), std::string{returned.reason}}, rows));
-        return std::string{};
-      };
-    }
+    if constexpr (detail::takes_back<Class, Sent>)
+      add_returned<Sent>(
+          undelivered_name(message_name<Sent>()),
+          [instance](Sent& message, std::string_view reason, state& rows) {
+            static_cast<void>(instance->on(undelivered<Sent>{std::move(message), std::string{reason}}, rows));
+          });
+  }
+
+  template <class Sent>
+  void add_reply([[maybe_unused]] const instance_ptr& instance) {
+    if constexpr (detail::takes_reply<Class, Sent>)
+      add_returned<Sent>(reply_name(message_name<Sent>()),
+                         [instance](Sent& question, std::string_view response, state& rows) {
+                           const detail::encoded_reply<Sent> encoded{question, response};
+                           static_cast<void>(instance->on({encoded}, rows));
+                         });
+  }
+
+  /// Adds the handler of a message that comes back to this actor, unless it has one.
+  template <class Sent, class Handle>
+  void add_returned(const std::string& type, Handle handle) {
+    if (find(type) != nullptr)
+      return;
+    auto& handler = handlers.emplace_back();
+    handler.name = type;
+    handler.response_name = "void";
+    handler.is_internal = true;
+    handler.run = [handle](const handler_call& call) -> std::optional<std::string> {
+      const auto returned = decode_returned(call.message);
+      auto message = decode_value<Sent>(returned.message);
+      if (!message)
+        return std::nullopt;
+      state rows{call};
+      handle(*message, returned.reason, rows);
+      return std::string{};
+    };
   }
 
   template <class Message>
   void add([[maybe_unused]] const std::shared_ptr<const Class>& instance) {
     static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
+#ifdef QUORATE_CHECKED_KEYS
+    static_assert(
+        !detail::lacks_key<Class, Message>(),
+        "quorate: this class has a keyspace, so define `static key(const Message&)` for each command");
+#endif
     if constexpr (handles<Class, Message>) {
       auto& handler = handlers.emplace_back();
       handler.name = message_name<Message>();

@@ -31,6 +31,24 @@
 
 namespace quorate {
 
+namespace detail {
+
+template <class Value>
+Value decode_or_throw(std::string_view bytes, std::string_view what) {
+  auto value = decode_value<Value>(bytes);
+  if (!value)
+    throw std::runtime_error{std::string{what} + " does not have the expected type"};
+  return std::move(*value);
+}
+
+template <class Class, class Message>
+[[nodiscard]] outgoing_message message_for(std::string_view actor, const Message& message) {
+  return {message_name<Message>(), encode_value(message), actor, message_key<Class>(message),
+          keyspace_of_actor<Class>()};
+}
+
+}  // namespace detail
+
 /// Selects entries of a map. The default selects all, in ascending order.
 template <class Key>
 struct scan_options {
@@ -200,6 +218,9 @@ private:
   const handler_call* call_;
 };
 
+template <class Flow>
+struct workflow;
+
 /// The second argument of a handler. A command gets `state&` and a query `const state&`.
 ///
 /// Entities, time, timers, messages and events need feature level 6; below it, they reject the command with not_spoken.
@@ -233,6 +254,10 @@ public:
   /// same log position on every replica of a group, so use it to switch to new behaviour after a rolling upgrade. Groups
   /// change at different times, but a message never runs under a lower version than its sender's group had.
   [[nodiscard]] std::uint32_t version() const { return call_.version; }
+
+  /// The authenticated sender of a client's command or query, the actor that sent the message, or the timer. It is the
+  /// same on all replicas. For a `reply` or an `undelivered`, it is the actor that was addressed.
+  [[nodiscard]] caller_info caller() const { return effects_of(call_).caller(); }
 
   /// The key of the message. For a timer or an `undelivered`, the key of the handler that caused it. Rejects a
   /// message that has none.
@@ -289,10 +314,23 @@ public:
   template <class Class, class Message>
   void send(std::string_view actor, const Message& message) {
     static_assert(handles<Class, Message>, "quorate: the target has no `on(const Message&, state&) const`");
-    static_assert(!handles_query<Class, Message>,
-                  "quorate: an actor cannot send a query; send a command that replies with `send`");
-    effects_of(call_).send(call_, {message_name<Message>(), encode_value(message), actor,
-                                   message_key<Class>(message), keyspace_of_actor<Class>()});
+    static_assert(!handles_query<Class, Message>, "quorate: an actor cannot send a query; use `ask`");
+    effects_of(call_).send(call_, detail::message_for<Class>(actor, message));
+  }
+
+  /// Like `send`, and the current key gets exactly one of two messages: `reply<Question, Response>` with the target's
+  /// response, or `undelivered<Question>`. Pass `*this` as `asker`, so that the compiler can check both handlers. Question is a
+  /// command, or a query that Class lists in `asked`. It needs feature level 8.
+  template <class Class, class Asker, class Question>
+  void ask([[maybe_unused]] const Asker& asker, std::string_view actor, const Question& question) {
+    detail::check_can_be_asked<Class, Question>();
+    static_assert(
+        handles<Asker, reply<Question, response_t<Class, Question>>> && detail::takes_reply<Asker, Question>,
+        "quorate: the asker needs one `on(const quorate::reply<Question, Response>&, state&) const`, "
+        "where Response is the type that the target's handler returns");
+    static_assert(detail::takes_back<Asker, Question>,
+                  "quorate: the asker needs `on(const quorate::undelivered<Question>&, state&) const`");
+    effects_of(call_).ask(call_, detail::message_for<Class>(actor, question));
   }
 
   /// Appends an event with the current key to the group's stream, for `cluster_access::subscribe` and `consume`. A client's
@@ -309,6 +347,9 @@ public:
   void fence(std::string_view name, std::uint64_t token) { effects_of(call_).fence(call_, name, token); }
 
 private:
+  template <class>
+  friend struct workflow;
+
   const handler_call& call_;
 };
 

@@ -164,7 +164,8 @@ public:
   /// Upgrades the cluster while its timers and messages run. It restarts one node after the other with these actors, upon
   /// which group 0 enables their versions, and then lets one shard after the other follow, in an order that the seed decides.
   /// `after_step` is called after each node and shard; send requests there. Messages to a shard that has not followed wait,
-  /// so do not call `run_until_idle` or `skip` in it. Throws std::runtime_error if a shard does not follow.
+  /// so do not call `run_until_idle` or `skip` in it. Throws std::runtime_error if a shard does not follow, or
+  /// if a workflow replays one of its unfinished runs differently.
   void upgrade(
       const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
   /// Adds a node with the actors that were given last, runs the cluster until it votes, and returns its number. Shards move
@@ -178,6 +179,7 @@ private:
   test_cluster(std::in_place_t, const cluster_program& program, const test_options& options);
 
   void restart_with(int node, cluster_program program);
+  void check_replays(const replicated_actor& workflow);
   void run_as_sender(std::function<void(caf::event_based_actor*)> task);
 
   std::chrono::nanoseconds response_time_max_;

@@ -56,6 +56,9 @@ target_link_libraries(host_program PRIVATE quorate::quorate)
 quorate_compile_quickly(host_program)
 add_dependencies(api_test node_runtime quorate_command host_program)
 
+# Questions, callers and workflows, on the deterministic coordinator.
+quorate_test(workflows quorate::testing_core)
+
 # Pools and singletons: the simulation of their roles, and their API on the deterministic coordinator.
 quorate_test(pools quorate::testing_core)
 quorate_fast_allocation(pools_test)

@@ -78,6 +78,8 @@ inline constexpr std::string_view next_token = "\1k";  ///< the first token of t
 inline constexpr std::string_view fence = "\1f";       ///< + "SINGLETON/ACTOR" + "/KEY" if any: a token
 /// Never stored. A view for queries returns its node's estimate of the time under this key.
 inline constexpr std::string_view query_time = "\1q";
+/// The same for the name of the query's authenticated sender.
+inline constexpr std::string_view query_caller = "\1u";
 
 [[nodiscard]] inline std::string key(std::string_view table, std::uint64_t number) {
   return std::string{table} + ordered_key(number);

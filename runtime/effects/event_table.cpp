@@ -43,6 +43,8 @@ std::optional<effect_wire::Letter> as_dead_letter(std::string_view row, const ef
     letter.set_time_ms(event.time_ms());
     letter.mutable_job()->set_consumer(request.name());
     letter.mutable_job()->set_position(event.position());
+    if (event.has_task())
+      *letter.mutable_ask()->mutable_ticket() = event.task().ticket();
   }
   if (letter.to().actor() != request.actor() || letter.job().consumer() != request.name() ||
       std::ranges::count(consumer.types(), letter.type()) == 0)

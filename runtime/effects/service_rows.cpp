@@ -9,13 +9,13 @@ namespace quorate {
 
 namespace {
 
-class view_with_time final : public store_view {
+class view_with_row final : public store_view {
 public:
-  view_with_time(std::shared_ptr<const store_view> below, std::uint64_t time_ms)
-      : below_(std::move(below)), time_ms_(time_ms) {}
+  view_with_row(std::shared_ptr<const store_view> below, std::string_view row, std::string value)
+      : below_(std::move(below)), key_(key_in_store(row)), value_(std::move(value)) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    return key == time_key_ ? ordered_key(time_ms_) : below_->get(key);
+    return key == key_ ? value_ : below_->get(key);
   }
   [[nodiscard]] std::vector<std::optional<std::string>>
   get_many(std::span<const std::string> keys) const override {
@@ -32,15 +32,20 @@ public:
 
 private:
   std::shared_ptr<const store_view> below_;
-  std::uint64_t time_ms_;
-  std::string time_key_ = key_in_store(effect_rows::query_time);
+  std::string key_;
+  std::string value_;
 };
 
 }  // namespace
 
 std::shared_ptr<const store_view> with_query_time(std::shared_ptr<const store_view> state,
                                                   std::uint64_t time_ms) {
-  return std::make_shared<view_with_time>(std::move(state), time_ms);
+  return std::make_shared<view_with_row>(std::move(state), effect_rows::query_time, ordered_key(time_ms));
+}
+
+std::shared_ptr<const store_view> with_query_caller(std::shared_ptr<const store_view> state,
+                                                    std::string name) {
+  return std::make_shared<view_with_row>(std::move(state), effect_rows::query_caller, std::move(name));
 }
 
 bool awaits_version(std::string_view command, const store_view& state) {

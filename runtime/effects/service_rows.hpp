@@ -46,5 +46,8 @@ private:
 /// Returns `state`, a replica's whole store, with `time_ms` under effect_rows::query_time.
 [[nodiscard]] std::shared_ptr<const store_view> with_query_time(std::shared_ptr<const store_view> state,
                                                                 std::uint64_t time_ms);
+/// The same with `name` under effect_rows::query_caller.
+[[nodiscard]] std::shared_ptr<const store_view> with_query_caller(std::shared_ptr<const store_view> state,
+                                                                  std::string name);
 
 }  // namespace quorate

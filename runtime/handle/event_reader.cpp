@@ -4,6 +4,7 @@
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/handle/actor_inbox.hpp"
+#include "runtime/handle/handle_operation.hpp"
 #include "runtime/handle/job_window.hpp"
 #include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -18,12 +19,6 @@
 namespace quorate {
 
 namespace {
-
-std::string reason_of(const caf::error& error) {
-  const auto& context = error.context();
-  return !context.empty() && context.match_element<std::string>(0) ? context.get_as<std::string>(0)
-                                                                   : caf::to_string(error);
-}
 
 class event_reader : public caf::event_based_actor {
 public:
@@ -353,7 +348,7 @@ private:
     if (auto* ended = close_call(number); ended != nullptr && error) {
       ended->gives_up_at = std::min(ended->gives_up_at, now + setup_.handler_timeout);
       one.gives_way = one.gives_way || (now >= ended->gives_up_at && setup_.attempts_max == 0);
-      one.window.fail(*ended, reason_of(error), now);
+      one.window.fail(*ended, error_text(error), now);
     } else if (ended != nullptr) {
       one.window.finish(*ended);
     }

@@ -192,12 +192,14 @@ private:
     auto done = std::exchange(open_[result.id.value], {});
     free_.push_back(result.id);
     open_bytes_ -= done.bytes;
-    if (const auto command =
-            done.awaiting.empty() ? std::nullopt : parse_envelope(done.awaiting.view().substr(1));
-        command && result.response.code == errc::ok) {
+    const auto command =
+        done.awaiting.empty() ? std::nullopt : parse_envelope(done.awaiting.view().substr(1));
+    if ((command || done.operation->delegate) && result.response.code == errc::ok) {
       const completed_request executed{done.request, done.promise, result.response.body.view(), system(),
                                        setup_.connection};
-      done.promise.delegate(setup_.spawn_wait(executed, *command, setup_.keyspace), caf::tick_atom_v);
+      done.promise.delegate(command ? setup_.spawn_wait(executed, *command, setup_.keyspace)
+                                    : done.operation->delegate(executed, setup_.keyspace),
+                            caf::tick_atom_v);
       return;
     }
     auto decoded = decode(done, result.response);
@@ -219,6 +221,11 @@ private:
 };
 
 }  // namespace
+
+std::string error_text(const caf::error& error) {
+  const auto has_text = error && !error.context().empty() && error.context().match_element<std::string>(0);
+  return has_text ? error.context().get_as<std::string>(0) : caf::to_string(error);
+}
 
 failure unreadable_result() {
   return {errc::unknown_outcome,

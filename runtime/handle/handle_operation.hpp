@@ -5,6 +5,7 @@
 #include "actors/errors.hpp"
 #include "runtime/replicated/actor_request.hpp"
 
+#include <caf/actor.hpp>
 #include <caf/fwd.hpp>
 #include <caf/message.hpp>
 
@@ -34,7 +35,12 @@ struct handle_operation {
   std::function<actor_request(const caf::message&)> encode;
   message_or_failure (*decode)(const completed_request&) = nullptr;
   bool is_idempotent = false;  ///< of a pool's call
+  /// If set, it replaces `decode`: the actor that it returns gets a tick_atom, and responds to the request.
+  std::function<caf::actor(const completed_request&, const std::string& keyspace)> delegate = {};
 };
+
+/// Returns the text that an error carries as its first element, or else CAF's description of it.
+[[nodiscard]] std::string error_text(const caf::error& error);
 
 /// The failure for a result that cannot be decoded.
 [[nodiscard]] failure unreadable_result();

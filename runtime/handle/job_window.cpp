@@ -11,6 +11,11 @@ constexpr std::size_t window_bytes_max = std::size_t{64} << 20;
 constexpr duration job_pause_min = std::chrono::milliseconds{100};
 constexpr duration job_pause_max = std::chrono::seconds{10};
 
+/// The tasks of a workflow's run may be open together.
+bool is_ordered(const effect_wire::Event& event) {
+  return event.from().has_key() && !event.has_task();
+}
+
 }  // namespace
 
 bool job_window::has_room() const {
@@ -68,8 +73,8 @@ void job_window::advance(std::uint64_t cursor) {
 
 void job_window::try_begin(job& one) {
   const auto& from = one.event.from();
-  if (from.has_key() && std::ranges::any_of(running_, [&](const auto& other) {
-        return other.second->event.from().has_key() && other.second->event.from().key() == from.key();
+  if (is_ordered(one.event) && std::ranges::any_of(running_, [&](const auto& other) {
+        return is_ordered(other.second->event) && other.second->event.from().key() == from.key();
       }))
     return;
   ENSURE(running_.size() < concurrency_, "a job begins without a free slot");
@@ -82,7 +87,7 @@ void job_window::end(job& one, stage result) {
   bytes_ -= std::exchange(one.bytes, 0);
   const auto event = std::exchange(one.event, {});
   // A job is queued only behind one with its key, and inherits that one's slot.
-  if (running_.erase(one.position) > 0 && event.from().has_key()) {
+  if (running_.erase(one.position) > 0 && is_ordered(event)) {
     const auto next = std::ranges::find_if(jobs_, [&](const job& other) {
       return other.at == stage::queued && other.event.from().key() == event.from().key();
     });

@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/handle/handle_operation.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
@@ -32,9 +33,7 @@ std::string principal_of(const known_pool& pool) {
 }
 
 std::string describe_exit(const caf::error& reason) {
-  if (reason && !reason.context().empty() && reason.context().match_element<std::string>(0))
-    return "has failed: " + reason.context().get_as<std::string>(0);
-  return reason ? "has exited: " + caf::to_string(reason) : "has quit";
+  return reason ? "has failed: " + error_text(reason) : "has quit";
 }
 
 class instance_supervisor : public caf::event_based_actor {

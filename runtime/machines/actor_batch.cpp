@@ -8,6 +8,7 @@
 #include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/effects/singleton_leases.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/replicated/pool_interface.hpp"
 
@@ -162,13 +163,16 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
   try {
     answer = run_handler(*type.handler, {envelope.actor, envelope.key, envelope.message, pending_, &pending_,
                                          type.actor_version, &effects, is_local});
+    if (answer.code == errc::ok)
+      effects.save(answer.body);
   } catch (...) {
     type.meter->count_exception(why.identity);
     throw;
   }
   if (answer.code == errc::ok) {
-    effects.save();
     commit();
+    if (!why.is_client)
+      answer.shown = effects.take_log_line();
   } else {
     pending_.undo();
     type.meter->rejections.fetch_add(1, std::memory_order_relaxed);
@@ -279,6 +283,7 @@ effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& r
       const auto needed =
           letter.to().has_key() && !letter.returned() ? actor_features::keyed : actor_features::unkeyed;
       if (has_done_enough() || !at_.holds(letter.to()) ||
+          (letter.has_ask() && state_.level() < workflows_level) ||
           actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
         break;
       state_.put(std::move(mark), ordered_key(letter.number() + 1));
@@ -304,8 +309,19 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
   auto result = events.consume(request);
   if (const auto* failed = std::get_if<failure>(&result))
     return {failed->code, failed->message};
-  for (const auto& letter : events.set_aside())
-    tables.add_dead_letter(letter);
+  for (const auto& letter : events.set_aside()) {
+    if (!letter.has_ask()) {
+      tables.add_dead_letter(letter);
+      continue;
+    }
+    // A task counts as one failed attempt of its step instead.
+    effect_wire::Letter failed;
+    *failed.mutable_to() = letter.to();
+    failed.mutable_to()->set_keyspace(at_.keyspace);
+    failed.set_returned(true);
+    set_answer(failed, letter.ask().ticket(), effect_wire::Outcome::FAILED, letter.reason());
+    post_letter(tables, at_, std::move(failed), index_.value);
+  }
   tables.save();
   auto& grant = std::get<effect_wire::Grant>(result);
   grant.set_shards(at_.shards);
@@ -372,23 +388,28 @@ void actor_batch::note_failure(const effect_wire::Letter& letter, std::string_vi
 void actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {
   const auto identity = identity_of(index_.value, letter.source(), letter.number());
   lap_timer handler_time{meters_.clock};
-  auto answer = try_letter(letter, {time_ms, identity});
+  auto answer = try_letter(letter, {time_ms, identity, false, {}, &letter});
   work_.has_used_allowance = !pace_.add(letter, handler_time.lap());
-  if (answer.code == errc::ok)
+  if (answer.code == errc::ok) {
+    if (!answer.shown.empty() && failures_.size() < noted_failures_max)
+      failures_.insert(printable(answer.shown.substr(0, rejection_bytes_max)));
     return;
+  }
   effect_tables tables{state_};
   tables.advance_time(time_ms);
-  auto failed = letter;
   if (letter.has_sender()) {
-    failed.clear_sender();
-    *failed.mutable_to() = letter.sender();
-    if (letter.within_keyspace())
-      failed.mutable_to()->set_keyspace(at_.keyspace);
-    failed.set_type(undelivered_name(letter.type()));
-    failed.set_body(encode_returned({answer.body, letter.body()}));
-    failed.set_returned(true);
-    post_letter(tables, at_, std::move(failed), identity);
+    auto back = letter_back(letter, at_, state_.level());
+    if (letter.ask().has_ticket()) {
+      const auto is_rejected = answer.code == errc::precondition_failed;
+      set_answer(back, letter.ask().ticket(),
+                 is_rejected ? effect_wire::Outcome::REJECTED : effect_wire::Outcome::FAILED, answer.body);
+    } else {
+      back.set_type(undelivered_name(letter.type()));
+      back.set_body(encode_returned({answer.body, letter.body()}));
+    }
+    post_letter(tables, at_, std::move(back), identity);
   } else {
+    auto failed = letter;
     failed.set_reason(std::move(answer.body));
     tables.add_dead_letter(failed);
   }

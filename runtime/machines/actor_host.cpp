@@ -6,6 +6,7 @@
 #include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/effects/singleton_leases.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/machines/actor_batch.hpp"
 #include "runtime/replicated/actor_features.hpp"
 
@@ -35,6 +36,9 @@ std::vector<access_need> actor_needs(access_verb verb, std::string_view request)
   const auto envelope = parse_envelope(request);
   if (!envelope)
     return {};
+  if (verb == access_verb::read)
+    if (auto ranges = workflow_list_needs(*envelope))
+      return std::move(*ranges);
   auto key = qualified_key(*envelope);
   if (envelope->key)
     return {access_need::key(verb, key)};
@@ -100,7 +104,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (actor == nullptr)
     return unknown_actor(envelope->actor);
   const auto* handler = actor->find(envelope->message_name);
-  if (handler == nullptr || !handler->is_query)
+  if (handler == nullptr || !handler->is_query || handler->is_internal)
     return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
                                        quoted(envelope->message_name) + " in this node's program."};
   meters_->of[static_cast<std::size_t>(actor - actors_->data())].queries.fetch_add(1,
@@ -109,11 +113,14 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
       return std::move(*refusal);
   query_effects effects{view};
-  return run_handler(*handler, {envelope->actor, envelope->key, envelope->message, view, nullptr,
-                                enabled_version(view, actor->name).value_or(actor->version), &effects});
+  return run_handler(*handler,
+                     {envelope->actor, envelope->key, envelope->message, view, nullptr,
+                      enabled_version(view, actor->name).value_or(actor->version), &effects, false, shard_});
 }
 
 std::vector<access_need> actor_host::needs_in_state(const command_view& command, const store_view&) const {
+  if (const auto envelope = parse_envelope(command.body))
+    return further_workflow_needs(*envelope);
   const auto request = parse_effects_request(command.body);
   if (request && request->has_repair())
     return {{access_verb::admin}};
@@ -125,9 +132,12 @@ std::vector<access_need> actor_host::needs_in_state(const command_view& command,
           {access_verb::write, 0, actor + '/', actor + '0'}};
 }
 
-std::optional<std::vector<access_need>>
-actor_host::revised_needs_in_state(const command_view&, const store_view&, std::uint32_t level) const {
-  return level < actor_effects_level ? std::optional{std::vector<access_need>{}} : std::nullopt;
+std::optional<std::vector<access_need>> actor_host::revised_needs_in_state(const command_view& command,
+                                                                           const store_view&,
+                                                                           std::uint32_t level) const {
+  const auto first_level =
+      command.body.starts_with(effects_request_tag) ? actor_effects_level : workflows_level;
+  return level < first_level ? std::optional{std::vector<access_need>{}} : std::nullopt;
 }
 
 std::vector<event_rows> actor_host::events() const {
@@ -214,9 +224,10 @@ feature_set actor_host::features() const {
     if (actor.keyspace)
       own.emplace(actor_features::placement(actor.name, *actor.keyspace), 1);
     for (const auto& handler : actor.handlers)
-      if (!handler.is_query)
-        own.emplace(handler.is_internal ? actor_features::internal(actor.name, handler.name)
-                                        : actor_features::command(actor.name, handler.name),
+      if (!handler.is_query || handler.is_asked)
+        own.emplace(handler.is_internal || handler.is_query
+                        ? actor_features::internal(actor.name, handler.name)
+                        : actor_features::command(actor.name, handler.name),
                     handler.key_of ? actor_features::keyed : actor_features::unkeyed);
   }
   return own;

@@ -21,7 +21,7 @@ namespace quorate {
 ///
 /// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR"
 /// with the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1
-/// otherwise. "ACTOR//MESSAGE" is an internal message, and "ACTOR@KEYSPACE" binds the actor to a keyspace.
+/// otherwise. "ACTOR//MESSAGE" is an internal message or a query that actors may ask, and "ACTOR@KEYSPACE" binds the actor to a keyspace.
 /// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and
 /// the state, never on this program's actors.
 class actor_host final : public state_machine,
@@ -59,7 +59,7 @@ public:
   [[nodiscard]] std::optional<std::vector<access_need>> revised_needs(const command_view& command,
                                                                       std::uint32_t level) const override;
 
-  /// The rights of consumers and repairs are here and not in `needs`, whose result must stay that of earlier releases.
+  /// The rights of consumers, repairs and workflows are here and not in `needs`, whose result must stay that of earlier releases.
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
                                                         const store_view& state) const override;
   [[nodiscard]] std::optional<std::vector<access_need>>

@@ -2,14 +2,31 @@
 #include "runtime/machines/command_effects.hpp"
 
 #include "actors/hash.hpp"
+#include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/effects/singleton_leases.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 namespace quorate {
+
+namespace {
+
+/// `name` is that of an authenticated principal, or empty.
+caller_info client_named(std::string_view name) {
+  using kind = caller_info::kind;
+  const auto own = name.substr(name.find('/') + 1);
+  if (name.starts_with(user_prefix))
+    return {kind::user, std::string{own}};
+  if (name.starts_with(pool_prefix))
+    return {kind::pool, std::string{own.substr(0, own.find('/'))}};
+  return name.starts_with(node_prefix) ? caller_info{kind::node, std::string{own}} : caller_info{};
+}
+
+}  // namespace
 
 bool group_location::holds(const effect_wire::Address& address) const {
   return address.keyspace() == keyspace && shard_of(qualified_key(address), shards) == shard;
@@ -34,7 +51,45 @@ void post_letter(effect_tables& tables, const group_location& from, effect_wire:
   tables.post(std::move(letter), is_local);
 }
 
-void command_effects::save() {
+effect_wire::Letter letter_back(const effect_wire::Letter& question, const group_location& at,
+                                std::uint32_t level) {
+  ENSURE(question.has_sender(), "a letter without a sender cannot return");
+  auto back = question;
+  back.clear_sender();
+  back.clear_ask();
+  *back.mutable_to() = question.sender();
+  if (question.within_keyspace())
+    back.mutable_to()->set_keyspace(at.keyspace);
+  back.set_returned(true);
+  if (level >= workflows_level)
+    *back.mutable_from() = question.to();
+  return back;
+}
+
+void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
+                effect_wire::Outcome::Kind kind, std::string_view body) {
+  effect_wire::Answer answer;
+  *answer.mutable_ticket() = ticket;
+  answer.mutable_outcome()->set_kind(kind);
+  answer.mutable_outcome()->set_body(std::string{body});
+  letter.set_type(std::string{workflow_messages::answer});
+  letter.set_body(answer.SerializeAsString());
+}
+
+void command_effects::save(std::string_view response) {
+  if (const auto* question = cause_.letter; question != nullptr && question->has_ask() && !is_deferred_) {
+    if (response.size() > limits::outcome_bytes_max)
+      throw std::length_error{"its response has " + std::to_string(response.size()) +
+                              " bytes, and the limit is " + std::to_string(limits::outcome_bytes_max)};
+    auto back = letter_back(*question, at_, rows_.level());
+    if (question->ask().has_ticket()) {
+      set_answer(back, question->ask().ticket(), effect_wire::Outcome::OK, response);
+    } else {
+      back.set_type(reply_name(question->type()));
+      back.set_body(encode_returned({response, question->body()}));
+    }
+    post_letter(tables(), at_, std::move(back), cause_.identity);
+  }
   if (tables_)
     tables_->save();
 }
@@ -141,8 +196,8 @@ std::string command_effects::keyspace_for(const outgoing_message& message, std::
   return at_.keyspace;
 }
 
-void command_effects::send(const handler_call& by, outgoing_message message) {
-  if (is_outbox_full(tables().head()) && cause_.is_client)
+effect_wire::Letter command_effects::address(const handler_call& by, outgoing_message message) {
+  if (is_outbox_full(tables().head()) && !may_overflow_)
     throw effect_refused{errc::overloaded,
                          "The actors' outbox is full, so the command was not executed. quorate doctor shows "
                          "which messages wait."};
@@ -156,17 +211,86 @@ void command_effects::send(const handler_call& by, outgoing_message message) {
   else if (enabled != 0 && !to.keyspace().empty())
     throw rejection{"The message " + quoted(message.type) + " for the keyspace " + quoted(to.keyspace()) +
                     " has no key; define key() for it in the class of " + quoted(to.actor()) + "."};
-  auto letter = make_letter(std::move(to), std::move(message));
+  return make_letter(std::move(to), std::move(message));
+}
+
+void command_effects::send(const handler_call& by, outgoing_message message) {
+  auto letter = address(by, std::move(message));
   if ((by.key || at_.keyspace.empty()) &&
       actor_features::version_for_actors(rows_, by.actor, undelivered_name(letter.type())) != 0)
     *letter.mutable_sender() = address_of(by);
+  else if (rows_.level() >= workflows_level)
+    *letter.mutable_from() = address_of(by);
   post_letter(tables(), at_, std::move(letter), cause_.identity);
 }
 
+void command_effects::require_workflows() const {
+  if (rows_.level() < workflows_level)
+    throw effect_refused{
+        errc::not_spoken,
+        "Questions and workflows need feature level 8; upgrade all nodes and raise the level."};
+}
+
+void command_effects::ask(const handler_call& by, const outgoing_message& question) {
+  require_workflows();
+  for (const auto& returned : {reply_name(question.type), undelivered_name(question.type)})
+    if (actor_features::version_for_actors(rows_, by.actor, returned) == 0)
+      throw rejection{"The actor " + quoted(by.actor) + " has no handler for " + quoted(returned) +
+                      " in this cluster. Check that every member's program has it, and lists the question in "
+                      "QUORATE_MESSAGES."};
+  ask(by, question, {});
+}
+
+void command_effects::ask(const handler_call& by, outgoing_message question, effect_wire::Ask how) {
+  if (!by.key && !at_.keyspace.empty())
+    throw rejection{"In a keyspace, only a handler with a key can ask, because the reply goes to that key."};
+  auto letter = address(by, std::move(question));
+  *letter.mutable_sender() = address_of(by);
+  *letter.mutable_ask() = std::move(how);
+  post_letter(tables(), at_, std::move(letter), cause_.identity);
+}
+
+std::optional<effect_wire::Letter> command_effects::defer_answer() {
+  if (cause_.letter == nullptr || !cause_.letter->ask().awaits_end())
+    return std::nullopt;
+  is_deferred_ = true;
+  auto back = letter_back(*cause_.letter, at_, rows_.level());
+  set_answer(back, cause_.letter->ask().ticket(), effect_wire::Outcome::OK, {});
+  return back;
+}
+
+void command_effects::post(effect_wire::Letter answer) {
+  // This keyspace may have been restored under another name since the question came.
+  if (answer.within_keyspace())
+    answer.mutable_to()->set_keyspace(at_.keyspace);
+  post_letter(tables(), at_, std::move(answer), cause_.identity);
+}
+
+void command_effects::undo() {
+  tables_.reset();
+  rows_.undo();
+  reset_limits();
+}
+
+caller_info command_effects::caller() {
+  const auto* letter = cause_.letter;
+  if (letter == nullptr)
+    return client_named(cause_.who.is_checked ? cause_.who.name : std::string_view{});
+  if (letter->has_timer())
+    return {caller_info::kind::timer, letter->timer()};
+  const auto& from = letter->has_sender() ? letter->sender() : letter->from();
+  return {caller_info::kind::actor, from.actor(), from.has_key() ? std::optional{from.key()} : std::nullopt};
+}
+
 void command_effects::publish(const handler_call& by, outgoing_message event) {
+  publish(by, std::move(event), std::nullopt);
+}
+
+void command_effects::publish(const handler_call& by, outgoing_message event,
+                              std::optional<effect_wire::Task> task) {
   count_effect(event.body.size() + by.key.value_or("").size());
   event_table events{rows_, tables().head()};
-  if (!events.make_room() && cause_.is_client)
+  if (!events.make_room() && !may_overflow_)
     throw effect_refused{errc::overloaded,
                          "A consumer of the actors' events is too far behind, so the command was not "
                          "executed. quorate doctor names the consumer."};
@@ -174,6 +298,8 @@ void command_effects::publish(const handler_call& by, outgoing_message event) {
   *stored.mutable_from() = address_of(by);
   stored.set_type(std::move(event.type));
   stored.set_body(std::move(event.body));
+  if (task)
+    *stored.mutable_task() = std::move(*task);
   events.append(std::move(stored));
 }
 
@@ -190,6 +316,10 @@ void command_effects::fence(const handler_call& by, std::string_view singleton, 
   if (const auto fence = raise_fence(rows_, singleton, by.actor, by.key, token))
     throw rejection{"The token " + std::to_string(token) + " of the singleton " + quoted(singleton) +
                     " is stale: a later instance has used " + std::to_string(*fence) + "."};
+}
+
+caller_info query_effects::caller() {
+  return client_named(rows_.get(effect_rows::query_caller).value_or(""));
 }
 
 std::int64_t query_effects::now_ms() {

@@ -6,6 +6,7 @@
 #include "actors/execution_scope.hpp"
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
+#include "runtime/effects/service_rows.hpp"
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/cut_query.hpp"
@@ -62,6 +63,11 @@ query_result versions_in(const store_view& state, const access_rules& rules, tok
   std::string body;
   put_little(body, *version, rules.version());
   return {id, errc::ok, payload{std::move(body)}};
+}
+
+/// In a shard, the node that admitted the query has marked whether access control was on.
+bool is_authenticated(const query& q, const access_rules& rules, bool is_shard) {
+  return !q.who.name.empty() && (is_shard ? q.who.generation != unchecked_generation : rules.judged());
 }
 
 query_result run_within_budget(const state_machine& machine, const query& q, const store_view& view,
@@ -220,6 +226,10 @@ std::optional<query_result> reader::answer(const query& q, const read_job& job, 
                        .value_or(machine_answer{errc::forbidden, std::move(*why)});
     return query_result{q.id, instead.code, payload{std::move(instead.body)}};
   }
+  if (!offload_ && is_authenticated(q, rules, is_shard_)) {
+    const machine_view named{with_query_caller(job.view, q.who.name)};
+    return run_within_budget(*machine_, q, cached_view{named, &cache}, memory_);
+  }
   if (!offload_)
     return run_within_budget(*machine_, q, cached_view{rows, &cache}, memory_);
   if (extensions_->user_query_type(q.request.view()))
@@ -242,6 +252,9 @@ void reader::offload(node_id from, const query& q, const read_job& job, std::opt
   added->state_number = state_number_;
   added->notice_at = o.now() + query_notice::first_after;
   added->view = job.view;
+  if (const auto rules = user_type ? rules_.of(*job.view) : nullptr;
+      rules && is_authenticated(q, *rules, is_shard_))
+    added->view = with_query_caller(job.view, q.who.name);
   if (!added->cut_page)
     added->cache = user_type ? take_cache(user_caches_) : std::exchange(cache_, take_cache(spare_caches_));
   send_notices_at(added->notice_at, o);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <stdexcept>
@@ -37,6 +38,7 @@ public:
 };
 
 class handler_effects;
+struct workflow_definition;
 
 namespace detail {
 struct inspected_type;
@@ -52,7 +54,8 @@ struct handler_call {
   machine_state* writable = nullptr;   ///< the same object as `rows`; null for a query
   std::uint32_t version = 1;           ///< see state::version
   handler_effects* effects = nullptr;  ///< time, timers and messages
-  bool is_local = false;  ///< a timer or a returned message: `key` is that of the handler which caused it
+  bool is_local = false;    ///< a timer or a returned message: `key` is that of the handler which caused it
+  std::uint32_t shard = 0;  ///< set for a query
 };
 
 /// One `on` overload of an actor's class.
@@ -74,6 +77,7 @@ struct message_handler {
   /// For the conversion from and to JSON. Null for void and for Protobuf messages.
   const detail::inspected_type* message_type = nullptr;
   const detail::inspected_type* response_type = nullptr;
+  bool is_asked = false;  ///< a query that other actors may ask, and that is then executed like a command
 };
 
 /// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.
@@ -82,6 +86,7 @@ struct replicated_actor {
   std::uint32_t version = 1;
   std::vector<message_handler> handlers = {};
   std::optional<std::string> keyspace = {};  ///< the only one that it runs in; an empty name means group 0
+  std::shared_ptr<const workflow_definition> workflow = {};  ///< null unless it is one
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;

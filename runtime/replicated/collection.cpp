@@ -68,6 +68,19 @@ void collection::clear_entity(const handler_call& call) {
     call.writable->erase(std::move(key));
 }
 
+std::optional<std::string> collection::first_entity(const handler_call& call, std::string_view from) {
+  const auto all = std::string{call.actor} + '\0' + 'e';
+  auto begin = all;
+  append_key_string(begin, from);
+  std::optional<std::string> found;
+  call.rows.scan(begin, after_all_with(all), [&](std::string_view key, std::string_view) {
+    key.remove_prefix(all.size());
+    found = take_key_string(key);
+    return false;
+  });
+  return found;
+}
+
 std::string collection::row(std::string_view key) const {
   std::string full;
   full.reserve(prefix_.size() + key.size());

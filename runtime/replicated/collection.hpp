@@ -25,6 +25,9 @@ public:
   [[nodiscard]] static collection of_entity(const handler_call& call, kind what, std::string_view name);
   /// Erases all collections of the call's entity. \pre the call is a command, and has a key
   static void clear_entity(const handler_call& call);
+  /// Returns the lowest key from `from` on for which the call's actor stores anything.
+  [[nodiscard]] static std::optional<std::string> first_entity(const handler_call& call,
+                                                               std::string_view from);
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).

@@ -6,6 +6,7 @@
 #include "actors/bytes.hpp"
 #include "actors/prng.hpp"
 #include "runtime/replicated/actor_definition.hpp"
+#include "runtime/replicated/caller_info.hpp"
 
 #include <chrono>
 
@@ -35,6 +36,11 @@ struct outgoing_message {
   return "undelivered<" + std::string{type} + ">";
 }
 
+/// The name under which an actor receives the responses to its questions of this type.
+[[nodiscard]] inline std::string reply_name(std::string_view type) {
+  return "reply<" + std::string{type} + ">";
+}
+
 /// What the reason of a failed message contains if no handler has rejected it. Reasons are stored, so these never change.
 namespace failure_texts {
 
@@ -46,7 +52,7 @@ inline constexpr std::string_view misplaced = "; use its default handle, ";
 
 /// The body of a message that returns to its sender.
 struct returned_message {
-  std::string_view reason;
+  std::string_view reason;   ///< of a reply: the encoded response
   std::string_view message;  ///< encoded
 };
 
@@ -85,6 +91,12 @@ public:
   virtual void fence(const handler_call& /*by*/, std::string_view /*singleton*/, std::uint64_t /*token*/) {
     throw std::logic_error{"only a command in a cluster can check a fence"};
   }
+  /// Like `send`, and the response returns to the call's key.
+  virtual void ask(const handler_call& /*by*/, const outgoing_message& /*question*/) {
+    throw std::logic_error{"only a command in a cluster can ask"};
+  }
+  /// A query may call it too, at any feature level.
+  [[nodiscard]] virtual caller_info caller() { return {}; }
 };
 
 /// Throws std::logic_error if the call has none, as in a test that invokes a handler directly.

@@ -103,10 +103,13 @@ void external_admission::admit_queries(shard_step& step) {
     else if (const auto parts = split_scope(q.request.view()))
       verdict =
           admission_.admit_query(step.who, parts->body, {step.keyspace, step.shard, parts->scope}, step.now);
-    if (step.note(verdict))
-      step.admitted.queries.push_back({q.id, q.linearizable, q.request, step.who});
-    else
+    if (!step.note(verdict)) {
       step.refused.answers.push_back({q.id, verdict.code, payload{std::move(verdict.why)}});
+      continue;
+    }
+    step.admitted.queries.push_back({q.id, q.linearizable, q.request, step.who});
+    if (step.is_unchecked)
+      step.admitted.queries.back().who.generation = unchecked_generation;
   }
 }
 

@@ -237,6 +237,20 @@ void test_cluster::upgrade(const std::vector<replicated_actor>& actors,
                                "; check that all nodes run"};
     after_step();
   }
+  for (const auto& actor : actors)
+    if (actor.workflow)
+      check_replays(actor);
+}
+
+void test_cluster::check_replays(const replicated_actor& workflow) {
+  const auto found =
+      list_runs(workflow.name, workflow.keyspace.value_or(default_keyspace()), {.check = true, .limit = 1});
+  if (!found)
+    throw std::runtime_error{"the runs of the workflow " + workflow.name +
+                             " cannot be checked: " + error_message(found.error())};
+  if (!found->runs.empty())
+    throw std::runtime_error{"the new release cannot continue the run \"" + found->runs.front().key +
+                             "\" of the workflow " + workflow.name + ": " + found->runs.front().problem};
 }
 
 void test_cluster::run_for(std::chrono::nanoseconds time) {

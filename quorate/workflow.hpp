@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Turns a function into a workflow, which survives crashes, restarts and upgrades.
+//
+//   struct checkout {
+//     std::string run(const Place& place, quorate::flow& flow) const;  // see quorate/flow.hpp
+//     static std::string key(const Place& place);                      // names the run; also for each signal
+//     static std::string key(const Pay& pay);
+//     using signals = quorate::messages<Pay>;                          // optional: what `receive` takes
+//     static constexpr std::uint32_t version = 1;                      // optional, see flow::version
+//     static constexpr std::string_view keyspace = "orders";           // optional, as for an actor
+//     using internal = quorate::messages<>;                            // optional: clients cannot send these
+//   };
+//   auto orders = quorate::make_workflow<checkout>("checkout");
+//
+// The result is a replicated actor, so it goes wherever those of `replicate` go, and each run is one of its entities.
+// A `rejection` ends the run as failed, or refuses the start if it comes before the first wait. Any other exception, or a
+// replay that differs from the journal, stops the run until an operator retries it. Workflows need feature level 8.
+#pragma once
+
+#include "quorate/flow.hpp"
+#include "quorate/replicate.hpp"
+
+namespace quorate {
+
+namespace detail {
+
+template <class Flow>
+auto signals_of() {
+  if constexpr (requires { as_message_list(typename Flow::signals{}); })
+    return typename Flow::signals{};
+  else
+    return messages<>{};
+}
+
+template <class Message, class Flow>
+concept signal_of = is_among<Message>(decltype(signals_of<Flow>()){});
+
+}  // namespace detail
+
+/// The class of a workflow's actor. Name it to start or signal a run from an actor, or to follow its events:
+///   state.send<quorate::workflow<checkout>>("checkout", Pay{order});
+template <class Flow>
+struct workflow : Flow {
+  workflow(Flow instance, std::shared_ptr<const workflow_definition> definition)
+      : Flow(std::move(instance)), definition_(std::move(definition)) {}
+
+  /// Starts a run unless the key has one, and returns whether it did.
+  bool on(const detail::input_t<Flow>& /*input*/, state& rows) const {  // NOLINT(modernize-use-nodiscard)
+    return start_run(*definition_, rows.call_);
+  }
+  /// Rejects the signal if the key has no run, or that has ended.
+  template <detail::signal_of<Flow> Signal>
+  void on(const Signal& /*signal*/, state& rows) const {
+    signal_run(*definition_, rows.call_, message_name<Signal>());
+  }
+
+private:
+  std::shared_ptr<const workflow_definition> definition_;
+};
+
+namespace detail {
+
+template <class Flow, class... Signals>
+replicated_actor define_workflow(std::string name, Flow instance, messages<Signals...>) {
+  using input = input_t<Flow>;
+  using result = result_t<Flow>;
+  static_assert(
+      requires(const input& first, const Signals&... signals) {
+        Flow::key(first);
+        (static_cast<void>(Flow::key(signals)), ...);
+      },
+      "quorate: a workflow needs a static `key` for its input and for each signal");
+  static_assert(!signal_of<input, Flow>, "quorate: a workflow's input cannot be one of its signals");
+  const auto run = [instance](std::string_view bytes, flow_steps& steps) {
+    const auto given = decode_or_throw<input>(bytes, "the stored input");
+    flow own{steps};
+    if constexpr (std::is_void_v<result>) {
+      instance.run(given, own);
+      return std::string{};
+    } else {
+      return encode_value(instance.run(given, own));
+    }
+  };
+  const auto definition = std::make_shared<const workflow_definition>(
+      workflow_definition{message_name<input>(), result_name<result>(), {message_name<Signals>()...}, run});
+  replicated_actor actor =  // NOLINT(cppcoreguidelines-slicing): the derived class has no data
+      replicate<workflow<Flow>, input, Signals...>(std::move(name), {std::move(instance), definition});
+  static_cast<void>(is_event_type<&run_ended_name>);
+  add_workflow_handlers(actor, definition);
+  return actor;
+}
+
+}  // namespace detail
+
+/// Defines the workflow `name`, which follows the rules for an actor's name. Members of `instance` are constant
+/// configuration, and must be equal on all nodes.
+template <class Flow>
+[[nodiscard]] replicated_actor make_workflow(std::string name, Flow instance = {}) {
+  return detail::define_workflow(std::move(name), std::move(instance), detail::signals_of<Flow>());
+}
+
+}  // namespace quorate

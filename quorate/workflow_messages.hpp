@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a workflow's handle accepts besides the input and the signals, and what it returns.
+//
+//   auto orders = cluster.workflow<checkout>("checkout");
+//   cluster.call(orders, Place{"o1", ...});                  // true if the run is new
+//   cluster.call(orders, Pay{"o1"});
+//   cluster.call(orders, quorate::await_run{"o1", 30s});     // the result of `run`
+//
+// These messages cannot be sent to another process.
+#pragma once
+
+#include "quorate/errors.hpp"
+
+#include <caf/allowed_unsafe_message_type.hpp>
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+/// The numbers are those of workflow_wire::Status.
+enum class run_status : std::uint8_t {
+  running,
+  stopped,  ///< by a bug or a limit, until `retry_run`; it still records replies and signals
+  completed,
+  failed,  ///< by a `rejection`
+  cancelled,
+  terminated,
+};
+
+[[nodiscard]] std::string to_string(run_status status);
+
+struct step_info {
+  using time = std::chrono::sys_time<std::chrono::milliseconds>;
+
+  std::string text;  ///< such as `ask "stock" Take`
+  time began = {};
+  std::optional<time> ended = {};
+  std::optional<time> due = {};  ///< its timeout
+  bool cancelled = false;
+  std::string last_failure = {};
+};
+
+struct run_info {
+  std::string key;
+  run_status status = run_status::running;
+  std::string status_text = {};  ///< see flow::set_status
+  std::string reason = {};       ///< why it has stopped, or ended without a result
+  std::uint32_t version = 0;
+  step_info::time started = {};
+  std::optional<step_info::time> ended = {};
+  std::optional<step_info> waiting = {};  ///< its open step
+  std::vector<step_info> steps = {};      ///< only from `show_run`
+  std::uint32_t waiting_signals = 0;
+  bool cancel_requested = false;
+  std::string problem = {};  ///< see run_filter::check
+};
+
+// These two need `read` for the key. If it has no run, they are rejected with the cause "not_found".
+
+/// Waits for the end of the run, at most 365 days, and returns its result. Without one, it is rejected with the run's reason
+/// and the cause "run_failed", "run_cancelled" or "run_terminated". After `timeout`, the cause is "wait_timeout".
+struct await_run {
+  std::string key;
+  std::chrono::milliseconds timeout = std::chrono::seconds{30};
+};
+struct show_run {
+  std::string key;
+};
+
+// These three return the run as it is afterwards.
+
+/// Has a step throw `quorate::cancelled`. It needs `write` for the key. A repetition does nothing.
+struct cancel_run {
+  std::string key;
+  std::string reason = {};
+};
+/// Continues a stopped run. It needs `admin`.
+struct retry_run {
+  std::string key;
+  bool resend = false;  ///< also repeats the open questions and tasks, which may then take effect twice
+};
+/// Ends the run without calling its function again. It needs `admin`.
+struct terminate_run {
+  std::string key;
+  std::string reason = {};
+};
+
+/// Selects runs for `cluster_access::list_runs`.
+struct run_filter {
+  std::string prefix = {};                ///< of their keys; the user needs `read` for all keys with it
+  std::vector<run_status> statuses = {};  ///< none: all
+  bool check = false;         ///< only the unfinished runs that the responding nodes' program cannot replay
+  std::string from = {};      ///< run_page::next
+  std::uint32_t limit = 100;  ///< from 1 to 1,000
+};
+
+struct run_page {
+  std::vector<run_info> runs;  ///< in the order of their keys
+  std::optional<std::string> next = {};
+};
+
+/// An error with which a worker fails a task's step at once, instead of having the task repeated.
+[[nodiscard]] caf::error reject_task(std::string reason);
+
+}  // namespace quorate
+
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_workflows, first_custom_type_id + 980)
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::run_info))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::await_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::show_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::cancel_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::retry_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::terminate_run))
+CAF_END_TYPE_ID_BLOCK(quorate_workflows)
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::run_info)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::await_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::show_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::cancel_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::retry_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::terminate_run)
