@@ -70,6 +70,14 @@ struct event_info {
   std::uint64_t epoch = 0;
   std::uint32_t attempt = 0;  ///< of a workflow's task, from 1 on; 0 for any other event
   std::string task = {};      ///< names that attempt for `serve_tasks`
+  /// In its shard's stream; positions ascend with gaps. To resume after this event, follow from `position + 1`.
+  std::uint64_t position = 0;
+};
+
+/// Settings of `cluster_access::follow`.
+struct follow_options {
+  /// The first position, or 0 for the oldest retained event. By default it begins with the next event.
+  std::optional<std::uint64_t> from = {};
 };
 
 /// Settings of `cluster_access::consume`.

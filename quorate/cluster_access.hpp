@@ -310,6 +310,16 @@ public:
                        caf::actor_cast<caf::actor>(subscriber));
   }
 
+  /// Like `subscribe`, but only for the events of one key, and from any position. It needs `read` for that key, and only the
+  /// key's shard. It ends with `compacted` if events after its start were erased before it had them.
+  template <class Class, class Event, class... More, class Receiver>
+  caf::expected<subscription> follow(const std::string& name, const std::string& key,
+                                     const Receiver& receiver, follow_options options = {}) {
+    return follow_entity(keyspace_for<Class>(), name, key,
+                         {detail::event_type_of<Event>(), detail::event_type_of<More>()...},
+                         caf::actor_cast<caf::actor>(receiver), options);
+  }
+
   /// Like `subscribe`, but from the durable cursor of `consumer`; a new one starts at the oldest retained event. Any
   /// number of processes may call it, and share the shards. One at a time gets a shard's events, and another takes over about 10 s
   /// after that one has died. The worker's response moves the cursor, and an error repeats the event with a back-off.
@@ -393,6 +403,12 @@ private:
                                           const std::optional<std::string>& consumer,
                                           const std::vector<detail::event_type>& types, caf::actor receiver,
                                           consumer_options options = {});
+  caf::expected<subscription> follow_entity(const std::string& keyspace, const std::string& actor,
+                                            const std::string& key,
+                                            const std::vector<detail::event_type>& types, caf::actor receiver,
+                                            follow_options options);
+  /// Group 0 counts as one shard.
+  caf::expected<std::uint32_t> count_shards(const std::string& keyspace);
   subscription start_worker(const std::string& keyspace, const std::string& actor,
                             const std::string& consumer, const std::vector<detail::event_type>& types,
                             caf::actor receiver, consumer_options options);

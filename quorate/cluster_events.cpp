@@ -4,6 +4,7 @@
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/effects/workflow_requests.hpp"
 #include "runtime/handle/event_reader.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <caf/event_based_actor.hpp>
 
@@ -34,6 +35,7 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
                     shard,
                     epoch};
     info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};
+    info.position = event.position();
     if (event.has_task()) {
       info.id = task_id(event.task().ticket());
       info.attempt = event.task().ticket().attempt() + 1;
@@ -143,30 +145,36 @@ caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_subscriber(co
   return positions;
 }
 
+caf::expected<std::uint32_t> cluster_access::count_shards(const std::string& keyspace) {
+  check_may_block();
+  if (keyspace.empty())
+    return std::uint32_t{1};
+  const auto promise = std::make_shared<std::promise<keyspace_description>>();
+  auto described = promise->get_future();
+  connection()->describe(keyspace, [promise](const auto& found) { promise->set_value(found); });
+  if (drive_ && !drive_([&] { return is_ready(described); }))
+    return caf::error{caf::sec::request_timeout};
+  const auto found = described.get();
+  if (found.code != errc::ok || found.shards == 0)
+    return detail::to_error({found.code, found.why});
+  return found.shards;
+}
+
 caf::expected<std::vector<std::optional<std::uint64_t>>>
 cluster_access::reachable_streams(const std::string& keyspace, const std::string& actor, bool all) {
-  check_may_block();
+  const auto shards = count_shards(keyspace);
+  if (!shards)
+    return shards.error();
   struct survey {
-    std::promise<keyspace_description> described;
     std::promise<backend::response> decided;  ///< by this response
     std::mutex mutex;                         ///< guards the fields below
     std::vector<std::optional<std::uint64_t>> ends;
     std::size_t missing = 0;
   };
   const auto state = std::make_shared<survey>();
-  auto described = state->described.get_future();
   auto decided = state->decided.get_future();
-  if (keyspace.empty())
-    state->described.set_value({.shards = 1});
-  else
-    connection()->describe(keyspace, [state](const auto& found) { state->described.set_value(found); });
-  if (drive_ && !drive_([&] { return is_ready(described); }))
-    return caf::error{caf::sec::request_timeout};
-  const auto found = described.get();
-  if (found.code != errc::ok || found.shards == 0)
-    return detail::to_error({found.code, found.why});
-  state->ends.resize(state->missing = found.shards);
-  for (std::uint32_t shard = 0; shard < found.shards; ++shard) {
+  state->ends.resize(state->missing = *shards);
+  for (std::uint32_t shard = 0; shard < *shards; ++shard) {
     const auto done = [state, shard, all](const backend::response& response) {
       const std::lock_guard lock{state->mutex};
       if (state->missing == 0)
@@ -240,6 +248,41 @@ caf::expected<subscription> cluster_access::read_events(const std::string& keysp
     return starts.error();
   for (std::uint32_t shard = 0; const auto after : *starts)
     setup.groups.push_back({actor_shard(keyspace, shard++), after});
+  return start_reader(std::move(setup));
+}
+
+caf::expected<subscription> cluster_access::follow_entity(const std::string& keyspace,
+                                                          const std::string& actor, const std::string& key,
+                                                          const std::vector<detail::event_type>& types,
+                                                          caf::actor receiver, follow_options options) {
+  if (!receiver)
+    return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
+  if (actor.empty() || actor.find('/') != std::string::npos)
+    return detail::to_error({errc::invalid_command, "the actor's name is empty or contains a slash"});
+  const auto shards = count_shards(keyspace);
+  if (!shards)
+    return shards.error();
+  const auto entity = actor + '/' + key;
+  const auto shard = shard_of(routing_key(entity), *shards);
+  const auto last_event = [&](const std::string& of) {
+    return exchange(to_service(actor_service, std::string{last_event_query} + of), true, keyspace, shard);
+  };
+  // With the key, the query checks the permission; the stream would only be silent. Nodes before 0.5 take no key.
+  auto end = last_event(entity);
+  if (!end && error_cause(end.error()) == to_string(errc::invalid_command))
+    end = last_event(actor);
+  if (!end)
+    return end.error();
+  effect_wire::Head head;
+  if (!head.ParseFromString(*end))
+    return detail::to_error(unreadable_result());
+  auto setup = reader_of(connection(), keyspace, actor, types);
+  setup.receiver = std::move(receiver);
+  setup.entity.emplace().set_key(key);
+  setup.starts_anywhere = options.from.has_value();
+  setup.starts_at_oldest = options.from == std::uint64_t{0};
+  const auto after = options.from ? std::max<std::uint64_t>(*options.from, 1) - 1 : head.event_last();
+  setup.groups.push_back({actor_shard(keyspace, shard), after});
   return start_reader(std::move(setup));
 }
 

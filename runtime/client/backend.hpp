@@ -52,6 +52,11 @@ public:
     receive({{}, {}, errc::invalid_command, payload{"this connection has no streams in keyspaces"}});
     return 0;
   }
+  /// Like `follow_shard`, but may leave out the rows of other keys; see feed_row::follows_skipped.
+  virtual std::uint64_t follow_key(const shard_selector& shard, service_id service, std::uint64_t from,
+                                   const key_filter& /*only*/, follower receive) {
+    return follow_shard(shard, service, from, std::move(receive));
+  }
   /// Reports that rows with this many bytes (the sum of `feed_row::bytes.size()`) were consumed.
   virtual void acknowledge(std::uint64_t stream, std::size_t bytes) = 0;
   virtual void unfollow(std::uint64_t stream) = 0;

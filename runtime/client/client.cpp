@@ -182,6 +182,12 @@ std::uint64_t keyspace_client::follow(service_id service, std::optional<std::uin
   return client_->shared_->follow({service, from.value_or(0), !from}, std::move(told), part_);
 }
 
+std::uint64_t keyspace_client::follow_key(service_id service, std::uint64_t from, key_filter only,
+                                          client::follower told) const {
+  return client_->shared_->follow({.service = service, .from = from, .only_key = std::move(only)},
+                                  std::move(told), part_);
+}
+
 void keyspace_client::describe(std::function<void(const keyspace_description&)> done) const {
   client_->shared_->describe(part_.keyspace, std::move(done));
 }

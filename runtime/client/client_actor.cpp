@@ -7,6 +7,7 @@
 #include "runtime/client/client_pools.hpp"
 #include "runtime/client/client_reads.hpp"
 #include "runtime/messages/shell/client_messages.hpp"
+#include "runtime/routing/shared_streams.hpp"
 
 #include <caf/actor_clock.hpp>
 #include <caf/actor_system.hpp>
@@ -271,6 +272,7 @@ private:
     core_.tick(now());
     reads_.tick(now());
     streams_.tick(now());
+    shared_.tick(now());
     if (!reached_)
       give_up_if_hopeless();
     carry_out();
@@ -327,6 +329,38 @@ private:
   }
 
   void take(const client_inbox::stream_request& s, time_point at) {
+    constexpr std::size_t unacknowledged_max = std::size_t{256} << 10;
+    if (s.begins && s.begins->only_key.outline != nullptr)
+      shared_.open({.id = s.owner,
+                    .from = s.begins->from,
+                    .credits = s.begins->paced ? unacknowledged_max : 0,
+                    .service = s.begins->service,
+                    .only_new = s.begins->only_new,
+                    .shards = s.shards,
+                    .only_key = s.begins->only_key});
+    else if (s.begins || !shared_.credit({s.owner, s.acknowledged.value_or(0), !s.acknowledged}))
+      pass_to_source(s, at);
+  }
+
+  /// Returns whether the sources have got new orders.
+  bool carry_out_shared() {
+    auto todo = shared_.take_effects();
+    for (const auto& order : todo.orders) {
+      if (const auto* begin = std::get_if<feed_subscribe>(&order)) {
+        const client_streams::wish wanted{begin->service, begin->from, begin->only_new, begin->credits > 0};
+        pass_to_source({.owner = begin->id, .begins = wanted, .shards = begin->shards}, now());
+      } else {
+        const auto& credit = std::get<feed_credit>(order);
+        pass_to_source(
+            {.owner = credit.id, .acknowledged = credit.stop ? std::nullopt : std::optional{credit.bytes}},
+            now());
+      }
+    }
+    deliver(todo.parts);
+    return !todo.orders.empty();
+  }
+
+  void pass_to_source(const client_inbox::stream_request& s, time_point at) {
     if (s.begins && !s.shards.keyspace.empty()) {
       keyspaces_.follow(s.owner, *s.begins, s.shards, at);
     } else if (s.begins) {
@@ -384,6 +418,10 @@ private:
     for (auto& r : asked.results)
       respond(r.id, {.code = r.code, .body = std::move(r.body), .responder = r.responder});
     carry_out_keyspaces();
+    while (carry_out_shared()) {
+      carry_out_streams();
+      carry_out_keyspaces();
+    }
     carry_out_pools();
   }
 
@@ -439,6 +477,8 @@ private:
 
   void deliver(std::vector<feed_part>& parts) {
     for (auto& part : parts) {
+      if (shared_.take(part))
+        continue;
       std::shared_ptr<client_inbox::stream_receiver> to;
       {
         const std::lock_guard lock{inbox_->mutex};
@@ -483,6 +523,8 @@ private:
   client_core core_;
   client_reads reads_;
   client_streams streams_;
+  std::uint64_t last_shared_id_ = std::uint64_t{1} << 62;  ///< far above the IDs that owners get
+  shared_streams shared_{{.new_id = [this] { return token{++last_shared_id_}; }}};
   client_keyspaces keyspaces_;
   client_pools pools_;
   struct reason {

@@ -108,7 +108,8 @@ std::uint64_t client_session::follow(client_streams::wish wanted, follower recei
     if (!inbox_->closed) {
       const token owner{++inbox_->streams_begun};
       inbox_->receivers[owner] = receiver;
-      inbox_->stream_requests.push_back({.owner = owner, .begins = wanted, .shards = std::move(shards)});
+      inbox_->stream_requests.push_back(
+          {.owner = owner, .begins = std::move(wanted), .shards = std::move(shards)});
       wake();
       return owner.value;
     }
@@ -124,6 +125,12 @@ std::uint64_t client_session::follow(service_id service, std::uint64_t from, fol
 std::uint64_t client_session::follow_shard(const shard_selector& shard, service_id service,
                                            std::uint64_t from, follower receive) {
   return follow({.service = service, .from = from, .paced = true}, std::move(receive), shard);
+}
+
+std::uint64_t client_session::follow_key(const shard_selector& shard, service_id service, std::uint64_t from,
+                                         const key_filter& only, follower receive) {
+  return follow({.service = service, .from = from, .paced = true, .only_key = only}, std::move(receive),
+                shard);
 }
 
 void client_session::describe(const std::string& keyspace,

@@ -25,6 +25,8 @@ public:
   std::uint64_t follow(service_id service, std::uint64_t from, follower receive) override;
   std::uint64_t follow_shard(const shard_selector& shard, service_id service, std::uint64_t from,
                              follower receive) override;
+  std::uint64_t follow_key(const shard_selector& shard, service_id service, std::uint64_t from,
+                           const key_filter& only, follower receive) override;
   void acknowledge(std::uint64_t stream, std::size_t bytes) override;
   /// Waits for a running callback of the stream, unless it is called from it.
   void unfollow(std::uint64_t stream) override;

@@ -31,7 +31,7 @@ bool is_final(errc code) {
 
 void client_streams::begin(token owner, wish wanted, time_point now) {
   auto& s = streams_[owner];
-  s.wanted = wanted;
+  s.wanted = std::move(wanted);
   subscribe(owner, s, now);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/kv.hpp"
 
+#include "runtime/machines/kv/change_outline.hpp"
 #include "runtime/machines/kv/read_only.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"
@@ -230,6 +231,8 @@ struct watching {
       return end({part.code, std::string{part.why.view()}});
     auto before = part.begins_before;
     for (const auto& row : part.rows) {
+      if (row.follows_skipped)
+        kvs::skip_to_row(row.bytes.view(), next);
       const auto wrong = kvs::read_changes(row.bytes.view(), next, [&](const kvs::change& c) {
         if (!before)
           add(c);

@@ -2,6 +2,7 @@
 #include "runtime/client/kv_transport.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/machines/kv/change_outline.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
 #include "runtime/shards/shard_scope.hpp"
@@ -126,8 +127,10 @@ void kv_transport::query(const kvs::msg::Query& query, client::callback done) co
 
 std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t from,
                                    client::follower told) const {
+  const auto only =
+      range.range_end().empty() ? key_filter{range.key(), kvs::outline_of_changes} : key_filter{};
   if (!in_keyspace())
-    return connection().follow(key_value_service, from, std::move(told));
+    return place_.follow_key(key_value_service, from, only, std::move(told));
   const auto keyspace = place_.describe();
   if (const auto refusal = refuse_for_kv(place_, keyspace)) {
     told({{}, {}, refusal->code, refusal->body});
@@ -139,7 +142,7 @@ std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t f
                          : shard_of(routing_key_in(query_of_range(range)), keyspace.shards);
   return place_.for_machine(keyspace.machine)
       .shard(shard)
-      .follow(keyspace.events_of(key_value_service), from, std::move(told));
+      .follow_key(keyspace.events_of(key_value_service), from, only, std::move(told));
 }
 
 }  // namespace quorate

@@ -55,9 +55,14 @@ std::uint64_t replaceable_backend::follow(service_id service, std::uint64_t from
 
 std::uint64_t replaceable_backend::follow_shard(const shard_selector& shard, service_id service,
                                                 std::uint64_t from, follower receive) {
+  return follow_key(shard, service, from, {}, std::move(receive));
+}
+
+std::uint64_t replaceable_backend::follow_key(const shard_selector& shard, service_id service,
+                                              std::uint64_t from, const key_filter& only, follower receive) {
   const auto to = current();
   if (to.connection)
-    return to.stream_base + to.connection->follow_shard(shard, service, from, std::move(receive));
+    return to.stream_base + to.connection->follow_key(shard, service, from, only, std::move(receive));
   receive({{}, {}, errc::shutting_down, to.why});
   return 0;
 }

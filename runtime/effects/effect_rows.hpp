@@ -42,6 +42,7 @@ inline constexpr std::string_view dead_letters_query = "\200d";
 inline constexpr std::string_view inspection_query = "\200l";
 
 /// For any user. The response is a Head with only `event_last`. If an actor's name follows, it must run in the group.
+/// If "/KEY" follows the name, the user needs `read` for that key.
 inline constexpr std::string_view last_event_query = "\200e";
 
 /// Parses a command without the service's number. Nothing if it is not an effect_wire::Request.

@@ -132,6 +132,19 @@ event_table::cursors_of(const effect_wire::Request::Consume& request) const {
   return found;
 }
 
+std::optional<std::string> event_table::add_recorded_types(effect_wire::Request::Consume& request) const {
+  std::set<std::string> recorded;
+  for (const auto& [key, consumer] : cursors_of(request))
+    recorded.insert(consumer.types().begin(), consumer.types().end());
+  for (const auto& name : request.recorded_types()) {
+    const auto type = find_event_type(recorded, name);
+    if (!type)
+      return name;
+    request.add_types(*type);
+  }
+  return std::nullopt;
+}
+
 std::variant<event_table::cursor_row, failure>
 event_table::find_cursor(const effect_wire::Request::Consume& request) const {
   const auto& types = request.types();
@@ -256,6 +269,12 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
       rows_.erase(std::move(key));
     return effect_wire::Grant{};
   }
+  const auto has_recorded_types = rows_.level() >= consumer_jobs_level && !request.recorded_types().empty();
+  if (auto unknown = has_recorded_types ? add_recorded_types(request) : std::nullopt) {
+    effect_wire::Grant refusal;
+    refusal.set_unknown_type(std::move(*unknown));
+    return refusal;
+  }
   const std::set types(request.types().begin(), request.types().end());
   if (std::ssize(types) > consumer_types_max ||
       std::ranges::any_of(types, [](const auto& type) { return type.size() > consumer_name_bytes_max; }))
@@ -271,6 +290,8 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
   auto grant = update_lease(consumer, request);
   if (!types.empty())
     *consumer.mutable_types() = request.types();
+  if (has_recorded_types)
+    *grant.mutable_types() = request.types();
   grant.set_keeps_jobs(rows_.level() >= consumer_jobs_level);
   if (grant.keeps_jobs() && grant.epoch() != 0) {
     if (grant.epoch() == epoch_before)
@@ -329,6 +350,24 @@ void event_table::shorten_leases() {
 
 void event_table::forget_holders() {
   change_consumers(clear_holder);
+}
+
+std::optional<std::string> find_event_type(const std::set<std::string>& types, const std::string& name) {
+  if (types.contains(name))
+    return name;
+  const auto has_name = [&](const std::string& type) {
+    return type.substr(type.find_last_of(".:") + 1) == name;
+  };
+  if (std::ranges::count_if(types, has_name) != 1)
+    return std::nullopt;
+  return *std::ranges::find_if(types, has_name);
+}
+
+std::optional<row_outline> outline_of_actor_event(std::string_view row) {
+  effect_wire::Event event;
+  if (!event.ParseFromArray(row.data(), static_cast<int>(row.size())))
+    return std::nullopt;
+  return row_outline{{qualified_key(event.from())}, {event.previous(), 0}, {event.position(), 0}};
 }
 
 std::string redact_actor_event(std::string_view row, std::span<const access_need> readable) {

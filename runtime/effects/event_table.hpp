@@ -5,6 +5,9 @@
 
 #include "actors/access.hpp"
 #include "runtime/effects/effect_tables.hpp"
+#include "runtime/state/row_outline.hpp"
+
+#include <set>
 
 namespace quorate {
 
@@ -64,6 +67,8 @@ private:
 
   /// Returns the row "NAME", and the rows "NAME#TYPE" of workers that use this name for other types.
   [[nodiscard]] std::vector<cursor_row> cursors_of(const effect_wire::Request::Consume& request) const;
+  /// Adds the request's `recorded_types` to its `types`. Returns the first that no cursor has recorded, if any.
+  [[nodiscard]] std::optional<std::string> add_recorded_types(effect_wire::Request::Consume& request) const;
   /// Returns the row for the request's types, which may not be stored yet.
   [[nodiscard]] std::variant<cursor_row, failure>
   find_cursor(const effect_wire::Request::Consume& request) const;
@@ -79,6 +84,13 @@ private:
   event_retention retention_;
   std::vector<effect_wire::Letter> set_aside_;
 };
+
+/// Returns the type with this full name, or else the only one that has it as the last part of its name.
+[[nodiscard]] std::optional<std::string> find_event_type(const std::set<std::string>& types,
+                                                         const std::string& name);
+
+/// The row_outliner for the events of actors. Its keys are those of `qualified_key`.
+[[nodiscard]] std::optional<row_outline> outline_of_actor_event(std::string_view row);
 
 /// Returns the stored event if its key is readable, and otherwise only its place in the stream.
 [[nodiscard]] std::string redact_actor_event(std::string_view row, std::span<const access_need> readable);

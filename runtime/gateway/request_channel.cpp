@@ -82,7 +82,7 @@ request_channel::request_channel(channel_settings settings, channel_backend back
       bytes_(settings_.limits.bytes_max), read_slots_(settings_.limits.in_flight_max),
       write_slots_(settings_.limits.in_flight_max), pool_slots_(settings_.limits.in_flight_max),
       in_flight_(settings_.edge, {SIZE_MAX, SIZE_MAX}, nullptr),
-      streams_(settings_.edge, settings_.streams_max, backend_.subscribe, backend_.credit),
+      streams_(settings_.edge, settings_.streams_max, backend_.subscribe, backend_.credit, *backend_.access),
       reporter_(settings_.trace_ratio, backend_.report, *backend_.access),
       checks_(*backend_.access, thread_) {}
 

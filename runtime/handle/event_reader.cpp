@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/event_table.hpp"
 #include "runtime/handle/actor_inbox.hpp"
 #include "runtime/handle/handle_operation.hpp"
 #include "runtime/handle/job_window.hpp"
@@ -194,12 +195,15 @@ private:
     one.rows.clear();
     one.needs_stream = false;
     one.stale_calls = one.calls;
+    const auto only = setup_.entity
+                          ? key_filter{setup_.actor + '/' + setup_.entity->key(), outline_of_actor_event}
+                          : key_filter{};
     one.stream =
-        setup_.connection->follow_shard(one.shard, actor_service, one.window.done() + 1,
-                                        in_actor([this, &one, round = ++one.round](const feed_part& part) {
-                                          if (round == one.round)
-                                            take(one, part);
-                                        }));
+        setup_.connection->follow_key(one.shard, actor_service, one.window.done() + 1, only,
+                                      in_actor([this, &one, round = ++one.round](const feed_part& part) {
+                                        if (round == one.round)
+                                          take(one, part);
+                                      }));
   }
 
   void take(lane& one, const feed_part& part) {
@@ -230,9 +234,12 @@ private:
     effect_wire::Event event;
     if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
       return end({errc::corrupt, "an event cannot be read"});
-    if (event.previous() > taken && !is_consumer())
+    const auto may_have_gap = !is_consumer() && !row.follows_skipped;
+    const auto is_first = taken == setup_.groups.front().after;
+    if (event.previous() > taken && may_have_gap && !(is_first && setup_.starts_at_oldest))
       return end({errc::compacted, "events were erased before this subscriber received them"});
-    if (event.previous() < taken && row.position() > taken && !is_consumer())
+    if (event.previous() < taken && row.position() > taken && may_have_gap &&
+        !(is_first && setup_.starts_anywhere))
       return end({errc::compacted, "the group was restored or created again, and has lost earlier events"});
     if (row.position() > taken && wants(event))
       one.window.add(std::move(event), row.position(), row.bytes.size());

@@ -37,6 +37,9 @@ struct event_reader_setup {
   /// Instead of `groups`: the worker looks up the shards itself.
   std::optional<std::string> keyspace_to_find = {};
   status refusal = {};  ///< the reader only reports this as its end
+  /// The subscriber has one group and has chosen its `after`, which need not be the position of an event.
+  bool starts_anywhere = false;
+  bool starts_at_oldest = false;  ///< events that were erased before its first one are no gap
 };
 
 /// Selects a shard of a keyspace of actors, or else all of them; group 0 if the name is empty.

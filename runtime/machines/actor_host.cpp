@@ -88,7 +88,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (request == effects_head_query)
     return {errc::ok, read_effects_head(view).SerializeAsString()};
   if (request.starts_with(last_event_query))
-    return last_event(request.substr(last_event_query.size()), view);
+    return last_event(request.substr(0, request.find('/')).substr(last_event_query.size()), view);
   if (request == lease_request_tag)
     return {errc::ok, read_leases(view).SerializeAsString()};
   if (request == dead_letters_query)
@@ -212,6 +212,8 @@ std::optional<std::vector<access_need>> actor_host::revised_needs(const command_
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
   if (request.starts_with(effects_request_tag) && !request.starts_with(last_event_query))
     return {{access_verb::admin}};
+  if (request.starts_with(last_event_query) && request.find('/') != std::string_view::npos)
+    return {access_need::key(access_verb::read, request.substr(last_event_query.size()))};
   if (request == lease_request_tag)
     return {{access_verb::observe}};
   return actor_needs(access_verb::read, request);

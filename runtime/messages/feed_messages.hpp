@@ -7,6 +7,7 @@
 #include "actors/machine_extensions.hpp"
 #include "actors/store.hpp"
 #include "actors/traffic.hpp"
+#include "runtime/state/row_outline.hpp"
 
 namespace quorate {
 
@@ -14,6 +15,8 @@ namespace quorate {
 struct feed_row {
   std::string key;  ///< by which these rows are ordered: eight bytes of position, and perhaps more
   payload bytes;
+  /// Rows before it may have been left out because of a key_filter, which is no gap. Never sent to another process.
+  bool follows_skipped = false;
 
   [[nodiscard]] std::uint64_t position() const { return byte_reader{key}.big<std::uint64_t>(); }
 };
@@ -43,6 +46,7 @@ struct feed_subscribe {
   /// Lets the machine leave out values that are not needed. The feed calls it on its own thread, at any time
   /// after the row was written. Such a subscriber shares no rows with others, so a node should have few.
   event_filter filter = {};
+  key_filter only_key = {};  ///< for shared_streams; the feed ignores it
 };
 
 /// gateway -> feed: so much has been taken; or, with `stop`, nothing more is wanted.

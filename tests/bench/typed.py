@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from quiet_streams import streams
 from tables import ROOT, Report, progress
 
 BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
@@ -75,7 +76,7 @@ def workers(options: argparse.Namespace, report: Report) -> Rows:
     return [rate_row("events with four workers / with one", run_load(options, "workers"), report, 3)]
 
 
-PARTS = {part.__name__: part for part in (handle, messages, timers, wait, workers, busy, lateness)}
+PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
 
 
 def main() -> int:

@@ -21,7 +21,8 @@ feed_subscribe subscription_to(const stream_wish& wanted, const principal& who) 
           .needs = wanted.needs,
           .resumed = wanted.resumed,
           .shards = wanted.shards,
-          .key = wanted.routing_key};
+          .key = wanted.routing_key,
+          .only_key = wanted.only_key};
 }
 
 /// Any other error would tell the client that the command was not executed.
@@ -162,6 +163,7 @@ void http_loop::end_overdue_waits(http_connection::clock::time_point now) {
 }
 
 void http_loop::keep_streams_open(http_connection::clock::time_point now) {
+  channel_.streams().tick(now_here(), draining());
   end_overdue_waits(now);
   std::vector<std::shared_ptr<http_connection>> silent;
   for (const auto& [id, s] : streams_)

@@ -70,6 +70,7 @@ struct stream_wish {
   stream_progress progress = {};
   shard_selector shards = {};    ///< of a stream in a keyspace; `shard` is set for both scopes
   std::string routing_key = {};  ///< see feed_subscribe::key
+  key_filter only_key = {};      ///< if set, the page must heed feed_row::follows_skipped
 };
 
 /// Gets a successful response to a query. Returns the body of a further query, or nothing if it was the last.

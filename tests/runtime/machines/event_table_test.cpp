@@ -62,6 +62,23 @@ TEST_CASE("a cursor gains types and never loses one, and other types get a curso
   CHECK(handled_position(s.rows, s.head) == 10);
 }
 
+TEST_CASE("a type that the program has retired is accepted only if a cursor has recorded it") {
+  stream s{8};
+  const auto epoch = s.claim(1, {"mail::Queued", "mail::Sent"}).epoch();
+  for (const auto* name : {"mail::Queued", "Queued"}) {
+    s.next.add_recorded_types(name);
+    const auto grant = s.claim(1, {"mail::Sent"}, epoch, 3);
+    CHECK((grant.epoch() == epoch && grant.cursor() == 3));
+    CHECK(std::vector(grant.types().begin(), grant.types().end()) ==
+          std::vector<std::string>{"mail::Queued", "mail::Sent"});
+  }
+  s.next.add_recorded_types("Queued");
+  s.next.add_recorded_types("Bonced");
+  const auto refusal = s.claim(1, {"mail::Sent"}, epoch, 5);
+  CHECK((refusal.unknown_type() == "Bonced" && refusal.epoch() == 0));
+  CHECK(handled_position(s.rows, s.head) == 3);
+}
+
 TEST_CASE("a released lease is reserved for the first worker that asked, but not for long") {
   stream s;
   const auto epoch = s.claim(1, {"A"}).epoch();

@@ -17,6 +17,8 @@ http_answer grant_answer(const effect_wire::Request::Consume& request, std::stri
     return unreadable_answer();
   if (request.remove())
     return {.body = "{}"};
+  if (grant.has_unknown_type())
+    return unknown_event_type(grant.unknown_type());
   const auto holds = grant.epoch() != 0 && !request.release();
   // Below feature level 7 there is no owner.
   const auto is_mine = grant.owner() == 0 ? holds : grant.owner() == request.holder();
@@ -25,7 +27,7 @@ http_answer grant_answer(const effect_wire::Request::Consume& request, std::stri
                               {"lease_ms", holds ? consumer_lease_ms : grant.wait_ms()},
                               {"shards", grant.shards()},
                               {"time_ms", grant.time_ms()},
-                              {"types", request.types()},
+                              {"types", grant.types().empty() ? request.types() : grant.types()},
                               {"owner", hexadecimal(grant.owner())},
                               {"mine", is_mine},
                               {"hand_over", holds && !is_mine}};
@@ -95,7 +97,9 @@ page_result change_consumer_lease(const page_request& asked, const edge_backend&
   if (worker == nullptr || worker->empty() || list == nullptr)
     return bad_parameter(R"(The parameters "consumer", "worker" and "types" are required.)");
   std::set<std::string> types;
-  if (auto wrong = read_event_types(*list, types))
+  std::set<std::string> unknown;
+  const auto may_be_recorded = !refuse_below_level(node, consumer_jobs_level, "A retired event type");
+  if (auto wrong = read_event_types(*list, types, may_be_recorded ? &unknown : nullptr))
     return std::move(*wrong);
   std::uint64_t epoch = 0;
   std::uint64_t done = 0;
@@ -126,6 +130,7 @@ page_result change_consumer_lease(const page_request& asked, const edge_backend&
       return std::move(*refusal);
   consume.set_holder(hash_bytes(0, *worker));
   consume.mutable_types()->Assign(types.begin(), types.end());
+  consume.mutable_recorded_types()->Assign(unknown.begin(), unknown.end());
   consume.set_epoch(epoch);
   consume.set_done(done);
   consume.set_take_over(take_over);

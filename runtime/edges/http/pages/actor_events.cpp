@@ -8,6 +8,7 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/event_table.hpp"
 #include "runtime/machines/actor_batch.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
@@ -55,7 +56,7 @@ std::optional<http_answer> answer_if_awaited(const std::set<std::string>& types,
     return unreadable_answer();
   if (event.position() < stream.from)
     return std::nullopt;
-  if (event.previous() + 1 != std::exchange(stream.from, event.position() + 1))
+  if (event.previous() + 1 != std::exchange(stream.from, event.position() + 1) && !row.follows_skipped)
     return error_answer(
         http_error::compacted,
         "The command was executed, but the events after it were erased. Query the actor for the result.");
@@ -83,25 +84,36 @@ bool may_be_copy(const page_request& asked, const edge_backend& node) {
   return known != nullptr && known->entry->settings.restored_from() != 0;
 }
 
-}  // namespace
-
-std::optional<http_answer> read_event_types(std::string_view list, std::set<std::string>& types) {
+std::set<std::string> published_event_types() {
   std::set<std::string> known;
   for (const auto name_of : event_type_names())
     known.insert(name_of());
+  return known;
+}
+
+}  // namespace
+
+http_answer unknown_event_type(const std::string& name) {
+  const auto known = published_event_types();
+  return bad_parameter(
+      "Unknown or ambiguous event type " + in_quotes(name) +
+      "; this node's program publishes: " + quorate::listed(std::vector(known.begin(), known.end())) + ".");
+}
+
+std::optional<http_answer> read_event_types(std::string_view list, std::set<std::string>& types,
+                                            std::set<std::string>* unknown) {
+  const auto known = published_event_types();
   std::istringstream names{std::string{list}};
   for (std::string name; std::getline(names >> std::ws, name, ',');) {
     name.erase(name.find_last_not_of(' ') + 1);
-    const auto has_name = [&](const std::string& type) {
-      return type.substr(type.find_last_of(".:") + 1) == name;
-    };
-    if (!known.contains(name) && std::ranges::count_if(known, has_name) != 1)
-      return bad_parameter("Unknown or ambiguous event type " + in_quotes(name) +
-                           "; this node's program publishes: " +
-                           quorate::listed(std::vector(known.begin(), known.end())) + ".");
-    types.insert(known.contains(name) ? name : *std::ranges::find_if(known, has_name));
+    if (auto type = find_event_type(known, name))
+      types.insert(std::move(*type));
+    else if (unknown != nullptr)
+      unknown->insert(name);
+    else
+      return unknown_event_type(name);
   }
-  if (types.empty())
+  if (types.empty() && (unknown == nullptr || unknown->empty()))
     return bad_parameter("The list of event types is empty; name at least one.");
   return std::nullopt;
 }
@@ -133,6 +145,7 @@ page_result wait_if_asked(own_request call, const page_request& asked, const edg
   if (command->key)
     stream.key = call.request.key;
   stream.routing_key = routing_key(call.request.key);
+  stream.only_key = {call.request.key, outline_of_actor_event};
   call.then = std::make_shared<stream_wait>(stream_wait{std::move(stream), begin_after_command,
                                                         std::bind_front(answer_if_awaited, std::move(types)),
                                                         pending_answer});
@@ -145,8 +158,10 @@ page_result watch_actor_events(const page_request& asked, const edge_backend& no
   stream_wish wish;
   wish.service = actor_service;
   wish.prefix = std::string{asked.name} + '/';
-  if (const auto* key = asked.query.find("key"))
+  if (const auto* key = asked.query.find("key")) {
     wish.key = wish.prefix + *key;
+    wish.only_key = {*wish.key, outline_of_actor_event};
+  }
   if (const auto wrong = asked.query.read("from", 0, INT64_MAX, wish.from))
     return bad_parameter(*wrong);
   wish.only_new = asked.query.find("from") == nullptr;
@@ -170,7 +185,7 @@ std::optional<failure> actor_events(std::string& out, const feed_row& row, strea
   const auto is_old = std::exchange(wish.passing, false);
   if (event.position() < wish.from)
     return std::nullopt;
-  if (wish.from > 0 && event.previous() >= wish.from)
+  if (wish.from > 0 && event.previous() >= wish.from && !row.follows_skipped)
     return failure{errc::compacted, "Events from the position " + std::to_string(wish.from) +
                                         " on were erased. Use from=0 for the oldest retained event."};
   wish.from = event.position() + 1;

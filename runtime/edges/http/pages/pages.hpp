@@ -88,8 +88,10 @@ std::optional<failure> actor_events(std::string& out, const feed_row& row, strea
 [[nodiscard]] page_result wait_if_asked(own_request call, const page_request& asked,
                                         const edge_backend& node);
 /// Reads a comma-separated list of event types, and adds their full names. Returns what is wrong with it.
-[[nodiscard]] std::optional<http_answer> read_event_types(std::string_view list,
-                                                          std::set<std::string>& types);
+/// With `unknown`, names that the program does not publish are added there instead of being refused.
+[[nodiscard]] std::optional<http_answer> read_event_types(std::string_view list, std::set<std::string>& types,
+                                                          std::set<std::string>* unknown = nullptr);
+[[nodiscard]] http_answer unknown_event_type(const std::string& name);
 /// Returns the response if the actor in the path has no events there.
 [[nodiscard]] std::optional<http_answer> refuse_event_reader(const page_request& asked,
                                                              const edge_backend& node);

@@ -6,6 +6,7 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/number.hpp"
+#include "runtime/machines/kv/change_outline.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"
 
@@ -75,6 +76,7 @@ page_result watch_keys(const page_request& asked, const edge_backend& node) {
     return bad_parameter("The parameter \"key\" must have 1 to " + std::to_string(key_bytes_max) + " bytes.");
   if (key != nullptr) {
     wish.key = *key;
+    wish.only_key = {*key, outline_of_changes};
   } else if (prefix != nullptr) {
     wish.prefix = *prefix;
   }
@@ -103,6 +105,8 @@ std::optional<failure> key_events(std::string& out, const feed_row& row, stream_
     next = place{wish.next->first, wish.next->second};
   else if (!wish.only_new)
     next = place{wish.from, 0};
+  if (row.follows_skipped)
+    skip_to_row(row.bytes.view(), next);
   auto at = std::exchange(progress.next_item, 0);
   auto damaged_row = false;
   auto wrong = read_changes(changes, at, next, [&](const change& c) {
