@@ -7,6 +7,7 @@
 #include "runtime/handle/actor_inbox.hpp"
 #include "runtime/handle/handle_operation.hpp"
 #include "runtime/handle/job_window.hpp"
+#include "runtime/handle/worker_leases.hpp"
 #include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
@@ -60,54 +61,18 @@ public:
 
 private:
   using instant = caf::actor_clock::time_point;
+  using lane = event_lane;
+  using intent = worker_leases::intent;
   using job = job_window::job;
   using stage = job_window::stage;
 
-  /// The holder stops this much earlier than its lease ends, and renews it after as long.
-  static constexpr duration lease_margin = consumer_lease / 5;
-  static constexpr duration cursor_pause = std::chrono::milliseconds{50};
-  /// While events wait and the shards are not shared evenly; and just after the holder was asked to hand one over.
-  static constexpr duration standby_pause = std::chrono::seconds{1};
-  static constexpr duration successor_pause = std::chrono::milliseconds{200};
+  /// A job that must run alone looks for its turn this often.
+  static constexpr duration suspect_pause = std::chrono::milliseconds{200};
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
-  /// After its share has changed, a worker expects more changes for this long.
-  static constexpr duration settling_time = std::chrono::seconds{3};
   /// How long a drained worker waits for a shard to confirm its release.
   static constexpr duration release_time_max = std::chrono::milliseconds{300};
-  /// About this many workers ask for a shard whenever its lease could have ended.
-  static constexpr std::size_t watchers_per_shard = 4;
 
   enum class drain_stage : std::uint8_t { none, finishing, releasing };
-  enum class intent : std::uint8_t { hold, take_over, release };
-
-  /// The events of one group.
-  struct lane {
-    explicit lane(const event_reader_setup& setup) : window(setup.concurrency, setup.attempts_max) {}
-
-    shard_selector shard;
-    std::uint64_t stream = 0;
-    std::uint64_t round = 0;    ///< counts the streams, so that what belongs to an earlier one is ignored
-    std::deque<feed_row> rows;  ///< not yet in the window, and not acknowledged
-    job_window window;
-    std::size_t calls = 0;
-    std::size_t stale_calls = 0;  ///< those of earlier rounds
-    // Of a consumer:
-    bool needs_stream = true;
-    std::uint64_t owner = 0;              ///< see Grant::owner
-    instant active_until{};               ///< after its last event
-    std::optional<std::uint64_t> cursor;  ///< as the cluster last reported it
-    std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
-    instant holds_until{};
-    bool gives_way = false;  ///< it releases the lease, so that another worker can try
-    bool claiming = false;
-    std::uint64_t claimed_done = 0;  ///< `done` in the last claim
-    instant granted_at{};            ///< the last response to a claim
-    instant claim_at{};              ///< the earliest time for the next
-    instant retry_claim_at{};        ///< the same for one that a job waits for
-    instant standby_until{};         ///< another worker has the lease
-    instant alarm_at = instant::max();
-    caf::disposable alarm;
-  };
 
   /// A request that is open at the receiver.
   struct call {
@@ -169,7 +134,7 @@ private:
 
   void open_lanes() {
     for (const auto& group : setup_.groups)
-      lanes_.emplace_back(setup_).shard = group.shard;
+      lanes_.emplace_back(setup_.concurrency, setup_.attempts_max).shard = group.shard;
     for (std::size_t i = 0; i < lanes_.size(); ++i) {
       if (!is_consumer()) {
         lanes_[i].window.advance(setup_.groups[i].after);
@@ -256,7 +221,7 @@ private:
     while (!one.rows.empty() && one.rows.front().position() <= one.window.taken())
       pop_row(one);
     if (!is_consumer() ||
-        (now < one.holds_until && !must_release(one) && !is_stuck && one.stale_calls == 0)) {
+        (now < one.holds_until && !leases_.must_release(one) && !is_stuck && one.stale_calls == 0)) {
       while (!ended_ && !one.rows.empty() && one.window.has_room())
         admit_next(one);
       for (const auto& [position, next] : one.window.running())
@@ -265,7 +230,7 @@ private:
     }
     if (ended_ || !is_consumer())
       return;
-    if (const auto due = claim_due(one, is_stuck, now); due <= now)
+    if (const auto due = leases_.claim_due(one, is_stuck, now); due <= now)
       claim(one);
     else
       again_at = std::min(again_at, due);
@@ -300,7 +265,7 @@ private:
     if (next.at == stage::due && now < next.retry_at)
       return next.retry_at;
     if (next.at == stage::due && is_suspect(next) && runs_suspect())
-      return now + successor_pause;
+      return now + suspect_pause;
     if (next.at == stage::due)
       next.at = setup_.attempts_max == 0 ? stage::stored : stage::announced;
     if (next.at != stage::stored)
@@ -381,59 +346,6 @@ private:
 
   // --- leases ------------------------------------------------------------------------------------
 
-  [[nodiscard]] bool must_release(const lane& one) const {
-    return one.epoch != 0 &&
-           (one.gives_way || drain_ != drain_stage::none || (one.owner != 0 && one.owner != setup_.holder));
-  }
-
-  [[nodiscard]] static bool has_events(const lane& one) { return !one.rows.empty() || !one.window.empty(); }
-
-  /// Returns the number of active lanes of each known owner, and of this worker.
-  [[nodiscard]] std::map<std::uint64_t, std::size_t> shares(instant now) const {
-    std::map<std::uint64_t, std::size_t> counts{{setup_.holder, 0}};
-    for (const auto& one : lanes_)
-      if (one.owner != 0 && (has_events(one) || now < one.active_until))
-        ++counts[one.owner];
-    return counts;
-  }
-
-  /// Returns the time of the next claim, or at which to ask again.
-  [[nodiscard]] instant claim_due(const lane& one, bool is_stuck, instant now) const {
-    if (one.claiming || (drain_ != drain_stage::none && one.epoch == 0))
-      return instant::max();
-    const auto& window = one.window;
-    const auto awaits_claim = [](const auto& next) {
-      return next.second->at == stage::announced || next.second->at == stage::claimed;
-    };
-    if (one.epoch != 0 && (window.to_set_aside() != nullptr ||
-                           (!must_release(one) && std::ranges::any_of(window.running(), awaits_claim))))
-      return one.retry_claim_at;
-    if (drain_ != drain_stage::none && one.calls == 0)
-      return one.retry_claim_at;
-    if (one.cursor != window.done() || one.needs_stream || (must_release(one) && one.calls == 0))
-      return one.claim_at;
-    // A stuck worker lets its lease run out, so that another can try.
-    if (!has_events(one) || is_stuck)
-      return instant::max();
-    if (one.epoch != 0)
-      return std::max(one.claim_at, one.holds_until - (consumer_lease - 2 * lease_margin));
-    if (now < one.claim_at || now >= one.standby_until || now < settled_at_ || one.owner == setup_.holder)
-      return one.claim_at;
-    const auto counts = shares(now);
-    const auto lacks_share = std::ranges::any_of(
-        counts, [&](const auto& other) { return other.second > counts.at(setup_.holder) + 1; });
-    return lacks_share ? now : std::min(one.standby_until, now + standby_pause);
-  }
-
-  /// Returns for how many leases this worker leaves it to others to notice that the lane's holder has gone.
-  [[nodiscard]] std::int64_t leases_unwatched(const lane& one, instant now) const {
-    const auto counts = shares(now);
-    const auto stride = (counts.size() + watchers_per_shard - 1) / watchers_per_shard;
-    const auto rank = static_cast<std::size_t>(std::distance(counts.begin(), counts.find(setup_.holder)));
-    const auto watches = counts.at(setup_.holder) == 0 || (rank + one.shard.shard) % stride == 0;
-    return watches ? 0 : static_cast<std::int64_t>(stride) - 1;
-  }
-
   void submit(lane& one, intent wanted, std::function<void(const backend::response&)> done) {
     auto request = consumer_request(setup_.actor, setup_.consumer, setup_.types);
     auto& consume = *request.mutable_consume();
@@ -452,15 +364,7 @@ private:
   void claim(lane& one) {
     const auto now = clock().now();
     one.claiming = true;
-    const auto releases = must_release(one) && one.calls == 0 && one.window.to_set_aside() == nullptr;
-    auto wanted = releases ? intent::release : intent::hold;
-    if (one.epoch == 0 && one.owner != 0 && now < one.granted_at + 2 * standby_pause) {
-      if (auto counts = shares(now); counts[one.owner] > counts[setup_.holder] + 1) {
-        wanted = intent::take_over;
-        one.owner = setup_.holder;  // so that the other lanes do not ask for too much
-        settled_at_ = now + settling_time;
-      }
-    }
+    const auto wanted = leases_.choose_intent(one, now);
     submit(one, wanted, in_actor([this, &one, wanted, now](const backend::response& response) {
              claimed(one, wanted, now, response);
            }));
@@ -493,7 +397,6 @@ private:
   }
 
   void accept(lane& one, const effect_wire::Grant& grant, instant sent_at) {
-    const auto now = clock().now();
     // The cursor stays behind if the group was recovered from an earlier state.
     const auto continues =
         grant.epoch() != 0 && grant.epoch() == one.epoch && grant.cursor() >= one.claimed_done;
@@ -505,21 +408,7 @@ private:
     one.window.advance(grant.cursor());
     if (continues)
       one.window.confirm();
-    if ((one.owner == setup_.holder) != (grant.owner() == setup_.holder))
-      settled_at_ = now + settling_time;
-    one.owner = grant.owner();
-    one.cursor = grant.cursor();
-    one.epoch = grant.epoch();
-    one.granted_at = now;
-    one.holds_until = one.epoch != 0 ? sent_at + consumer_lease - lease_margin : instant{};
-    const duration wait = std::chrono::milliseconds{grant.wait_ms()};
-    const auto is_next = one.owner == setup_.holder && now < settled_at_;
-    one.claim_at = now + std::clamp(wait, cursor_pause, is_next ? successor_pause : standby_pause);
-    if (one.epoch != 0)
-      return;
-    one.standby_until = now + wait + leases_unwatched(one, now) * consumer_lease;
-    if (std::exchange(one.gives_way, false))
-      one.claim_at = now + 2 * consumer_lease;
+    leases_.record(one, grant, sent_at, clock().now());
   }
 
   // --- the end -----------------------------------------------------------------------------------
@@ -528,6 +417,7 @@ private:
     if (ended_ || drain_ != drain_stage::none)
       return;
     drain_ = drain_stage::finishing;
+    leases_.drain();
     drain_alarm_ = run_delayed(within, [this] {
       while (!calls_.empty()) {
         auto& window = calls_.begin()->second.of->window;
@@ -566,9 +456,9 @@ private:
 
   event_reader_setup setup_;
   std::deque<lane> lanes_;
+  worker_leases leases_{lanes_, setup_.holder};
   std::map<std::uint64_t, call> calls_;  ///< numbered in the order of sending
   std::uint64_t calls_sent_ = 0;
-  instant settled_at_{};
   std::uint64_t start_after_max_ = UINT64_MAX;
   caf::disposable search_alarm_;
   drain_stage drain_ = drain_stage::none;

@@ -52,8 +52,7 @@ struct event_reader_setup {
 [[nodiscard]] status check_worker_level(const event_reader_setup& setup, const effect_wire::Grant& grant);
 
 /// Spawns an actor that has up to `concurrency` requests at the receiver per group.
-/// As a consumer it does so only while it holds the group's lease, which it renews only while there are events: an idle
-/// shard can sleep. It asks a worker with at least two more active shards to hand one over, which that does between events.
+/// As a consumer it does so only while it holds the group's lease; see worker_leases.
 /// The actor ends with the receiver, the connection, or an exit message.
 [[nodiscard]] caf::actor spawn_event_reader(caf::actor_system& system, event_reader_setup setup);
 
