@@ -93,6 +93,8 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.access                      "users": role-based access control (RBAC), the usual mode with
                                       cluster.tls; "open": no access control
   cluster.insecure                    true: allow listening beyond loopback without cluster.tls
+  cluster.allowed-origins             web pages that may call the HTTP API with a bearer token, such as
+                                      ["https://app.example.com"]; default none
   cluster.observe.console             false: disable the web console at /console/
   cluster.observe.metrics-open        true: allow GET /metrics without authentication
   cluster.observe.slow-request        log requests that take at least this long; default 250ms

@@ -91,6 +91,7 @@ add_test(NAME kubelet_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/deploy/run.py" "
 add_test(NAME observe_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/observe/run.sh")
 add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.py" "${PROJECT_BINARY_DIR}"
   "${CMAKE_CURRENT_SOURCE_DIR}/console/run.sh")
+add_test(NAME chat_page_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/chat.py" "${PROJECT_BINARY_DIR}")
 
 # The first command of the README, with the programs that are built.
 add_test(NAME quickstart_test COMMAND "${PROJECT_SOURCE_DIR}/samples/quickstart.sh")

@@ -2,6 +2,8 @@
 #include "runtime/access/rules.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/wording.hpp"
+#include "runtime/access/message_grants.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/view_with_rules.hpp"
@@ -184,7 +186,7 @@ bool access_rules::is_admin(const principal_view& who) const {
   return std::ranges::find(roles, first_admin) != roles.end();
 }
 
-bool access_rules::covers(const access::User& user, const access_need& need) const {
+bool access_rules::covers(const access::User& user, const access_need& need, std::string_view message) const {
   const auto wanted = static_cast<std::uint32_t>(need.what);
   const auto keys = need.what == access_verb::read || need.what == access_verb::write;
   const auto permits = [&](std::uint32_t verb) {
@@ -206,7 +208,7 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
       if (role == nullptr)
         continue;
       for (const auto& g : role->grants()) {
-        if (std::ranges::none_of(g.verbs(), permits))
+        if (std::ranges::none_of(keys && names_message(g, message) ? g.message_verbs() : g.verbs(), permits))
           continue;
         if (!keys && g.keyspace().empty())
           return true;
@@ -228,8 +230,15 @@ bool access_rules::covers(const access::User& user, const access_need& need) con
   }
 }
 
-std::optional<std::string> access_rules::refuse(const principal_view& who,
-                                                std::span<const access_need> needs) const {
+bool access_rules::holds_message_grant(const access::User& user) const {
+  return std::ranges::any_of(user.roles(), [this](const std::string& name) {
+    const auto* role = roles_.find(name);
+    return role != nullptr && has_message_grant(*role);
+  });
+}
+
+std::optional<std::string> access_rules::refuse(const principal_view& who, std::span<const access_need> needs,
+                                                std::string_view message) const {
   if (!judged_)
     return std::nullopt;
   if (who.name.empty())
@@ -242,9 +251,15 @@ std::optional<std::string> access_rules::refuse(const principal_view& who,
     return verb == access_verb::observe ||
            (who.name.starts_with(pool_prefix) && (verb == access_verb::read || verb == access_verb::write));
   };
-  for (const auto& need : needs)
-    if (user == nullptr ? !is_built_in_right(need.what) : !covers(*user, need))
-      return std::string{who.name} + " may not " + described(need) + ".";
+  for (const auto& need : needs) {
+    const auto sent = std::exchange(message, {});
+    if (user == nullptr ? is_built_in_right(need.what) : covers(*user, need, sent))
+      continue;
+    // The text is stored with a command's result, so it stays as it was for the users that older levels can have.
+    const auto names_it = user != nullptr && !sent.empty() && holds_message_grant(*user);
+    return std::string{who.name} + " may not " + described(need) +
+           (names_it ? " with the message " + quoted(sent) : "") + ".";
+  }
   return std::nullopt;
 }
 

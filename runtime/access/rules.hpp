@@ -96,8 +96,10 @@ public:
   /// Whether he may do everything: then nobody needs to find out what it is.
   [[nodiscard]] bool is_admin(const principal_view& who) const;
   /// Why he may not do all of this, in one sentence; nothing: he may, or nobody is judged.
-  [[nodiscard]] std::optional<std::string> refuse(const principal_view& who,
-                                                  std::span<const access_need> needs) const;
+  /// `message` is the type that the request sends to an actor, if any. A grant that names it can cover only the
+  /// first need, which is that of the message itself; the others are those of a wait, for example.
+  [[nodiscard]] std::optional<std::string>
+  refuse(const principal_view& who, std::span<const access_need> needs, std::string_view message = {}) const;
   /// Like `refuse`, for the result of state_machine::needs_in_state. The sentence does not reveal the keys.
   [[nodiscard]] std::optional<std::string> refuse_in_state(const principal_view& who,
                                                            std::span<const access_need> needs) const;
@@ -135,7 +137,9 @@ public:
 private:
   struct editor;
 
-  [[nodiscard]] bool covers(const access::User& user, const access_need& need) const;
+  [[nodiscard]] bool covers(const access::User& user, const access_need& need,
+                            std::string_view message) const;
+  [[nodiscard]] bool holds_message_grant(const access::User& user) const;
   [[nodiscard]] bool needs_admin() const { return judged_ || !has_etcd_users_; }
   /// Rejects a change that would give more than it states, or more than the sender's token has.
   [[nodiscard]] std::optional<result> refuse_escalation(const principal_view& by,

@@ -2,6 +2,7 @@
 // What changes users, roles and tokens.
 #include "actors/bytes.hpp"
 #include "actors/wording.hpp"
+#include "runtime/access/message_grants.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
@@ -25,8 +26,12 @@ std::string fault_of(const access::Role& role, std::uint32_t level) {
   if (role.grants_size() > limits::grants_max)
     return "A role has at most " + std::to_string(limits::grants_max) + " grants.";
   for (const auto& g : role.grants()) {
-    if (g.verbs().empty() || std::ranges::any_of(g.verbs(), [&](auto v) { return v > last_verb; }))
+    if (level >= message_grants_level && (!g.messages().empty() || !g.message_verbs().empty())) {
+      if (auto fault = message_grant_fault(g); !fault.empty())
+        return fault;
+    } else if (g.verbs().empty() || std::ranges::any_of(g.verbs(), [&](auto v) { return v > last_verb; })) {
       return "A grant has verbs: read, write, observe or admin.";
+    }
     if (g.service() > 256 || (!g.to().empty() && g.to() <= g.from()))
       return "A grant is for the keys from one to a later one.";
     if (has_verb(g, access_verb::backup) &&
@@ -38,14 +43,24 @@ std::string fault_of(const access::Role& role, std::uint32_t level) {
   return {};
 }
 
+/// Returns the end of a right's description: its messages, or else its service.
+std::string restriction_of(const access::Grant& grant) {
+  if (!is_message_grant(grant))
+    return grant.service() == 0 ? "" : " of service " + std::to_string(grant.service() - 1);
+  std::string names;
+  for (const auto& name : grant.messages())
+    names.append(names.empty() ? "" : " or ").append(quoted(name));
+  return " only with the message " + names;
+}
+
 /// ", which may read the key \"a\", …": a role with very many rights is not written out.
 std::string rights_of(const access::Role& role) {
   constexpr std::size_t written_out = 8;
   std::vector<std::string> rights;
   for (const auto& g : role.grants())
-    for (const auto verb : g.verbs())
+    for (const auto verb : stated_verbs(g))
       rights.push_back(described({static_cast<access_verb>(verb), 0, g.from(), g.to(), g.keyspace()}) +
-                       (g.service() == 0 ? "" : " of service " + std::to_string(g.service() - 1)));
+                       restriction_of(g));
   if (rights.empty())
     return ", which may do nothing";
   const auto more = rights.size() - std::min(rights.size(), written_out);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/auth/access_control.hpp"
 
+#include "runtime/access/message_grants.hpp"
 #include "runtime/access/roles.hpp"
 #include "runtime/messages/stored_texts.hpp"
 
@@ -43,6 +44,8 @@ std::optional<denial> access_control::check_level(const access::Change& change) 
     return denial{denial_reason::invalid_change, subject + " needs feature level " + std::to_string(wanted) +
                                                      ". Upgrade all nodes, then raise the level."};
   };
+  if (has_message_grant(change.set_role().role()))
+    return require(message_grants_level, "A grant with messages");
   if (needs_free_names(change))
     return require(free_names_level, "A name that is not 1 to 32 characters from a-z, 0-9, - and _");
   if (std::ranges::any_of(change.set_role().role().grants(),

@@ -4,6 +4,7 @@
 #include "runtime/auth/access_requests.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/replicated/requested_message.hpp"
 
 #include <array>
 
@@ -146,7 +147,7 @@ bool request_guard::authorize(const client_request& request) {
   name_keys(request);
   if (!checked)
     return true;
-  const auto why = rules_->refuse(who(), needs_);
+  const auto why = rules_->refuse(who(), needs_, requested_message(request.body.view()));
   if (!why)
     return request.kind != request_kind::write || !request.shards.keyspace.empty() || request.for_pool ||
            authorize_in_state(request.key, request.body.view());

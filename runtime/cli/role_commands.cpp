@@ -34,7 +34,8 @@ json simplified_grant(json grant) {
 }
 
 table role_rows(const json& roles) {
-  table rows{{"ROLE", "GRANT", "VERBS", "SERVICE", "KEYS"}};
+  table rows{{"ROLE", "GRANT", "VERBS", "SERVICE", "KEYS", "MESSAGES"}};
+  auto names_messages = false;
   for (const auto& role : roles) {
     auto number = 0;
     for (const auto& reported : list_of(role, "grants")) {
@@ -44,11 +45,16 @@ table role_rows(const json& roles) {
         if (grant.contains(name))
           keys.append(keys.empty() ? "" : " ").append(name).append(" ").append(text_of(grant, name));
       rows.push_back({text_of(role, "name"), std::to_string(++number), joined(grant, "verbs"),
-                      grant.value("service", "all"), keys.empty() ? "all" : keys});
+                      grant.value("service", "all"), keys.empty() ? "all" : keys,
+                      grant.contains("messages") ? joined(grant, "messages") : "all"});
+      names_messages = names_messages || grant.contains("messages");
     }
     if (number == 0)
-      rows.push_back({text_of(role, "name"), "-", "-", "-", "-"});
+      rows.push_back({text_of(role, "name"), "-", "-", "-", "-", "-"});
   }
+  if (!names_messages)
+    for (auto& row : rows)
+      row.pop_back();
   return rows;
 }
 
@@ -108,6 +114,12 @@ json described_grant(const invocation& args) {
   // An unset shell variable must not grant all keys.
   if (args.has("--prefix") && args.text("--prefix").empty())
     throw std::invalid_argument{"--prefix must not be empty; omit it to cover all keys"};
+  if (args.has("--messages")) {
+    grant["messages"] = split_words(args.utf8("--messages"), ", ");
+    if (grant["messages"].empty())
+      throw std::invalid_argument{"--messages must not be empty; omit it to allow all messages"};
+    grant.emplace("service", "actors");
+  }
   if (args.has("--verbs"))
     grant["verbs"] = split_words(args.utf8("--verbs"), ", ");
   else if (!grant.is_null())
@@ -157,6 +169,8 @@ void add_role_commands(command& root) {
   const auto prefix = text_value("--prefix", "Cover only keys with this prefix");
   const auto from = text_value("--from", "Cover keys from this one (inclusive)");
   const auto to = text_value("--to", "Cover keys up to this one (exclusive)");
+  const auto messages =
+      text_value("--messages", "Permit only sending these message types to actors, separated by commas");
 
   auto& role = root.add("role", "Manage roles, which are lists of grants", "quorate role list");
   role.add("list", "List the roles, one line per grant", "quorate role list", {}, run_role_list);
@@ -165,9 +179,9 @@ void add_role_commands(command& root) {
       .alias = "get";
   role.add("add", "Create a role, optionally with its first grant",
            "quorate role add shop --verbs=read,write --service=key_value --prefix=shop/",
-           {name, verbs, keyspace, service, key, prefix, from, to}, run_role_add);
+           {name, verbs, keyspace, service, key, prefix, from, to, messages}, run_role_add);
   role.add("grant", "Add a grant to a role", "quorate role grant shop --verbs=read --prefix=prices/",
-           {name, verbs.required(), keyspace, service, key, prefix, from, to}, run_role_grant);
+           {name, verbs.required(), keyspace, service, key, prefix, from, to, messages}, run_role_grant);
   role.add("revoke", "Remove a grant from a role", "quorate role revoke shop 2",
            {name, number_value("grant", "Number of the grant, from role show").required().between(1)},
            run_role_revoke);

@@ -85,7 +85,10 @@ function Listing({place, local, grants, reloads}) {
  * @param {{keyspace: string, names: string[] | null, grants: Grant[]}} props
  */
 function KeyspaceField({keyspace, names, grants}) {
-  const granted = grants.map(grant => grant.keyspace ?? "").filter(name => name !== "*");
+  const granted = grants
+    .filter(grant => !grant.messages)
+    .map(grant => grant.keyspace ?? "")
+    .filter(name => name !== "*");
   const options = [...new Set(["", ...(names ?? granted), keyspace])].map(
     name => html`<option value=${name}>${name || "(none)"}</option>`,
   );

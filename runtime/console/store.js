@@ -6,7 +6,10 @@ import {ask} from "./node.js";
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {{keyspace: string, local: boolean}} Store `keyspace` is empty for the keys outside keyspaces */
 /** @typedef {{from: Bytes, to: Bytes}} Range `to` is empty if it has no end */
-/** @typedef {{verbs?: string[], keyspace?: string, service?: string, from?: string, to?: string}} Grant */
+/**
+ * @typedef {{verbs?: string[], keyspace?: string, service?: string, from?: string, to?: string,
+ *   messages?: string[]}} Grant
+ */
 
 /**
  * Revisions and leases are strings, because they have 64 bits.
@@ -59,7 +62,7 @@ async function request({keyspace, local}, path, parameters, body) {
  */
 export const readableRanges = (grants, keyspace) =>
   grants
-    .filter(grant => grant.verbs?.includes("read"))
+    .filter(grant => grant.verbs?.includes("read") && !grant.messages)
     .filter(grant => (grant.keyspace ?? "") === keyspace || (grant.keyspace === "*" && keyspace !== ""))
     .map(({from = "", to = ""}) => ({from: encode(from), to: encode(to)}))
     .sort((a, b) => (a.from < b.from ? -1 : 1));

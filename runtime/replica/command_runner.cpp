@@ -9,6 +9,7 @@
 #include "actors/probe_view.hpp"
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
+#include "runtime/replicated/requested_message.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -223,7 +224,7 @@ std::optional<std::string> refuse_query(const access_rules& rules, const state_m
                                         const store_view& state) {
   if (!rules.judged() || rules.is_admin(who))
     return std::nullopt;
-  auto why = rules.refuse(who, needs_of_query(machine, request));
+  auto why = rules.refuse(who, needs_of_query(machine, request), requested_message(request));
   if (!why)
     return std::nullopt;
   // The first reason is the one to report: the alternative's could reveal keys from the state.

@@ -13,6 +13,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/replicated/requested_message.hpp"
 #include "runtime/shards/cut_state.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
@@ -259,7 +260,7 @@ std::optional<std::string> executor::refuse(const command_view& c) const {
   if (record_.level() < program_features_level)
     if (const auto* hooks = program_features::of(machine_); hooks != nullptr && hooks->uses_features(c))
       return access_->refuse(c.who, {});
-  return access_->refuse(c.who, needs_of_command(machine_, c, record_.level()));
+  return access_->refuse(c.who, needs_of_command(machine_, c, record_.level()), requested_message(c.body));
 }
 
 void executor::name_shard(const shards::Shard& row) {

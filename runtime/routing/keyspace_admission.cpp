@@ -7,6 +7,7 @@
 #include "actors/wording.hpp"
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/replicated/pool_interface.hpp"
+#include "runtime/replicated/requested_message.hpp"
 #include "runtime/shards/shard_position.hpp"
 
 namespace quorate {
@@ -76,8 +77,8 @@ bool keyspace_admission::needs_checking(const principal_view& who) const {
 }
 
 routing_policy::verdict keyspace_admission::authorize(const principal_view& who,
-                                                      std::span<const access_need> needs,
-                                                      time_point now) const {
+                                                      std::span<const access_need> needs, time_point now,
+                                                      std::string_view message) const {
   if (auto refusal = check_owner(); refusal.code != errc::ok)
     return refusal;
   if (rules_too_old(now))
@@ -86,7 +87,7 @@ routing_policy::verdict keyspace_admission::authorize(const principal_view& who,
         "this node has not confirmed its access rules with a majority of the cluster's voting members within "
         "timeouts.rules; the request was not and will not be executed (try another node)",
         true};
-  if (auto why = view_->rules->refuse(who, needs))
+  if (auto why = view_->rules->refuse(who, needs, message))
     return {errc::forbidden, std::move(*why), true};
   return {};
 }
@@ -106,15 +107,18 @@ routing_policy::verdict keyspace_admission::admit_blindly(const principal_view& 
 
 routing_policy::verdict keyspace_admission::check(const principal_view& who, std::vector<access_need> needs,
                                                   std::vector<access_need> further, const target& to,
-                                                  time_point now) const {
+                                                  time_point now, std::string_view message) const {
   const auto shards = static_cast<std::uint32_t>(to.keyspace.shards.size());
   if (auto wrong = check_scope(to.scope, needs, to.shard, shards))
     return {wrong->code, std::move(wrong->message)};
   if (!needs_checking(who))
     return authorize(who, {}, now);
+  // A grant for the message covers the first need, which therefore must not be a further one.
+  if (needs.empty())
+    message = {};
   std::ranges::move(further, std::back_inserter(needs));
   place_in_keyspace(needs, to.keyspace.name, to.keyspace.machine);
-  return authorize(who, needs, now);
+  return authorize(who, needs, now, message);
 }
 
 routing_policy::verdict keyspace_admission::admit_command(const command_view& command, const target& to,
@@ -136,7 +140,7 @@ routing_policy::verdict keyspace_admission::admit_command(const command_view& co
         further.push_back({access_verb::write, named.empty() ? service_id{0} : named.front().service});
       }
     }
-    return check(command.who, std::move(needs), std::move(further), to, now);
+    return check(command.who, std::move(needs), std::move(further), to, now, requested_message(command.body));
   });
 }
 
@@ -148,7 +152,7 @@ routing_policy::verdict keyspace_admission::admit_query(const principal_view& wh
   if (machine == nullptr)
     return admit_blindly(who, to.keyspace, now);
   return unless_machine_throws([&] {
-    auto result = check(who, machine->needs_to_ask(request), {}, to, now);
+    auto result = check(who, machine->needs_to_ask(request), {}, to, now, requested_message(request));
     const auto* hooks =
         result.code == errc::forbidden ? dynamic_cast<const partial_access*>(machine) : nullptr;
     if (hooks == nullptr)

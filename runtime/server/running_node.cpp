@@ -71,6 +71,7 @@ http_options http_options_of(const booted_node& node, std::uint64_t lineage) {
   options.repeats_reads = true;
   options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
   options.trace_ratio = spec.observe.trace_ratio;
+  options.allowed_origins = spec.allowed_origins;
   if (spec.observe.metrics_open)
     options.open_page = "/metrics";
   return options;

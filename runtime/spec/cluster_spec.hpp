@@ -168,6 +168,8 @@ struct cluster_spec {
   std::string node_pattern = {};
   bool replace_empty = false;  ///< the members accept a member's new, empty disk without an operator
   std::vector<pool_spec> pools = {};
+  /// The web pages that may call the HTTP API with a bearer token, such as "https://app.example.com".
+  std::vector<std::string> allowed_origins = {};
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

@@ -121,6 +121,8 @@ caf::settings cluster_values(const cluster_spec& spec) {
   }
   if (spec.users || spec.named.contains("access"))
     set_value(out, "access", std::string{spec.users ? "users" : "open"});
+  set_value(out, "allowed-origins",
+            caf::config_value::list(spec.allowed_origins.begin(), spec.allowed_origins.end()));
 
   set_value(section("observe"), "slow-request", spec.observe.slow_request);
   set_value(section("observe"), "trace-ratio", spec.observe.trace_ratio);
@@ -150,6 +152,7 @@ spec_result check_spec(cluster_spec spec, const known_names& known) {
   spec.timeouts.replace_empty = read->timeouts.replace_empty;
   spec.limits = read->limits;
   spec.users = read->users;
+  spec.allowed_origins = std::move(read->allowed_origins);
   spec.warnings.insert(spec.warnings.end(), read->warnings.begin(), read->warnings.end());
   return spec;
 }

@@ -81,6 +81,7 @@ constexpr std::array known_keys = {
     known_key{"cluster.tls.users-ca-admin", value_kind::flag},
     known_key{"cluster.access", value_kind::text},
     known_key{"cluster.insecure", value_kind::flag},
+    known_key{"cluster.allowed-origins", value_kind::list},
     known_key{"cluster.audit", value_kind::dictionary},
     known_key{"cluster.audit.writes", value_kind::flag},
     known_key{"cluster.audit.reads", value_kind::flag},

@@ -68,7 +68,8 @@ spec_result spec_reader::run() {
        {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::expand_node_pattern,
         &spec_reader::read_nodes, &spec_reader::read_options, &spec_reader::read_timeouts,
         &spec_reader::read_replacement, &spec_reader::read_limits, &spec_reader::read_tls,
-        &spec_reader::read_access, &spec_reader::read_keyspaces, &spec_reader::read_pools})
+        &spec_reader::read_access, &spec_reader::read_origins, &spec_reader::read_keyspaces,
+        &spec_reader::read_pools})
     if (auto problem = (this->*step)())
       return std::move(*problem);
   return std::move(spec_);

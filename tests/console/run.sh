@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Tests the web console in a headless Chromium, against the nodes that nodes.py starts
 # (console_test.mjs says what it takes from the environment). Exits with 77 (skipped) if a tool is missing.
+# An argument names another script of this folder to run instead.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 place=$here/../../build/console
@@ -19,6 +20,9 @@ export QUORATE_CHROMIUM
 [[ -d $("$here/../../cmake/setup.sh" --console-dir) ]] || leave_out "its libraries are missing; run cmake/setup.sh --console"
 
 mkdir -p "$place"
+# Two suites may run at once.
+exec 9>"$place/lock"
+flock 9
 # npm ci writes beside the lock file, so that is copied; the last copy says what is installed.
 if ! cmp -s "$here/package-lock.json" "$place/installed"; then
   cp "$here/package.json" "$here/package-lock.json" "$place"
@@ -29,4 +33,5 @@ if ! cmp -s "$here/package-lock.json" "$place/installed"; then
   fi
   cp "$place/package-lock.json" "$place/installed"
 fi
-NODE_PATH=$place/node_modules exec node "$here/console_test.mjs"
+exec 9>&-
+NODE_PATH=$place/node_modules exec node "$here/${1:-console_test.mjs}"

@@ -45,6 +45,9 @@ http_error http_error_of(denial_reason reason) {
 }  // namespace
 
 client_credentials credentials_of(const request_fields& fields, std::string_view certificate) {
+  // A browser adds certificates and cached passwords by itself, so they do not show that the page may use them.
+  if (fields.is_from_allowed_origin)
+    return {.token = behind("Bearer ", fields.authorization)};
   client_credentials given{.certificate = certificate};
   if (fields.authorization.empty())
     return given;
@@ -96,7 +99,16 @@ audit_class audit_class_of(const http_page& page, std::string_view method) {
 }
 
 bool offers_basic(const request_fields& fields) {
-  return fields.fetch_site.empty() || fields.fetch_site == "none";
+  return !fields.is_from_allowed_origin && (fields.fetch_site.empty() || fields.fetch_site == "none");
+}
+
+http_answer answer_of(const denial& why, const request_fields& fields) {
+  if (fields.is_from_allowed_origin && why.reason == denial_reason::no_credentials)
+    return answer_of({why.reason,
+                      "A page of another origin must send a bearer token; its certificate and password are "
+                      "ignored. It cannot use a cluster that requires certificates."},
+                     false);
+  return answer_of(why, offers_basic(fields));
 }
 
 http_answer answer_of(const denial& why, bool offer_basic) {

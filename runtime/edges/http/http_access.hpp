@@ -24,6 +24,8 @@ namespace quorate {
 
 /// The response to a denied request, with its challenges or Retry-After.
 [[nodiscard]] http_answer answer_of(const denial& why, bool offer_basic = true);
+/// The same, with the ways to authenticate that this request has.
+[[nodiscard]] http_answer answer_of(const denial& why, const request_fields& fields);
 
 /// Where a request comes from, beside what it says.
 struct http_caller {

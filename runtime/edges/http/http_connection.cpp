@@ -2,6 +2,7 @@
 #include "runtime/edges/http/http_connection.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/edges/http/cross_origin.hpp"
 #include "runtime/edges/http/http_backend.hpp"
 #include "runtime/edges/http/http_loop.hpp"
 #include "runtime/edges/http/http_security_headers.hpp"
@@ -128,6 +129,17 @@ void http_connection::turn_away(http_answer answer) {
 
 // --- reading -------------------------------------------------------------------------------------
 
+/// Of the request in the parser; empty if it has none, or one that is not allowed.
+std::string_view http_connection::allowed_origin() const {
+  return cross_origin::allowed_origin(loop_.options().allowed_origins, parser_.fields());
+}
+
+request_fields http_connection::current_fields() const {
+  auto fields = parser_.fields();
+  fields.is_from_allowed_origin = !allowed_origin().empty();
+  return fields;
+}
+
 bool http_connection::may_take_request() const {
   const auto& options = loop_.options();
   return !last_ && !held_ && !paused_ && slots_.size() < options.pipeline_max &&
@@ -249,7 +261,7 @@ void http_connection::note_body() {
   if (screening_ == screening::not_begun && bytes > loop_.options().anonymous_body_bytes_max &&
       loop_.enforces_access()) {
     screening_ = screening::running;
-    loop_.screen(shared_from_this(), parser_.method(), parser_.target(), parser_.fields());
+    loop_.screen(shared_from_this(), parser_.method(), parser_.target(), current_fields());
   }
   // The roster counts for a connection without a user.
   if (last_ || (seat_ && !seat_->is_proven()))
@@ -293,6 +305,7 @@ void http_connection::take_request(duration read) {
                     .ready = {}});
   slots_.back().began = slots_.back().due - loop_.options().answer_timeout;
   slots_.back().read = read;
+  slots_.back().allowed_origin = allowed_origin();
   if (const auto fields = parser_.fields(); !fields.traceparent.empty())
     slots_.back().trace = read_traceparent(fields.traceparent);
   last_ = !keep;
@@ -306,7 +319,7 @@ void http_connection::ask(bool sure) {
   sure_ = sure;
   auto parsed = loop_.parse(
       shared_from_this(),
-      {parser_.method(), parser_.target(), parser_.body(), {}, parser_.fields(), keyspace_lookup_},
+      {parser_.method(), parser_.target(), parser_.body(), {}, current_fields(), keyspace_lookup_},
       stream_->principal(), sure);
   slots_.back().page = loop_.parsed_page();
   slots_.back().who = loop_.parsed_who();
@@ -399,6 +412,7 @@ void http_connection::refuse(http_answer answer) {
   slots_.push_back(
       {.close = true, .head_only = parser_.method() == "HEAD", .due = due_by_default(), .ready = {}});
   slots_.back().began = slots_.back().due - loop_.options().answer_timeout;
+  slots_.back().allowed_origin = allowed_origin();
   this->answer(first_slot_ + slots_.size() - 1, std::move(answer));
 }
 
@@ -478,6 +492,8 @@ void http_connection::collect_answers() {
       report(next, now);
     if (const auto& lineage = loop_.options().lineage; !lineage.empty())
       next.ready->fields.add("X-Quorate-Lineage", lineage);
+    if (!loop_.options().allowed_origins.empty())
+      cross_origin::add_fields(next.ready->fields, next.allowed_origin);
     const auto security = security_headers_for(*next.ready);
     output_.put(std::move(*next.ready),
                 {next.close, next.head_only, next.say_keep_alive, loop_.date(), security, !next.is_http_1_0},

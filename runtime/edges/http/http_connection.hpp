@@ -92,8 +92,11 @@ private:
     clock::time_point due;  // afterwards, an answer that the client does not take is nobody's
     std::optional<http_answer> ready;
     answer_lease lease = {};
+    std::string_view allowed_origin = {};  // points into the loop's options
   };
 
+  [[nodiscard]] std::string_view allowed_origin() const;
+  [[nodiscard]] request_fields current_fields() const;
   [[nodiscard]] bool wants_input() const;
   void watch();
   void take_input();

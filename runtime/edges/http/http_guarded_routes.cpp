@@ -3,6 +3,7 @@
 
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/restricted_mode.hpp"
+#include "runtime/edges/http/cross_origin.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
@@ -88,7 +89,8 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
     return true;
   // A browser presents its user's certificate and password whichever site causes the request.
   const auto site = request.fields.fetch_site;
-  if ((site == "cross-site" || site == "same-site") && request.method != "GET" && request.method != "HEAD")
+  if ((site == "cross-site" || site == "same-site") && !request.fields.is_from_allowed_origin &&
+      request.method != "GET" && request.method != "HEAD")
     return guard.forbid("Cross-site request rejected; not executed.");
   // A request that has waited for a lookup of keyspaces was charged before that.
   if (!guard.admit(right_of(page.right), audit_class_of(page, request.method)) ||
@@ -103,6 +105,11 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
 
 guarded_routes::resolution guarded_routes::resolve(http_request& request, std::string_view certificate,
                                                    std::string_view address, bool current) const {
+  if (request.fields.is_from_allowed_origin) {
+    if (request.method == "OPTIONS")
+      return {cross_origin::preflight_answer(), nullptr};
+    certificate = {};  // also without access control
+  }
   request_guard guard{
       *control_, {address, request.method, request.target.substr(0, request.target.find('?'))}, current};
   const http_page* page = nullptr;
@@ -125,6 +132,7 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
         return {update_for(*call->lookup, call->request), page};
       if (authorize_call(guard, *call) && guard.begin_audit()) {
         call->audited = guard.begun();
+        call->is_from_allowed_origin = request.fields.is_from_allowed_origin;
         if (!guard.enforced())
           call->ignored_authorization.emplace(std::string{request.fields.authorization});
         return {std::move(*call), page};
@@ -148,7 +156,7 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
     return {http_answer{.body = "# TYPE quorate_ready gauge\nquorate_ready 0\n",
                         .type = "text/plain; version=0.0.4"},
             page};
-  return {answer_of(guard.denied(), offers_basic(request.fields)), page};
+  return {answer_of(guard.denied(), request.fields), page};
 }
 
 http_answer guarded_routes::reject(const verify_password& pending, const denial& why) const {

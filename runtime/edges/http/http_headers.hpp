@@ -19,6 +19,9 @@ struct request_fields {
   std::string_view authorization = {};  ///< never logged
   std::string_view traceparent = {};    ///< https://www.w3.org/TR/trace-context/
   std::string_view fetch_site = {};     ///< Sec-Fetch-Site: whose page a browser was showing
+  std::string_view origin = {};
+  /// Set by the connection. Only a bearer token authenticates such a request.
+  bool is_from_allowed_origin = false;
 };
 
 /// Whether a text can stand in a field: visible characters of ASCII, and spaces between them.

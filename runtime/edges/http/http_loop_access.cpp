@@ -107,7 +107,7 @@ void http_loop::screen(const std::shared_ptr<http_connection>& from, std::string
     touch(from);
   };
   check.denied = [this, from, fields](const denial& why) {
-    from->on_screened(answer_of(why, offers_basic(fields)));
+    from->on_screened(answer_of(why, fields));
     touch(from);
   };
   check.is_gone = [from] { return from->closed(); };

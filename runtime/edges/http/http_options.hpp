@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 namespace quorate {
 
@@ -58,6 +59,8 @@ struct http_options {
       false;  ///< at `answer_bytes_max`, a read waits until its deadline before it is told 429
   /// With access control, the largest body that is read before its client is authenticated.
   std::size_t anonymous_body_bytes_max = 16 * 1024;
+  /// See cross_origin.hpp. Each is written exactly as browsers send it.
+  std::vector<std::string> allowed_origins = {};
 };
 
 }  // namespace quorate

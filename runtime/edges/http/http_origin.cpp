@@ -19,7 +19,8 @@ http_origin::http_origin(http_loop& loop, std::shared_ptr<http_connection> conne
                          http_call& call)
     : loop_(loop), connection_(std::move(connection)), slot_(slot), page_(*call.page),
       answer_(std::move(call.answer)), follow_up_(std::move(call.follow_up)), then_(std::move(call.then)),
-      authorization_(std::move(call.ignored_authorization)) {}
+      authorization_(std::move(call.ignored_authorization)),
+      is_from_allowed_origin_(call.is_from_allowed_origin) {}
 
 bool http_origin::is_gone() const {
   return connection_->closed();
@@ -30,7 +31,7 @@ request_source http_origin::source() const {
 }
 
 bool http_origin::authenticate(request_guard& guard) const {
-  request_fields fields;
+  request_fields fields{.is_from_allowed_origin = is_from_allowed_origin_};
   fields.authorization = authorization_ ? authorization_->reveal() : std::string_view{};
   return guard.authenticate(credentials_of(fields, connection_->certificate()));
 }

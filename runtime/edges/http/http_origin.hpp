@@ -41,6 +41,7 @@ private:
   next_query follow_up_;
   std::shared_ptr<stream_wait> then_;
   std::optional<secret_text> authorization_;  ///< see http_call
+  bool is_from_allowed_origin_;
   std::unique_ptr<http_answer> converted_;
 };
 

@@ -90,6 +90,7 @@ struct request_text {
   std::string authorization;
   std::string traceparent;
   std::string fetch_site;
+  std::string origin;
   std::string body;
   http_parser::field_list all_fields;
   bool streamed = false;  ///< the same for all requests
@@ -115,6 +116,7 @@ struct request_text {
     authorization.clear();
     traceparent.clear();
     fetch_site.clear();
+    origin.clear();
     all_fields.clear();
     is_http_1_0 = expects_continue = chunked = encoded = false;
     hosts = lengths = 0;
@@ -181,6 +183,11 @@ private:
       break;
     case http::field::authorization:
       once("Authorization", text_.authorization, value, error);
+      break;
+    case http::field::origin:
+      // Several of them match no allowed origin.
+      if (!is_header_done())
+        text_.origin.append(text_.origin.empty() ? "" : " ").append(view_of(value));
       break;
     case http::field::if_match:
       add("If-Match", text_.if_match, value, error);
@@ -419,7 +426,7 @@ std::string_view http_parser::body() const {
 request_fields http_parser::fields() const {
   const auto& text = reader_->text();
   return {text.last_event, text.content_type,  text.if_match,    text.if_none_match, text.idempotency_key,
-          text.range,      text.authorization, text.traceparent, text.fetch_site};
+          text.range,      text.authorization, text.traceparent, text.fetch_site,    text.origin};
 }
 bool http_parser::keep_alive() const {
   return reader_->beast().keep_alive();

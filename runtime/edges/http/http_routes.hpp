@@ -37,6 +37,7 @@ struct http_call {
   /// Set if access control was off: the header's value, perhaps empty. See submit_options::is_unchecked.
   std::optional<secret_text> ignored_authorization = {};
   std::shared_ptr<stream_wait> then = {};  ///< see own_request
+  bool is_from_allowed_origin = false;     ///< see request_fields
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /access: users, roles and tokens, and what has become of them.
+#include "runtime/access/message_grants.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/auth/access_requests.hpp"
 #include "runtime/edges/http/http_access.hpp"
@@ -29,6 +30,7 @@ constexpr std::uint64_t token_seconds_max = 365 * day_seconds;
 constexpr std::size_t body_bytes_max = 64 * 1024;
 constexpr std::string_view verb_names[] = {"read", "write", "observe", "admin", "backup"};
 static_assert(std::size(verb_names) == access_verbs);
+static_assert(message_grant_service == actor_service + 1U);
 
 http_answer must_be(std::string_view field, std::string_view what) {
   return error_answer(http_error::wrong_field,
@@ -114,6 +116,21 @@ problem read_verbs(const json& value, access::Grant& out) {
   return std::nullopt;
 }
 
+/// Limits `out`, which has the other fields of `grant`, to the messages that it names.
+problem read_messages(const json& grant, access::Grant& out) {
+  if (auto found = read_names("messages", grant.at("messages"),
+                              [&](std::string name) { out.add_messages(std::move(name)); }))
+    return found;
+  if (out.messages().empty())
+    return must_be("messages", "a list of at least one name; omit it to allow all messages");
+  // Pools have this service even beside a machine that runs alone.
+  if (grant.contains("service") && service_named(grant.at("service").get<std::string>()) != actor_service)
+    return must_be("service", R"("actors" or omitted in a grant with messages)");
+  out.set_service(message_grant_service);
+  out.mutable_message_verbs()->Swap(out.mutable_verbs());
+  return std::nullopt;
+}
+
 problem read_grant(const json& value, bool several_services, access::Grant& out) {
   if (!value.is_object())
     return must_be("grants", "a list of objects");
@@ -149,15 +166,17 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
         out.set_from(text);
       else
         out.set_to(text);
-    } else {
+    } else if (name != "messages") {
       return error_answer(http_error::unknown_field,
                           "Unknown grant field " + in_quotes(name) +
-                              "; known: verbs, keyspace, service, key, prefix, from, to.");
+                              "; known: verbs, keyspace, service, key, prefix, from, to, messages.");
     }
     if (found)
       return found;
   }
-  return out.verbs().empty() ? problem{must_be("verbs", "there")} : std::nullopt;
+  if (out.verbs().empty())
+    return must_be("verbs", "there");
+  return value.contains("messages") ? read_messages(value, out) : std::nullopt;
 }
 
 // --- answers -------------------------------------------------------------------------------------
@@ -192,7 +211,7 @@ ordered_json role_json(const access::Page::NamedRole& one) {
   out["grants"] = ordered_json::array();
   for (const auto& g : one.role().grants()) {
     ordered_json grant;
-    for (const auto verb : g.verbs())
+    for (const auto verb : stated_verbs(g))
       grant["verbs"].push_back(verb_names[verb]);
     if (!g.keyspace().empty())
       grant["keyspace"] = g.keyspace();
@@ -203,6 +222,8 @@ ordered_json role_json(const access::Page::NamedRole& one) {
       if (!g.to().empty())
         grant["to"] = g.to();
     }
+    if (is_message_grant(g))
+      grant["messages"] = std::vector<std::string>(g.messages().begin(), g.messages().end());
     out["grants"].push_back(std::move(grant));
   }
   if (const auto warning = warning_about(one.name(), one.role()))

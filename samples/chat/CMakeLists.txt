@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Chat rooms that a web page follows. Builds inside this tree, and alone against an installed Quorate.
+cmake_minimum_required(VERSION 3.25)
+project(chat CXX)
+
+if(NOT quorate_node_FOUND)
+  find_package(quorate 0.5 REQUIRED)
+endif()
+find_package(doctest REQUIRED)
+enable_testing()
+
+add_executable(chat main.cpp)
+target_link_libraries(chat PRIVATE quorate::quorate)
+add_executable(chat_test chat_test.cpp)
+target_link_libraries(chat_test PRIVATE quorate::testing_core doctest::doctest)
+add_test(NAME chat_test COMMAND chat_test)
