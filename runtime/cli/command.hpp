@@ -113,6 +113,7 @@ void add_key_commands(command& root);
 void add_log_commands(command& root);
 void add_actor_commands(command& root);
 void add_effect_commands(command& actor);
+void add_workflow_commands(command& root);
 void add_pool_commands(command& root);
 void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);

@@ -7,6 +7,7 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/pool_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/cli/workflow_runs.hpp"
 
 #include <cstring>
 #include <ctime>
@@ -221,6 +222,7 @@ int run_doctor(const invocation& args) {
   std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
                     std::back_inserter(findings));
   std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));
+  std::ranges::move(diagnose_workflows(settings, reports), std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))
     if (stuck.contains(change))
       findings.push_back(

@@ -14,6 +14,7 @@ import {ask, exchangePassword, loggedIn, logIn, logInByCertificate, logOut, onLo
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
 import {Pools} from "./pools.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
+import {Workflows} from "./workflows.js";
 
 const every = 1000;
 const silentAfter = 3000;
@@ -22,6 +23,7 @@ const allTabs = {
   cluster: "Cluster",
   keyspaces: "Keyspaces",
   actors: "Actors",
+  workflows: "Workflows",
   pools: "Pools",
   data: "Data",
   access: "Access",
@@ -32,6 +34,7 @@ const page = {
   me: null, // what GET /access/me says; null: log in first
   admin: false,
   grants: [], // of the user's custom roles
+  workflows: [], // of the node's program
   started: false,
   problem: "", // why there is a form to log in, or no figures
   askedAt: 0, // since when the node owes an answer; 0: it owes none
@@ -41,7 +44,8 @@ const page = {
   notice: "",
 };
 
-const tabs = () => Object.entries(allTabs).filter(([id]) => id !== "pools" || view.hasPools);
+const isOffered = id => ({pools: view.hasPools, workflows: page.workflows.length > 0})[id] ?? true;
+const tabs = () => Object.entries(allTabs).filter(([id]) => isOffered(id));
 const tab = () => tabs().find(([id]) => location.hash.split("?")[0] === `#${id}`)?.[0] ?? "cluster";
 
 function say(notice) {
@@ -75,6 +79,10 @@ async function enter() {
     const grants = unlimited ? [] : await grantsOf(me.roles ?? []);
     const admin = unlimited || grants.some(g => g.verbs?.includes("admin"));
     Object.assign(page, {me, admin, grants, pausedUntil: 0, problem: ""});
+    ask("/workflows").then(
+      ({workflows}) => Object.assign(page, {workflows}),
+      () => {},
+    );
   } catch (error) {
     if (error.status !== 401) throw error;
     page.me = null;
@@ -212,7 +220,8 @@ function App() {
   const {me, admin, dialog} = page;
   const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
   const keyspaces = view.cluster ? Keyspaces : Cluster;
-  const shown = {cluster: Cluster, keyspaces, actors: Actors, pools: Pools, data: Data, access: Access}[tab()];
+  const pages = {actors: Actors, workflows: Workflows, pools: Pools, data: Data, access: Access};
+  const shown = {cluster: Cluster, keyspaces, ...pages}[tab()];
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>
@@ -223,7 +232,9 @@ function App() {
       </p>
     </header>
     <${Banner} />
-    <main class=${silent() ? "stale" : ""}><${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} /></main>
+    <main class=${silent() ? "stale" : ""}>
+      <${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} workflows=${page.workflows} />
+    </main>
     <p id="notice" role="status">${page.notice}</p>
     ${dialog && html`<${Dialog} key=${dialog.id ?? dialog.title} ...${dialog} close=${closeDialog} />`}
   `;

@@ -15,6 +15,7 @@
     orders.call("Status", {"order": "o1"})        # the response; see also call_and_wait
     orders.consume("mailer", ["Paid"], print)     # runs a worker
     cluster.pool("renderer").call("Render", {})   # an instance's response
+    checkout = cluster.workflow("checkout")       # start, signal, result, serve and more
 
 A request that fails at one node is retried at the next. Writes carry an idempotency key, so none is executed
 twice.
@@ -47,7 +48,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, 
 from typing import Any
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "Lock", "LockLost", "Pending", "Pool", "Refused",
-           "UnknownOutcome", "Unreachable"]
+           "RunFailed", "TaskRejected", "UnknownOutcome", "Unreachable", "Workflow"]
 __version__ = "0.5.0"
 
 _log = logging.getLogger("quorate")
@@ -57,6 +58,7 @@ _LOCK_CHECK_SECONDS = 0.25
 _LOCK_RETRY_SECONDS = 0.1
 _KEYSPACE_POLL_SECONDS = 0.1
 _WAIT_SECONDS_MIN = 0.5  # A command gets this long, however short the wait for its result is.
+_RESULT_SECONDS_MAX = 10  # One node gets this much of the wait for a run.
 _PENDING_WAITS_MAX = 1024  # A client remembers the positions of this many.
 _WORKER_POLL_SECONDS = 0.1
 _WORKER_RETRY_SECONDS = 0.25
@@ -102,6 +104,21 @@ class _NodeLost(UnknownOutcome):
 
 class LockLost(Exception):
     """The lock was lost, so another client may hold it."""
+
+
+class RunFailed(Exception):
+    """A run has ended without a result. `status` is "failed", "cancelled" or "terminated"."""
+
+    def __init__(self, status: str, reason: str) -> None:
+        self.status, self.reason = status, reason
+        super().__init__(status, reason)
+
+    def __str__(self) -> str:
+        return f"the run has ended as {self.status}" + (self.reason and f": {self.reason}")
+
+
+class TaskRejected(Exception):
+    """Raised by the handler of a task to fail its step at once, instead of having the task repeated."""
 
 
 class Pending(TimeoutError):
@@ -625,6 +642,10 @@ class Cluster(_Store):
         """Returns a handle without contacting the cluster. It uses the keyspace of the actor's class."""
         return Actor(self, name)
 
+    def workflow(self, name: str) -> Workflow:
+        """Returns a handle without contacting the cluster. It uses the keyspace of the workflow's class."""
+        return Workflow(self, name)
+
     def pool(self, name: str, timeout: float = 30.0) -> Pool:
         """Returns a handle without contacting the cluster. Each call may take `timeout` seconds."""
         return Pool(self, name, timeout)
@@ -735,6 +756,10 @@ class Keyspace(_Store):
     def actor(self, name: str) -> Actor:
         """Returns a handle for the actor in this keyspace, with all its shards."""
         return Actor(self._cluster, name, self.name)
+
+    def workflow(self, name: str) -> Workflow:
+        """Returns a handle for the workflow in this keyspace, with all its shards."""
+        return Workflow(self._cluster, name, self.name)
 
     def describe(self) -> dict[str, Any]:
         """Returns the settings and the placement, as GET /keyspaces/NAME. Needs the permission `observe`."""
@@ -909,6 +934,8 @@ class Event:
     position: int
     time_ms: int
     epoch: int = 0  # For a worker, a fencing token: it is greater for each later holder of the shard.
+    attempt: int = 0  # Of a workflow's task, from 1. All attempts have the same `id`.
+    task: str = ""  # The token under which a task's outcome is reported.
 
     @property
     def name(self) -> str:
@@ -926,7 +953,7 @@ def _key_in(fields: Mapping[str, Any]) -> str | bytes | None:
 
 def _event_from(fields: Mapping[str, Any]) -> Event:
     return Event(fields["id"], fields["type"], _Store._text(fields, "body"), _key_in(fields),
-                 fields["position"], fields["time_ms"])
+                 fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""))
 
 
 def _event_types(types: str | Iterable[str]) -> list[str]:
@@ -1191,6 +1218,166 @@ class Actor:
             handler, stop or threading.Event())
 
 
+class Workflow:
+    """A workflow. It uses its cluster's connection and thread.
+
+    A run is described by a dictionary, as GET /workflows/NAME/run returns it. Its "key" is bytes if that is
+    not UTF-8.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, keyspace: str | None = None) -> None:
+        self.name = name
+        self._cluster, self._actor = cluster, Actor(cluster, name, keyspace)
+
+    def _path(self, rest: str, **parameters: object) -> str:
+        self._actor._look_up()
+        root = "/keyspaces/" + _quote(self._actor._keyspace) if self._actor._keyspace else ""
+        given = {name: value for name, value in parameters.items() if value is not None}
+        query = urllib.parse.urlencode(given, quote_via=urllib.parse.quote)
+        return f"{root}/workflows/{_quote(self.name)}{rest}" + (query and "?" + query)
+
+    def _run_path(self, rest: str, key: str | bytes, **parameters: object) -> str:
+        if not isinstance(key, (str, bytes)):
+            raise TypeError(f"the key must be str or bytes, not {key!r}")
+        return self._path(rest, key=key, **parameters)
+
+    @staticmethod
+    def _described(run: Mapping[str, Any]) -> dict[str, Any]:
+        return {name: value for name, value in run.items() if name != "key_base64"} | {"key": _key_in(run)}
+
+    def start(self, body: Any) -> bool:
+        """Starts a run with this input unless its key has one, and returns whether it did."""
+        return bool(self._cluster._json("POST", self._path(""), json.dumps(body))["started"])
+
+    def signal(self, message: str, body: Any, *, idempotency_key: str | None = None) -> None:
+        """Sends a signal. Raises Refused (412) if its key has no run, or that has ended."""
+        fields = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
+        self._cluster._json("POST", self._path("/signals/" + _quote(message)), json.dumps(body), fields)
+
+    def result(self, key: str | bytes, timeout: float = 30.0) -> Any:
+        """Waits for the end of a run, and returns its result: None for void, bytes if it has no JSON form.
+
+        Raises RunFailed if it ends without one, TimeoutError after `timeout` seconds, and Refused (404) if
+        the key has no run.
+        """
+        if not timeout >= 0:
+            raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
+        path, deadline = self._run_path("/result", key), time.monotonic() + timeout
+        with self._cluster._copy() as own:
+            while True:
+                own.timeout = max(min(deadline - time.monotonic(), _RESULT_SECONDS_MAX), _WAIT_SECONDS_MIN)
+                try:
+                    end = own._json("GET", path)
+                except Unreachable:
+                    if time.monotonic() >= deadline:
+                        raise
+                    time.sleep(_WORKER_RETRY_SECONDS)
+                    continue
+                if end["status"] == "completed":
+                    return _Store._text(end, "result") if "result_base64" in end else end.get("result")
+                if end["status"] != "pending":
+                    raise RunFailed(end["status"], end.get("reason", ""))
+                if time.monotonic() >= deadline:
+                    raise TimeoutError(f"the run {key!r} of {self.name} has not ended in {timeout} s")
+
+    def show(self, key: str | bytes) -> dict[str, Any]:
+        """Returns a run with its steps. Raises Refused (404) if the key has none."""
+        return self._described(self._cluster._json("GET", self._run_path("/run", key)))
+
+    def runs(self, status: str | Iterable[str] = (), prefix: str | bytes = "", *,
+             check: bool = False) -> Iterator[dict[str, Any]]:
+        """Yields the runs that the user may read, without their steps, in the order of their keys.
+
+        check: Only the unfinished runs that the answering nodes' program cannot replay.
+        """
+        parameters = {"status": status if isinstance(status, str) else ",".join(status), "prefix": prefix,
+                      "check": int(check), "limit": 1000}
+        while True:
+            page = self._cluster._json("GET", self._path("/runs", **parameters))
+            yield from map(self._described, page["runs"])
+            if page["next"] is None:
+                return
+            parameters["from"] = page["next"]
+
+    def cancel(self, key: str | bytes, reason: str = "") -> dict[str, Any]:
+        """Asks a run to undo its work and end. Like the next two, it returns the run as it is afterwards."""
+        return self._described(self._cluster._json("POST", self._run_path("/cancel", key, reason=reason)))
+
+    def retry(self, key: str | bytes, *, resend: bool = False) -> dict[str, Any]:
+        """Continues a stopped run. `resend` also repeats its open questions and tasks. Needs `admin`."""
+        return self._described(self._cluster._json("POST", self._run_path("/retry", key, resend=int(resend))))
+
+    def terminate(self, key: str | bytes, reason: str = "") -> dict[str, Any]:
+        """Ends a run at once, without undoing its work. Needs `admin`."""
+        return self._described(self._cluster._json("POST", self._run_path("/terminate", key, reason=reason)))
+
+    def serve(self, task_type: str, consumer: str, handler: Callable[[Event], object], *,
+              stop: threading.Event | None = None, worker: str | None = None, handler_timeout: float = 300.0,
+              concurrency: int = 1) -> None:
+        """Runs a worker: calls `handler` at least once for each task of this type, and reports its result.
+
+        An Exception counts as one failed attempt, and TaskRejected fails the step at once. The options are
+        those of `Actor.consume`, but tasks of one run may be handled concurrently.
+        """
+        if not callable(handler):
+            raise TypeError(f"the handler must be a function that takes an Event, not {handler!r}")
+        stop = stop or threading.Event()
+        with contextlib.closing(_TaskHandler(self._cluster, self._path("/tasks"), handler, stop)) as tasks:
+            self._actor.consume(consumer, task_type, tasks.handle, stop=stop, worker=worker,
+                                handler_timeout=handler_timeout, concurrency=concurrency)
+
+
+class _TaskHandler:
+    """Handles the events of a workflow. It returns, which moves the cursor, once the run has the outcome."""
+
+    def __init__(self, cluster: Cluster, path: str, handler: Callable[[Event], object],
+                 stop: threading.Event) -> None:
+        self.cluster, self.path, self.handler, self.stop = cluster, path, handler, stop
+        self.clients: dict[int, Cluster] = {}  # One for each thread.
+
+    def close(self) -> None:
+        for client in list(self.clients.values()):
+            client.close()
+
+    def handle(self, event: Event) -> object:
+        if not event.task:
+            return None  # The run has published it as an ordinary event.
+        try:
+            result = self.handler(event)
+            if isinstance(result, Coroutine):
+                return result  # The worker refuses it.
+            report = json.dumps({"task": event.task, "result": result}, allow_nan=False)
+        except TaskRejected as rejection:
+            report = self._without_result(event, "rejection", str(rejection))
+        except Exception as failure:
+            _log.exception("quorate: attempt %d of %s failed", event.attempt, event.id)
+            report = self._without_result(event, "failure", f"{type(failure).__name__}: {failure}")
+        try:
+            self._send(report)
+        except Refused as refused:
+            if refused.status not in (400, 413):
+                raise
+            _log.error("quorate: the result of %s was refused: %s", event.id, refused)
+            self._send(self._without_result(event, "failure", str(refused)))
+        return None
+
+    @staticmethod
+    def _without_result(event: Event, kind: str, reason: str) -> str:
+        return json.dumps({"task": event.task, kind: reason.encode(errors="replace").decode()[:250]})
+
+    def _send(self, report: str) -> None:
+        """Repeats the report through an outage, which is harmless and cheaper than repeating the task."""
+        client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
+        while True:
+            try:
+                client._parse(client._ask("POST", self.path, report, {}, False), False)
+                return
+            except Unreachable as failure:
+                if self.stop.wait(_WORKER_RETRY_SECONDS):
+                    raise
+                _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
+
+
 @dataclasses.dataclass
 class _Wait:
     """The wait for the result of a command that was executed."""
@@ -1424,7 +1611,7 @@ class _Lane:
                 return job
             if limit == 1:
                 break
-            if job.event.key is not None:
+            if job.event.key is not None and not job.event.task:
                 keys.add(job.event.key)
         return None
 

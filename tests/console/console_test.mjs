@@ -13,6 +13,7 @@ import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {checkOutages} from "./outages_test.mjs";
 import {checkPoolTables} from "./pools_test.mjs";
+import {checkWorkflows} from "./workflows_test.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
 const require = createRequire(import.meta.url);
@@ -372,6 +373,7 @@ try {
   await checkTolerance(tools);
   await checkActorTables({page, check, expect, has, noFaults, attack, picture});
   await checkPoolTables({page, check, expect, has, noFaults, attack});
+  await checkWorkflows({page, check, expect, has, noFaults, attack});
 } catch (error) {
   ++failures;
   console.log(`FAILED  ${error.message}`);

@@ -12,7 +12,8 @@ from openapi_contract import DOCUMENT, check_schemas, jsonschema, read_checked, 
 START = {"program": BUILD / "tests/scenarios/actor_node/actor_node", "BANK_TIMERS": "1"}
 KEYSPACE = "/keyspaces/misc"
 WITHOUT_SCHEMA = re.compile(r"/($|access|console|cuts|healthz|livez|readyz|log_level|metrics|openapi|trace"
-                            r"|pools/{name}/{message})")
+                            r"|pools/{name}/{message}"
+                            r"|(keyspaces/{keyspace}/)?workflows)")  # workflows_test.py validates these
 
 
 class SchemaTest(unittest.TestCase):

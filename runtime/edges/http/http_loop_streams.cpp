@@ -25,8 +25,10 @@ feed_subscribe subscription_to(const stream_wish& wanted, const principal& who) 
           .only_key = wanted.only_key};
 }
 
-/// Any other error would tell the client that the command was not executed.
-http_answer failed_wait(std::string_view why) {
+/// After a command, any other error would tell the client that the command was not executed.
+http_answer failed_wait(const stream_wait& wanted, std::string_view why) {
+  if (wanted.is_needed != nullptr)
+    return error_answer(http_error::no_quorum, "The wait failed; repeat the request. " + std::string{why});
   return error_answer(http_error::unknown_outcome,
                       "The command was executed, but the wait failed; repeat it with its Idempotency-Key. " +
                           std::string{why});
@@ -124,8 +126,8 @@ void http_loop::open_wait(waiting wait, const principal& who, std::string_view r
     waits_.emplace(*id, std::move(wait));
     return;
   }
-  wait.connection->answer(wait.slot,
-                          failed_wait("The node has reached streams_max, or this user's share of it."));
+  wait.connection->answer(
+      wait.slot, failed_wait(*wait.wanted, "The node has reached streams_max, or this user's share of it."));
   touch(wait.connection);
 }
 
@@ -138,7 +140,7 @@ void http_loop::pass_to_wait(const feed_part& part) {
     taken += row.bytes.size() + 16;
   }
   if (part.code != errc::ok)
-    end_wait(part.id, failed_wait(part.why.view()));
+    end_wait(part.id, failed_wait(wanted, part.why.view()));
   else if (taken > 0)
     channel_.streams().credit(part.id, taken);
 }
@@ -156,7 +158,7 @@ void http_loop::end_overdue_waits(http_connection::clock::time_point now) {
   for (auto next = waits_.begin(); next != waits_.end();) {
     const auto& [id, wait] = *next++;
     if (draining())
-      end_wait(id, failed_wait("This node is stopping."));
+      end_wait(id, failed_wait(*wait.wanted, "This node is stopping."));
     else if (now >= wait.deadline || wait.connection->closed())
       end_wait(id, wait.wanted->timed_out(wait.wanted->stream));
   }

@@ -68,7 +68,7 @@ http_answer http_origin::response_to(const client_reply& reply) const {
 
 void http_origin::respond(request_result& result) {
   auto& reply = result.reply;
-  if (then_ && reply.code == errc::ok)
+  if (then_ && reply.code == errc::ok && (then_->is_needed == nullptr || then_->is_needed(reply.body.view())))
     return loop_.open_wait({connection_, slot_, then_}, result.request.who, reply.body.view());
   auto response = converted_ ? std::move(*std::exchange(converted_, nullptr)) : response_to(reply);
   if (result.wants_outcome)

@@ -84,6 +84,8 @@ struct stream_wait {
   /// Returns the response if this row ends the wait.
   std::function<std::optional<http_answer>(const feed_row& row, stream_wish& stream)> answer;
   http_answer (*timed_out)(const stream_wish& stream) = nullptr;
+  /// Set if the stream follows a query instead. Returns whether to wait; if not, own_request::answer responds.
+  bool (*is_needed)(std::string_view result) = nullptr;
 };
 
 /// A request for the node, and what is made of its answer: for pages whose answer has more in it than the node says.
@@ -144,6 +146,8 @@ struct http_page {
   page_right right = page_right::content;
   /// Makes the response to a successful reconfiguration. If null, `answer` gets the encoded reply.
   http_answer (*reconfigured)(const reconfiguration_reply& reply) = nullptr;
+  std::chrono::milliseconds timeout_max = std::chrono::seconds{60};  ///< of the parameter "timeout_ms"
+  std::optional<std::chrono::milliseconds> timeout_default = {};     ///< unset: that of the cluster
 };
 
 /// The response header that names the shard of a keyspace request.

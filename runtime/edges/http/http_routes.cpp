@@ -5,7 +5,6 @@
 #include "actors/service.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/gateway/edge_backend.hpp"
-#include "runtime/replicated/pool_interface.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -13,9 +12,6 @@
 namespace quorate {
 
 namespace {
-
-constexpr std::uint64_t timeout_ms_max = 60'000;
-constexpr std::string_view pool_call_path = "/pools/{name}/{message}";
 
 http_answer refuse_method(std::string_view message, method_set allow) {
   auto answer = error_answer(http_error::method_not_allowed, message);
@@ -92,10 +88,8 @@ struct patience {
 
 std::variant<patience, http_answer> read_patience(const http_page& page, const http_query& query,
                                                   std::chrono::milliseconds otherwise) {
-  auto timeout = static_cast<std::uint64_t>(otherwise.count());
-  const auto timeout_max = page.path == pool_call_path
-                               ? static_cast<std::uint64_t>(limits::pool_time_max.count())
-                               : timeout_ms_max;
+  auto timeout = static_cast<std::uint64_t>(page.timeout_default.value_or(otherwise).count());
+  const auto timeout_max = static_cast<std::uint64_t>(page.timeout_max.count());
   if (auto fault = query.read("timeout_ms", 1, timeout_max, timeout))
     return error_answer(http_error::bad_parameter, *fault);
   patience out{std::chrono::milliseconds{timeout}};
@@ -144,9 +138,7 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   else if (out.reconfiguration)
     out.request.change = out.reconfiguration;
   const auto& how = std::get<patience>(read);
-  // The calls of pools have a default of their own.
-  if (!out.request.for_pool || out.request.timeout == duration{} || asked.query.find("timeout_ms") != nullptr)
-    out.request.timeout = how.timeout;
+  out.request.timeout = how.timeout;
   out.request.wait = how.wait;
   out.ordered = how.ordered;
   out.request.who = asked.who;
@@ -195,8 +187,8 @@ std::string http_routes::route::name_in(std::span<const std::string> target) con
   auto name = target[name_at];
   for (const auto& more : target.subspan(name_at + 1, target.size() - segments.size()))
     name.append("/").append(more);
-  if (name_at + 1 < segments.size() && is_placeholder(segments[name_at + 1]))
-    name.append("/").append(target[name_at + 1]);
+  if (name_at + 1 < segments.size() && is_placeholder(segments.back()))
+    name.append("/").append(target.back());
   return name;
 }
 

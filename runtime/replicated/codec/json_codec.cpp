@@ -120,6 +120,27 @@ std::optional<std::string> stored_message_to_json(const std::string& type, std::
   return json ? std::optional{std::move(json->text)} : std::nullopt;
 }
 
+std::string stored_message_from_json(const std::string& type, std::string_view json) {
+  namespace pb = google::protobuf;
+  std::string reason = "this node's program cannot read that type from JSON";
+  // Two actors may use one name.
+  for (const auto& [name_of, inspected] : registered_types()) {
+    if (name_of() != type)
+      continue;
+    try {
+      if (const auto* message = pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type))
+        return message_from_json(*pb::MessageFactory::generated_factory()->GetPrototype(message), json);
+      if (inspected != nullptr)
+        return detail::struct_from_json(*inspected, nlohmann::json::parse(json));
+    } catch (const std::exception& e) {
+      reason = e.what();
+    } catch (...) {
+      reason = "its inspect function refuses the value";
+    }
+  }
+  throw std::invalid_argument{reason};
+}
+
 std::string stored_body_fields(const std::string& type, std::string_view bytes) {
   const auto json = stored_json(type, bytes);
   if (json && json->is_plain)

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
-// With BANK_TIMERS set, it has timers and messages between a keyspace and group 0. For POOLS, see pools.hpp.
+// With BANK_TIMERS set, it has timers and messages between a keyspace and group 0. For POOLS, see pools.hpp,
+// and for WORKFLOWS, workflows.hpp.
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
 #include "tests/scenarios/actor_node/pools.hpp"
+#include "tests/scenarios/actor_node/workflows.hpp"
 #include <quorate/process.hpp>
 
 #include <cstdlib>
@@ -112,7 +114,9 @@ int main(int argc, char** argv) {
     return pools::run(mode, argc, argv);
   quorate::begin_process();
   quorate::program_parts parts;
-  if (std::getenv("BANK_TIMERS") != nullptr)
+  if (const auto* release = std::getenv("WORKFLOWS"))
+    parts.actors = trips::workflows(release);
+  else if (std::getenv("BANK_TIMERS") != nullptr)
     parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
                     quorate::replicate<standing_orders, Drip>("orders"),
                     quorate::replicate<reminders, Remind>("reminders"),

@@ -7,6 +7,7 @@
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/edges/http/pages/run_json.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/machines/actor_batch.hpp"
@@ -29,8 +30,14 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
   const auto is_retry = event.has_retried();
   const auto& type = is_retry ? retried.type() : event.type();
   out += R"({"id":)";
-  append_json_string(out, group.keyspace + "/" + std::to_string(group.shard) + "/" +
-                              std::to_string(is_retry ? retried.job().position() : event.position()));
+  if (event.has_task()) {
+    append_json_string(out, task_id(event.task().ticket()));
+    append_number(out += R"(,"attempt":)", std::uint64_t{event.task().ticket().attempt()} + 1);
+    append_json_string(out += R"(,"task":)", task_token(event));
+  } else {
+    append_json_string(out, group.keyspace + "/" + std::to_string(group.shard) + "/" +
+                                std::to_string(is_retry ? retried.job().position() : event.position()));
+  }
   append_number(out += R"(,"position":)", event.position());
   append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
   if (is_retry)
@@ -38,7 +45,12 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
   if (event.from().has_key())
     append_bytes_field(out += ',', "key", event.from().key());
   append_json_string(out += R"(,"type":)", type);
-  out.append(",").append(stored_body_fields(type, is_retry ? retried.body() : event.body())) += '}';
+  const auto& body = is_retry ? retried.body() : event.body();
+  if (workflow_wire::Ended ended; type == workflow_messages::ended && ended.ParseFromString(body))
+    append_run_end(out += R"(,"body":)", ended);
+  else
+    out.append(",").append(stored_body_fields(type, body));
+  out += '}';
 }
 
 bool begin_after_command(std::string_view result, stream_wish& stream) {

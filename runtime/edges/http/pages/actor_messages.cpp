@@ -6,6 +6,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/machines/actor_host.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
 #include "runtime/replicated/codec/struct_json.hpp"
@@ -14,20 +15,26 @@ namespace quorate::pages {
 
 namespace {
 
-constexpr std::size_t json_error_bytes_max = 300;
-
 /// Finds a message type by its full name, or by its name without the package if that is unique.
 const message_handler* find_message(const replicated_actor& actor, std::string_view name) {
-  if (const auto* exact = actor.find(name))
+  if (const auto* exact = actor.find(name); exact != nullptr && !is_workflow_request(*exact))
     return exact;
   const message_handler* found = nullptr;
   for (const auto& handler : actor.handlers)
-    if (detail::names_type(name, handler.name)) {
+    if (detail::names_type(name, handler.name) && !is_workflow_request(handler)) {
       if (found != nullptr)
         return nullptr;
       found = &handler;
     }
   return found;
+}
+
+std::string listed_messages(const replicated_actor& actor) {
+  std::vector<std::string> names;
+  for (const auto& handler : actor.handlers)
+    if (!is_workflow_request(handler))
+      names.push_back(handler.name);
+  return quorate::listed(names);
 }
 
 std::variant<actor_request, http_answer>
@@ -69,6 +76,10 @@ std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
   return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
 }
 
+bool is_workflow_request(const message_handler& handler) {
+  return handler.name.starts_with(workflow_messages::prefix);
+}
+
 bool is_json_callable(const message_handler& handler) {
   return (handler.prototype != nullptr || handler.message_type != nullptr) &&
          (has_json_form(handler.response_name) || handler.response_type != nullptr);
@@ -78,10 +89,10 @@ std::variant<const message_handler*, http_answer>
 find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name) {
   const auto* handler = find_message(actor, message_name);
   if (handler == nullptr)
-    return error_answer(http_error::not_found,
-                        "Unknown or ambiguous message " + in_quotes(message_name) + "; the " +
-                            std::string{kind} + " " + in_quotes(actor.name) +
-                            " handles: " + listed_names(std::span{actor.handlers}) + ".");
+    return error_answer(http_error::not_found, "Unknown or ambiguous message " + in_quotes(message_name) +
+                                                   "; the " + std::string{kind} + " " +
+                                                   in_quotes(actor.name) +
+                                                   " handles: " + listed_messages(actor) + ".");
   if (handler->is_internal)
     return error_answer(http_error::invalid_command,
                         "The message " + in_quotes(handler->name) +

@@ -9,13 +9,21 @@
 
 namespace quorate::pages {
 
+inline constexpr std::size_t json_error_bytes_max = 300;
+
+/// Returns the replicated actors of this node's program.
+[[nodiscard]] std::span<const replicated_actor> hosted_actors(const edge_backend& node);
+
+/// Whether every workflow has this handler. Such messages have routes of their own.
+[[nodiscard]] bool is_workflow_request(const message_handler& handler);
+
 /// A node that waits to join has no state machine yet. Its clients must try another node, not be told that the
 /// actor does not exist.
 [[nodiscard]] std::optional<http_answer> refusal_before_joining(const edge_backend& node);
 
 [[nodiscard]] bool is_json_callable(const message_handler& handler);
 
-/// Returns the handler of a message that clients may send as JSON, or the error. `kind` is "actor" or "pool".
+/// Returns the handler of a message that clients may send as JSON, or the error. `kind` is "actor", "pool" or "workflow".
 [[nodiscard]] std::variant<const message_handler*, http_answer>
 find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name);
 

@@ -10,14 +10,10 @@
 
 namespace quorate::pages {
 
-namespace {
-
 std::span<const replicated_actor> hosted_actors(const edge_backend& node) {
   const auto* machine = node.data == nullptr ? nullptr : node.data->hosted_machine();
   return machine == nullptr ? std::span<const replicated_actor>{} : actors_of(*machine);
 }
-
-}  // namespace
 
 page_result get_actors(const page_request&, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
@@ -30,7 +26,7 @@ page_result get_actors(const page_request&, const edge_backend& node) {
   for (const auto& actor : actors) {
     auto messages = nlohmann::ordered_json::array();
     for (const auto& handler : actor.handlers)
-      if (!handler.is_internal)
+      if (!handler.is_internal && !is_workflow_request(handler))
         messages.push_back(
             {{"name", handler.name},
              {"kind", handler.is_query ? "query" : "command"},

@@ -28,6 +28,7 @@ enum class shard_choice : std::uint8_t {
   by_range,          ///< the tag of the range, or else all shards
   by_watched_keys,   ///< the key, or the tag of the prefix
   every,             ///< all shards; the handler answers for one
+  merged,            ///< all shards; the handler joins their responses
   none,              ///< `shard` is required
   refused,           ///< leases
 };
@@ -78,6 +79,15 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {change_consumer_lease, shard_choice::none, "services"},
     {remove_consumer, shard_choice::none, "services"},
     {watch_actor_events, shard_choice::by_key_parameter, "services"},
+    {post_run, shard_choice::by_key, "services"},
+    {post_run_signal, shard_choice::by_key, "services"},
+    {get_run, shard_choice::by_key, "services"},
+    {get_run_result, shard_choice::by_key, "services"},
+    {post_run_cancel, shard_choice::by_key, "services"},
+    {post_run_retry, shard_choice::by_key, "services"},
+    {post_run_terminate, shard_choice::by_key, "services"},
+    {post_task_outcome, shard_choice::by_key, "services"},
+    {get_runs, shard_choice::merged, "services"},
     {delete_pool_fences, shard_choice::none, "services"},
     {post_lease, shard_choice::refused},
     {get_leases, shard_choice::refused},
@@ -255,7 +265,9 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   request->shards = std::move(part);
   if (own != nullptr && row.choice == shard_choice::every)
     return answer_per_shard(std::move(*own), shard);
-  if (shard || row.choice == shard_choice::by_key)
+  if (!shard && row.choice == shard_choice::merged)
+    request->shards.part = shard_selector::scope::every;
+  if (shard || row.choice == shard_choice::by_key || row.choice == shard_choice::merged)
     return result;
   if (row.choice == shard_choice::by_range)
     return route_scan(std::move(*request), keyspace, machine);

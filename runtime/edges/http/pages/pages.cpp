@@ -2,6 +2,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 
 #include "runtime/edges/http/http_options.hpp"
+#include "runtime/replicated/pool_interface.hpp"
 
 #include <array>
 #include <string>
@@ -72,6 +73,12 @@ constexpr std::array<std::string_view, 3> cursor_parameters{"consumer", "timeout
 constexpr std::array<std::string_view, 5> retention_parameters{"max_events", "max_bytes", "max_age_ms",
                                                                "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> event_trim_parameters{"from", "before", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> show_run_parameters{"key", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 8> run_list_parameters{"status", "prefix",      "check",      "limit",
+                                                              "from",   "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> retry_run_parameters{"key", "resend", "timeout_ms", "wait"};
 
 constexpr http_page actor_admin_page(http_method method, std::string_view path,
                                      std::span<const std::string_view> parameters, handler* handle) {
@@ -285,7 +292,24 @@ constexpr auto table = std::to_array<http_page>({
      nullptr,
      page_right::observe},
     actor_admin_page(del, "/pools/{name}/fences", access_parameters, delete_pool_fences),
-    {{post}, "/pools/{name}/{message}", write, access_parameters, post_pool_message, bytes_answer},
+    {.methods = {post},
+     .path = "/pools/{name}/{message}",
+     .kind = write,
+     .parameters = access_parameters,
+     .handle = post_pool_message,
+     .answer = bytes_answer,
+     .timeout_max = limits::pool_time_max,
+     .timeout_default = std::chrono::seconds{30}},
+    {{get}, "/workflows", at_once, {}, get_workflows, nullptr, nullptr, nullptr, page_right::known},
+    {{post}, "/workflows/{name}", write, append_parameters, post_run, bytes_answer},
+    {{post}, "/workflows/{name}/signals/{message}", write, append_parameters, post_run_signal, bytes_answer},
+    {{get}, "/workflows/{name}/run", read, show_run_parameters, get_run, bytes_answer},
+    {{get}, "/workflows/{name}/result", read, run_result_parameters, get_run_result, bytes_answer},
+    {{get}, "/workflows/{name}/runs", read, run_list_parameters, get_runs, bytes_answer},
+    {{post}, "/workflows/{name}/cancel", write, end_run_parameters, post_run_cancel, bytes_answer},
+    actor_admin_page(post, "/workflows/{name}/retry", retry_run_parameters, post_run_retry),
+    actor_admin_page(post, "/workflows/{name}/terminate", end_run_parameters, post_run_terminate),
+    {{post}, "/workflows/{name}/tasks", write, access_parameters, post_task_outcome, bytes_answer},
     {{get},
      "/access",
      read,

@@ -123,6 +123,17 @@ handler resume_actors;
 /// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
 [[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,
                                                                 const std::string* actor);
+handler get_workflows;
+handler post_run;
+/// `page_request::name` is "WORKFLOW/SIGNAL".
+handler post_run_signal;
+handler get_run;
+handler get_run_result;
+handler get_runs;
+handler post_run_cancel;
+handler post_run_retry;
+handler post_run_terminate;
+handler post_task_outcome;
 handler get_pools;
 /// `page_request::name` is "POOL/MESSAGE".
 handler post_pool_message;

@@ -15,8 +15,6 @@ namespace quorate::pages {
 
 namespace {
 
-constexpr duration pool_call_timeout = std::chrono::seconds{30};
-
 nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node) {
   const auto& pool = node.pool();
   nlohmann::ordered_json entry{{"name", node.name()},
@@ -111,7 +109,6 @@ page_result post_pool_message(const page_request& asked, const edge_backend& nod
   if (auto wrong = read_json_message(pool->messages, handler, asked.body, call))
     return std::move(*wrong);
   call.request.kind = request_kind::write;
-  call.request.timeout = pool_call_timeout;
   call.request.for_pool = true;
   call.request.is_idempotent = pool->is_idempotent(handler.name);
   return call;

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/workflow_runs.hpp"
+
+#include "runtime/cli/verbs.hpp"
+
+#include <algorithm>
+
+namespace quorate::cli {
+
+namespace {
+
+constexpr std::uint64_t runs_per_page_max = 1'000;
+constexpr std::size_t diagnosed_runs_max = 10;  ///< for each workflow and keyspace
+
+void check_stopped_runs(const common& settings, const std::string& workflow, std::vector<finding>& findings) {
+  const auto runs = fetch_runs(settings, workflow, {{"status", "stopped"}}, diagnosed_runs_max + 1);
+  const auto arguments = workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    const auto is_named = i < diagnosed_runs_max;
+    findings.push_back({"workflow_stopped", "",
+                        is_named ? "the run \"" + text_of(runs[i], "key") + "\" of the workflow " + workflow +
+                                       " has stopped: " + text_of(runs[i], "reason")
+                                 : "further runs of the workflow " + workflow + " have stopped",
+                        is_named ? "Correct the cause, then run quorate workflow retry " + arguments +
+                                       " with the key or --all. quorate workflow terminate gives the run up."
+                                 : "List them with quorate workflow list " + arguments + " --status=stopped.",
+                        false, settings.keyspace});
+  }
+}
+
+}  // namespace
+
+std::vector<nlohmann::json> fetch_runs(const common& settings, const std::string& workflow,
+                                       std::vector<std::pair<std::string, std::string>> filter,
+                                       std::uint64_t limit) {
+  auto to = settings.cluster();
+  std::vector<nlohmann::json> runs;
+  filter.emplace_back("limit", std::to_string(std::min(limit, runs_per_page_max)));
+  auto& from = filter.emplace_back("from", "").second;
+  for (;;) {
+    const auto target = settings.scoped("/workflows/" + workflow + "/runs" + parameters(filter));
+    const auto page = parse_object(ask(to, {"GET", target}).body);
+    for (const auto& run : list_of(page, "runs"))
+      if (runs.size() < limit)
+        runs.push_back(run);
+    if (runs.size() == limit || !page.contains("next") || !page["next"].is_string())
+      return runs;
+    from = text_of(page, "next");
+  }
+}
+
+std::vector<std::string> keyspaces_of_workflow(const nlohmann::json& workflow,
+                                               const nlohmann::json& listing) {
+  const auto is_bound = workflow.contains("keyspace");
+  const auto own = text_of(workflow, "keyspace");
+  std::vector<std::string> names;
+  if (own.empty())
+    names.emplace_back();
+  for (const auto& keyspace : list_of(listing, "keyspaces"))
+    if (is_bound ? text_of(keyspace, "name") == own : text_of(keyspace, "machine") == "services")
+      names.push_back(text_of(keyspace, "name"));
+  return names;
+}
+
+std::vector<finding> diagnose_workflows(common settings, const std::vector<node_report>& reports) {
+  const auto source = std::ranges::find_if(reports, [](const node_report& report) {
+    return report.responded() && report.view.value("majority", false) && !report.actors.is_null();
+  });
+  if (source == reports.end())
+    return {};
+  std::vector<finding> findings;
+  const auto check = [&](const std::string& subject, const auto& request) {
+    try {
+      request();
+    } catch (const std::runtime_error& e) {
+      // Below the feature level of workflows, and on nodes of earlier releases, there are no runs.
+      const auto* refusal = dynamic_cast<const refused*>(&e);
+      if (refusal == nullptr || (refusal->code != not_found && refusal->error != "not_spoken"))
+        findings.push_back({"unchecked", "", "the runs of " + subject + " were not checked: " + e.what(),
+                            "Run quorate doctor again, as a user who may read them.", true});
+    }
+  };
+  settings.nodes = endpoint_text(source->address);
+  auto to = settings.cluster();
+  auto page = nlohmann::json::object();
+  check("workflows", [&] { page = parse_object(ask(to, {"GET", "/workflows"}).body); });
+  for (const auto& workflow : list_of(page, "workflows"))
+    for (const auto& keyspace : keyspaces_of_workflow(workflow, source->keyspace_listing)) {
+      settings.keyspace = keyspace;
+      const auto name = text_of(workflow, "name");
+      check("the workflow " + name, [&] { check_stopped_runs(settings, name, findings); });
+    }
+  return findings;
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lists the runs of workflows, for `quorate workflow` and `quorate doctor`.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/cli/diagnosis.hpp"
+
+namespace quorate::cli {
+
+/// Returns up to `limit` runs from the pages of GET /workflows/NAME/runs, in the keyspace of `settings`.
+[[nodiscard]] std::vector<nlohmann::json> fetch_runs(const common& settings, const std::string& workflow,
+                                                     std::vector<std::pair<std::string, std::string>> filter,
+                                                     std::uint64_t limit = UINT64_MAX);
+
+/// Returns the keyspaces in which an entry of GET /workflows can have runs; an empty name means none.
+/// `listing` is GET /keyspaces.
+[[nodiscard]] std::vector<std::string> keyspaces_of_workflow(const nlohmann::json& workflow,
+                                                             const nlohmann::json& listing);
+
+/// Names the stopped runs. Sends no request if no node has actors.
+[[nodiscard]] std::vector<finding> diagnose_workflows(common settings,
+                                                      const std::vector<node_report>& reports);
+
+}  // namespace quorate::cli

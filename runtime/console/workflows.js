@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The tab "Workflows": a page of one workflow's runs, and the steps of the selected run.
+// @ts-expect-error The build fetches this module.
+import {html, useEffect, useState} from "./preact-htm.js";
+import {openDialog} from "./actions.js";
+import {encode, keyText, percentEncoded} from "./bytes.js";
+import {Failed, Field, Quiet, Select, Table} from "./controls.js";
+import {clock, cut, duration} from "./format.js";
+import {ask} from "./node.js";
+
+/**
+ * @typedef {{status: string, result?: unknown, reason?: string}} Outcome
+ * @typedef {{step: string, began_ms: number, waited_ms: number, ended_ms?: number, cancelled?: boolean,
+ *            last_failure?: string, outcomes: Outcome[]}} Step
+ * @typedef {{key?: string, key_base64?: string, status: string, status_text?: string, reason?: string,
+ *            started_ms: number, ended_ms?: number, waiting?: Step, input?: unknown, result?: unknown,
+ *            steps?: Step[]}} Run
+ * @typedef {{name: string, keyspace?: string}} Workflow
+ */
+
+const pollMs = 2000;
+const textMax = 300;
+const statuses = ["running", "stopped", "completed", "failed", "cancelled", "terminated"];
+
+/** @type {(run: Run) => string} */
+const keyOf = run => (run.key === undefined ? atob(run.key_base64 ?? "") : encode(run.key));
+
+/**
+ * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
+ * @param {string} path
+ */
+function usePolled(path) {
+  const [got, setGot] = useState({});
+  useEffect(() => {
+    let shown = true;
+    async function poll() {
+      try {
+        const answer = document.hidden ? null : await ask(path);
+        if (shown && answer) setGot({path, answer});
+      } catch (error) {
+        const {message, status} = /** @type {Error & {status: number}} */ (error);
+        if (shown) setGot({path, problem: message});
+        if (status === 403) return;
+      }
+      setTimeout(() => shown && poll(), pollMs);
+    }
+    poll();
+    return () => {
+      shown = false;
+    };
+  }, [path]);
+  return got.path === path ? got : {};
+}
+
+/** @type {(root: string, key: string, verb: "Cancel" | "Retry", effect: string) => unknown} */
+function control(root, key, verb, effect) {
+  const dialog = {
+    title: `${verb} the run ${cut(keyText(key), 60)}`,
+    button: `${verb} the run`,
+    danger: verb === "Cancel",
+    children: html`<p>${effect}</p>`,
+    async run() {
+      const run = await ask(`${root}/${verb.toLowerCase()}?key=${percentEncoded(key)}`, {method: "POST"});
+      return `The status of the run is now "${run.status}".`;
+    },
+  };
+  return html` <${Quiet} act=${() => openDialog(dialog)}>${verb}<//>`;
+}
+
+/** @param {Step} step */
+function outcomeText(step) {
+  if (step.cancelled) return "cancelled";
+  if (!step.ended_ms) return step.last_failure ? `open; last failure: ${step.last_failure}` : "open";
+  const texts = step.outcomes.map(
+    ({status, result, reason}) => JSON.stringify(result) ?? (reason ? `${status}: ${reason}` : status),
+  );
+  return texts.join(", ") || "ok";
+}
+
+/** @param {{root: string, runKey: string, mayChange: boolean}} props */
+function RunSteps({root, runKey, mayChange}) {
+  /** @type {{answer?: Run, problem?: string}} */
+  const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}`);
+  if (!run) return problem && html`<${Failed} text=${problem} />`;
+  const facts = {Input: JSON.stringify(run.input), Result: JSON.stringify(run.result), Reason: run.reason};
+  return html`<section id="run">
+    <h2>${keyText(runKey)} <small>${run.status}</small></h2>
+    ${Object.entries(facts).map(([name, text]) => text && html`<p>${name}: ${cut(text, 4 * textMax)}</p>`)}
+    <p>
+      ${!run.ended_ms && control(root, runKey, "Cancel", "The run is asked to undo its work and end.")}
+      ${mayChange && run.status === "stopped" && control(root, runKey, "Retry", "The run continues from its last step.")}
+    </p>
+    <${Table} look="actors" head=${["Step", "Began", "#Waited", "Outcome"]} none="The run has no steps.">
+      ${(run.steps ?? []).map(
+        step => html`<tr>
+          <th scope="row" class="left">${step.step}</th>
+          <td class="left">${clock(step.began_ms)}</td>
+          <td>${duration(step.waited_ms)}</td>
+          <td class="left">${cut(outcomeText(step), textMax)}</td>
+        </tr>`,
+      )}
+    <//>
+  </section>`;
+}
+
+/** @param {{root: string, query: string, mayChange: boolean}} props */
+function RunList({root, query, mayChange}) {
+  const [from, setFrom] = useState("");
+  const [selected, select] = useState(null);
+  const {answer: page, problem} = usePolled(`${root}/runs?limit=25&from=${from}&${query}`);
+  if (!page) return problem && html`<${Failed} text=${problem} />`;
+  /** @param {Run} run */
+  const row = run => html`<tr key=${keyOf(run)}>
+    <th scope="row" class="left"><${Quiet} act=${() => select(keyOf(run))}>${cut(keyText(keyOf(run)), 60) || '""'}<//></th>
+    <td class=${run.status === "stopped" ? "left warn" : "left"}>${run.status}</td>
+    <td class="left">${clock(run.started_ms)}</td>
+    <td class="left">${run.waiting?.step ?? "–"}</td>
+    <td>${run.waiting ? duration(run.waiting.waited_ms) : "–"}</td>
+    <td class="left">${cut(run.reason ?? run.status_text ?? "–", textMax)}</td>
+  </tr>`;
+  const head = ["Key", "Status", "Started", "Waits in", "#For", "Text or reason"];
+  return html`<section id="runs">
+      <${Table} look="actors" head=${head} none="No run on this page matches.">${page.runs.map(row)}<//>
+      <p>
+        ${from && html`<${Quiet} act=${() => setFrom("")}>First page<//> `}
+        ${page.next && html`<${Quiet} act=${() => setFrom(page.next)}>Next page<//>`}
+      </p>
+    </section>
+    ${selected !== null && html`<${RunSteps} root=${root} runKey=${selected} mayChange=${mayChange} />`}`;
+}
+
+/** @param {{workflows: Workflow[], view: {keyspaces: {name: string, machine?: string}[]}, mayChange: boolean}} props */
+export function Workflows({workflows, view, mayChange}) {
+  // A workflow whose class names no keyspace can have runs in any.
+  const anywhere = ["", ...view.keyspaces.filter(one => one.machine === "services").map(one => one.name)];
+  const places = workflows.flatMap(({name, keyspace}) =>
+    (keyspace === undefined ? anywhere : [keyspace]).map(place =>
+      place ? [`/keyspaces/${place}/workflows/${name}`, `${name} in ${place}`] : [`/workflows/${name}`, name],
+    ),
+  );
+  const [{root, status, prefix}, setFilter] = useState({root: places[0][0], status: "", prefix: ""});
+  /** @param {Event & {currentTarget: HTMLFormElement}} event */
+  function filter(event) {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    setFilter({root: form.get("root"), status: form.get("status"), prefix: form.get("prefix")});
+  }
+  const query = `status=${status}&prefix=${percentEncoded(encode(prefix))}`;
+  return html`<section>
+      <form class="ask" onChange=${filter} onSubmit=${filter}>
+        <${Select} label="Workflow" name="root" options=${places} now=${root} />
+        <${Select} label="Status" name="status" options=${[["", "any"], ...statuses.map(one => [one])]} now=${status} />
+        <${Field} label="Key begins with" name="prefix" />
+      </form>
+    </section>
+    <${RunList} key=${root + query} root=${root} query=${query} mayChange=${mayChange} />`;
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Checks the tab "Workflows" with scripted responses.
+
+export async function checkWorkflows({page, check, expect, has, noFaults, attack}) {
+  await check("a node without workflows has no tab for them", async () => {
+    expect((await page.$('nav a[href="#workflows"]')) === null, "the tab is shown");
+  });
+  const open = {step: "receive Pay", began_ms: 1, waited_ms: 72_000, outcomes: []};
+  const asked = {step: "ask Take", began_ms: 1, waited_ms: 0, ended_ms: 1, outcomes: [{status: "ok", result: attack}]};
+  const run = {key_base64: "/yY=", status: "stopped", reason: attack, started_ms: 1, waiting: open};
+  await page.evaluate(
+    async responses => {
+      const usual = window.fetch;
+      window.fetch = async (path, options) => (path in responses ? Response.json(responses[path]) : usual(path, options));
+      const {html, render} = await import("/console/preact-htm.js");
+      const {Workflows} = await import("/console/workflows.js");
+      const props = {workflows: [{name: "w", keyspace: "k"}], view: {keyspaces: []}, mayChange: true};
+      render(html`<${Workflows} ...${props} />`, document.querySelector("body > main"));
+    },
+    {
+      "/keyspaces/k/workflows/w/runs?limit=25&from=&status=&prefix=": {runs: [run], next: null},
+      "/keyspaces/k/workflows/w/run?key=%ff%26": {...run, steps: [asked, open]},
+    },
+  );
+  await check("a run with a binary key shows its steps, and its texts stay text", async () => {
+    await (await page.waitForSelector("#runs tbody button")).click();
+    await page.waitForSelector("#run");
+    const text = await page.$eval("#run", section => section.textContent);
+    for (const part of ["\\xff&", `Reason: ${attack}`, "ask Take", "1 min 12 s", "Cancel", "Retry"])
+      expect(text.includes(part), `${part} is not in ${text}`);
+    expect(!(await has("img")), "a text became an element");
+  });
+  await check("axe finds nothing serious in the runs' tables", () => noFaults("the runs' tables"));
+}

@@ -1,0 +1,257 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Workflows on real nodes, through HTTP, Python and the CLI. The program is actor_node/workflows.hpp."""
+import contextlib
+import json
+import subprocess
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
+from openapi_contract import DOCUMENT, read_checked, route_of
+
+sys.path.insert(0, str(ROOT / "samples/python"))
+import quorate  # noqa: E402
+
+PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
+START = {"program": PROGRAM, "WORKFLOWS": "first"}
+TRIP = "/keyspaces/trips/workflows/trip"
+
+
+def quote(task):
+    return {"price": 10 * task.body["number"]}
+
+
+class WorkflowCase(unittest.TestCase):
+    def open(self, size=1, tls=False):
+        self.enterContext(mock.patch("quorate._log"))
+        self.cluster = self.enterContext(Cluster(size, tls=tls))
+        self.node = self.cluster.start(**START)[0]
+        self.node.ok("PUT", "/keyspaces/trips", {"shards": 2, "replicas": size, "machine": "services"})
+        self.node.wait_until_stable("trips")
+        self.trips = self.client().workflow("trip")
+
+    def client(self):
+        identity = str(self.cluster.path / "certs/admin") if self.cluster.tls else None
+        return self.enterContext(quorate.Cluster(*(node.address for node in self.cluster.nodes),
+                                                 identity=identity, patience=TIMEOUT_SECONDS, timeout=10))
+
+    def cli(self, *arguments, code=0):
+        result = self.cluster.cli("--timeout=60s", *arguments)
+        self.assertEqual(result.returncode, code, result)
+        return (result.stdout + result.stderr).decode()
+
+    def confirmed(self, key, quotes):
+        self.assertTrue(self.trips.start({"trip": key, "quotes": quotes}))
+        self.trips.signal("Confirm", {"trip": key})
+
+    @contextlib.contextmanager
+    def serving(self, handler, workflow=None, **options):
+        stop = threading.Event()
+        workflow = workflow or self.client().workflow("trip")
+        with ThreadPoolExecutor(1) as pool:
+            worker = pool.submit(workflow.serve, "GetQuote", "quotes", handler, stop=stop, **options)
+            try:
+                yield
+            finally:
+                stop.set()
+                worker.result()
+
+
+class HttpTest(WorkflowCase):
+    def call(self, method, target, body=None, status=200, token=None):
+        """Returns the body, after validating it against the OpenAPI document."""
+        route = route_of(target)
+        with contextlib.closing(self.node.connect(None if token else "admin")) as connection:
+            connection.request(method, target, None if body is None else json.dumps(body),
+                               {"Authorization": "Bearer " + token} if token else {})
+            with connection.getresponse() as response:
+                value = read_checked(DOCUMENT["paths"][route][method.lower()], response)
+        self.assertEqual(response.status, status, (method, target, value))
+        return value
+
+    def first_task(self, root, key):
+        return self.call("GET", root.replace("/workflows/", "/actors/") + f"/events?key={key}&from=0")
+
+    def test_a_run_is_started_signalled_served_and_awaited(self):
+        self.open()
+        self.assertIn("trip", [one["name"] for one in self.call("GET", "/workflows")["workflows"]])
+        self.assertNotIn("quorate.workflow", json.dumps(self.call("GET", "/actors")))
+        for root in TRIP, "/workflows/errand":
+            for is_new in True, False:
+                self.assertEqual(self.call("POST", root, {"trip": "a/b", "quotes": 1}),
+                                 {"key": "a/b", "started": is_new})
+            run = self.call("GET", root + "/run?key=a%2Fb")
+            self.assertEqual((run["status"], run["status_text"], run["waiting"]["step"], run["input"]),
+                             ("running", "unconfirmed", "receive Confirm", {"trip": "a/b", "quotes": 1}))
+            self.call("GET", root + "/result?key=a%2Fb&timeout_ms=500", status=202)
+            with ThreadPoolExecutor(1) as pool:
+                waiting = pool.submit(self.call, "GET", root + "/result?key=a%2Fb&timeout_ms=60000")
+                self.call("POST", root + "/signals/Confirm", {"trip": "a/b"})
+                event = self.first_task(root, "a%2Fb")
+                self.assertEqual((event["id"][:5], event["attempt"]), ("task-", 1))
+                for wrong in ({}, {"result": {"cost": 1}}, {"result": "7"}, {"failure": 1}, {"other": 1},
+                              {"task": "AAAA"}, {"result": {"price": 1}, "failure": "both"}):
+                    self.call("POST", root + "/tasks", {"task": event["task"]} | wrong, status=400)
+                for price in 7, 8:
+                    self.call("POST", root + "/tasks", {"task": event["task"], "result": {"price": price}})
+                self.assertEqual(waiting.result(), {"status": "completed", "result": 7})
+            self.assertEqual(self.call("GET", root + "/result?key=a%2Fb"), waiting.result())
+            steps = self.call("GET", root + "/run?key=a%2Fb")["steps"]
+            self.assertEqual([step["outcomes"][0]["result"] for step in steps],
+                             [{"trip": "a/b"}, {"price": 7}])
+            self.call("POST", root + "/signals/Confirm", {"trip": "a/b"}, status=412)
+
+        for target, status in [("/run?key=%FF", 404), ("/result?key=none", 404), ("/run", 400),
+                               ("/runs?status=done", 400), ("/runs?from=xyz", 400), ("/runs?limit=0", 400)]:
+            self.call("GET", TRIP + target, status=status)
+        self.call("POST", TRIP, {"trip": "c", "quotes": -1}, status=412)
+        self.call("POST", "/workflows/none", {}, status=404)
+        for signal in "Book", "Cancel", "quorate.workflow.Terminate":
+            message = self.call("POST", f"{TRIP}/signals/{signal}", {"trip": "c"}, status=404)["message"]
+            self.assertNotIn("quorate.workflow.Show", message)
+
+    def test_grants_limit_each_request_and_the_list(self):
+        self.open(tls=True)
+        tokens = {}
+        for user, verbs, prefix in [("ada", ["read", "write"], "trip/ada"), ("viewer", ["read"], "trip/"),
+                                    ("worker", ["read", "write"], "trip/"), ("other", ["read"], "errand/")]:
+            grant = {"verbs": verbs, "service": "actors", "keyspace": "trips", "prefix": prefix}
+            self.node.ok("PUT", "/access/roles/" + user, {"grants": [grant]})
+            self.node.ok("PUT", "/access/users/" + user, {"roles": [user]})
+            tokens[user] = self.node.ok("POST", "/access/tokens", {"user": user}).json()["token"]
+        keys = ["ada1", "ada2", "ada3", "bob1", "bob2"]
+        for key in keys:
+            self.confirmed(key, 1)
+        for user, readable in ("ada", keys[:3]), ("viewer", keys):
+            listed, start = [], ""
+            while start is not None:
+                page = self.call("GET", f"{TRIP}/runs?limit=2&from={start}", token=tokens[user])
+                listed, start = listed + [run["key"] for run in page["runs"]], page["next"]
+            self.assertEqual(listed, readable)
+
+        report = {"task": self.first_task(TRIP, "ada1")["task"], "result": {"price": 1}}
+        for method, target, body, denied, allowed in [
+                ("GET", "/runs", None, "other", "ada"),
+                ("POST", "", {"trip": "bob3"}, "ada", "worker"),
+                ("POST", "/signals/Confirm", {"trip": "ada2"}, "viewer", "ada"),
+                ("GET", "/run?key=bob1", None, "ada", "viewer"),
+                ("POST", "/tasks", report, "ada", "worker"),
+                ("GET", "/result?key=ada1", None, "other", "viewer"),
+                ("POST", "/cancel?key=ada2", None, "viewer", "ada"),
+                ("POST", "/retry?key=ada3", None, "worker", None),
+                ("POST", "/terminate?key=ada3", None, "worker", None)]:
+            self.call(method, TRIP + target, body, status=403, token=tokens[denied])
+            self.call(method, TRIP + target, body, token=tokens.get(allowed))
+        self.call("GET", TRIP + "/result?key=bob1&timeout_ms=500", status=202, token=tokens["viewer"])
+
+
+class PythonTest(WorkflowCase):
+    def test_results_failures_and_rejections_reach_their_runs(self):
+        self.open()
+        attempts, together = [], threading.Barrier(2)
+
+        def handle(task):
+            trip = task.body["trip"]
+            if trip == "pair":
+                together.wait(TIMEOUT_SECONDS)
+            if trip == "flaky":
+                attempts.append((task.id, task.attempt))
+                if task.attempt < 3:
+                    raise OSError("try again")
+            if trip == "rejected":
+                raise quorate.TaskRejected("no such place")
+            return "cheap" if trip == "mistyped" else quote(task)
+
+        for key, quotes in ("pair", 2), ("flaky", 1), ("rejected", 1), ("mistyped", 1):
+            self.confirmed(key, quotes)
+        with self.assertRaises(TimeoutError):
+            self.trips.result("pair", timeout=0)
+        with self.serving(handle, concurrency=3):
+            self.assertEqual([self.trips.result(key, TIMEOUT_SECONDS) for key in ("pair", "flaky")], [30, 10])
+            for key, reason in ("rejected", "no such place"), ("mistyped", "not a valid"):
+                with self.assertRaisesRegex(quorate.RunFailed, reason):
+                    self.trips.result(key, TIMEOUT_SECONDS)
+        self.assertEqual(attempts, [(attempts[0][0], number) for number in (1, 2, 3)])
+        self.assertEqual([run["key"] for run in self.trips.runs("failed")], ["mistyped", "rejected"])
+        self.assertEqual(len(self.trips.show("pair")["steps"][1]["outcomes"]), 2)
+
+        for status, end in ("cancelled", self.trips.cancel), ("terminated", self.trips.terminate):
+            self.trips.start({"trip": status})
+            self.assertEqual(end(status, "not needed")["status"], status)
+            with self.assertRaisesRegex(quorate.RunFailed, status + ": not needed"):
+                self.trips.result(status)
+
+    def test_a_wait_and_a_worker_survive_a_killed_node(self):
+        self.open(3)
+        keys = [f"t{number}" for number in range(6)]
+        for key in keys:
+            self.trips.start({"trip": key, "quotes": 2})
+        with self.serving(quote), ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(self.client().workflow("trip").result, keys[-1], TIMEOUT_SECONDS)
+            for key in keys:
+                self.trips.signal("Confirm", {"trip": key})
+                if key == keys[2]:
+                    self.node.kill()
+            self.assertEqual(waiting.result(), 30)
+            self.assertEqual([self.trips.result(key, TIMEOUT_SECONDS) for key in keys], [30] * len(keys))
+
+
+class OperatorTest(WorkflowCase):
+    def test_runs_that_a_release_stops_are_found_and_retried(self):
+        self.open()
+        self.assertRegex(self.cli("workflow", "list"), r"trip\ttrips\t1\tBook\tConfirm")
+        for key in "a", "b", "c":
+            self.assertEqual(self.cli("workflow", "start", "trip", json.dumps({"trip": key})), key + "\n")
+        self.assertRegex(self.cli("workflow", "list", "trip"), r"b\trunning\tunconfirmed\t.*receive Confirm")
+        self.cli("workflow", "check", "trip")
+        self.cli("workflow", "show", "trip", "none", code=3)
+
+        self.node.stop().start(program=PROGRAM, WORKFLOWS="changed").wait_until_ready()
+        self.assertRegex(self.cli("workflow", "check", "trip", code=1), r"a\trunning\t.*sleep")
+        for key in "a", "b":
+            self.cli("workflow", "signal", "trip", "Confirm", json.dumps({"trip": key}))
+        self.assertRegex(self.cli("doctor", code=1),
+                         r'workflow_stopped\t.*"a" of the workflow trip.*quorate workflow retry trip')
+        self.assertIn("1 run stopped again", self.cli("workflow", "retry", "trip", "a", code=1))
+
+        self.node.stop().start(**START).wait_until_ready()
+        self.assertEqual(self.cli("workflow", "retry", "trip", "--all").count("completed"), 2)
+        self.assertEqual(self.cli("workflow", "result", "trip", "a"), "0\n")
+        self.assertRegex(self.cli("workflow", "show", "trip", "a"), r'receive Confirm\t.*\{"trip":"a"\}')
+        self.cli("workflow", "cancel", "trip", "c", "--reason=too late")
+        self.assertIn("too late", self.cli("workflow", "result", "trip", "c", code=1))
+        self.assertNotIn(b"workflow_stopped", self.cluster.cli("doctor").stdout)
+
+    def test_runs_continue_after_a_paused_restore(self):
+        self.open()
+        self.confirmed("task", 2)
+        self.trips.start({"trip": "signal", "quotes": 1})
+        self.cli("backup", "create", "saved")
+        self.node.wipe()
+        self.cluster.start("--restore-if-empty=saved", "--restore-paused", **START)
+        self.cli("backup", "restore", "saved", "--paused")
+        self.assertEqual([run["status_text"] for run in self.trips.runs()], ["unconfirmed", "confirmed"])
+        self.cli("actor", "resume")
+        self.cli("actor", "resume", "--keyspace=trips")
+        self.trips.signal("Confirm", {"trip": "signal"})
+        with self.serving(quote):
+            results = [self.trips.result(key, TIMEOUT_SECONDS) for key in ("task", "signal")]
+        self.assertEqual(results, [30, 10])
+
+    def test_runs_continue_after_a_forced_recovery(self):
+        self.open()
+        errands = self.client().workflow("errand")
+        errands.start({"trip": "outside", "quotes": 1})
+        errands.signal("Confirm", {"trip": "outside"})
+        self.confirmed("inside", 2)
+        self.node.stop()
+        subprocess.run([PROGRAM, "--force-new-epoch", f"--data-dir={self.node.directory}"], input=b"demo\n",
+                       env={"WORKFLOWS": "first"}, capture_output=True, check=True, timeout=TIMEOUT_SECONDS)
+        self.node.start(**START).wait_until_ready()
+        wait_until("the run", lambda: self.node.request("GET", TRIP + "/run?key=inside").status == 200)
+        with self.serving(quote), self.serving(quote, self.client().workflow("errand")):
+            self.assertEqual(errands.result("outside", TIMEOUT_SECONDS), 10)
+            self.assertEqual(self.trips.result("inside", TIMEOUT_SECONDS), 30)
